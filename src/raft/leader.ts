@@ -103,8 +103,10 @@ function onAppendRejected(raft: Raft, m: RaftMessage, member: Progress): void {
 }
 
 function onAppendAccepted(raft: Raft, m: RaftMessage, member: Progress): void {
-  // A repeated acknowledgement also ends a probe: it shows that the member is up and where its log ends.
-  const answersProbe = member.state === ProgressState.Probe && member.match === m.index;
+  // A probe without entries is answered by a repeated acknowledgement. While one with entries is under way, a repeated one is only late, and
+  // sending the whole window again for each of them would flood the member.
+  const answersProbe =
+    member.state === ProgressState.Probe && !member.appendPaused && member.match === m.index;
   if (!member.acknowledge(m.index) && !answersProbe) return;
   const isSelf = member.id === raft.id;
   if (member.state === ProgressState.Probe) {
