@@ -51,12 +51,27 @@ function hasUnappliedConfChange(raft: Raft): boolean {
 }
 
 function campaign(raft: Raft, kind: Campaign): void {
-  const isPreVote = kind === Campaign.PreElection;
-  if (isPreVote) raft.becomePreCandidate();
+  if (kind === Campaign.PreElection) raft.becomePreCandidate();
   else raft.becomeCandidate();
+  askForVotes(raft, kind);
+}
+
+/**
+ * To be called at each tick. A voter ignores requests for votes until it has missed the leader for an election timeout, by its own ticks. The first
+ * member to time out may be a tick early for it, and would take its silence for being cut off. So it asks once more.
+ */
+export function repeatPreVote(raft: Raft): void {
+  if (raft.role === Role.PreCandidate && raft.silentTicks === 2 && !raft.isCutOff)
+    askForVotes(raft, Campaign.PreElection);
+}
+
+/** Asks the voters that have not answered. */
+function askForVotes(raft: Raft, kind: Campaign): void {
+  const isPreVote = kind === Campaign.PreElection;
   const term = isPreVote ? raft.term + 1 : raft.term;
   const last = raft.log.last();
   for (const id of raft.tracker.configuration.voters.ids()) {
+    if (raft.tracker.votes.has(id)) continue;
     if (id === raft.id) {
       // The candidate's own vote counts once it is on disk, as every vote does. `messagesAfterPersist` returns it then.
       const own = new RaftMessage(isPreVote ? MessageType.PreVoteResp : MessageType.VoteResp, id);

@@ -2,7 +2,15 @@
 
 import { describe, expect, test } from "vitest";
 import { SeededRandom, utf8, utf8Text } from "#base";
-import { ConfState, type Entry, EntryType, type HardState, type MemberId, type RaftMessage } from "#proto";
+import {
+  ConfState,
+  type Entry,
+  EntryType,
+  type HardState,
+  type MemberId,
+  MessageType,
+  RaftMessage,
+} from "#proto";
 import { MemoryLogStorage, type RaftConfig, RawNode, type Ready, Role, StepResult } from "./index.js";
 
 function newNode(id: MemberId, voters: readonly MemberId[], options: Partial<RaftConfig> = {}) {
@@ -163,4 +171,36 @@ describe("three members", () => {
     }
     expect(reads).toEqual(["r@1"]);
   });
+});
+
+test("a member that misses its leader a moment before the other one is elected, and never counts as cut off", () => {
+  const options = { electionTicks: 10, heartbeatTicks: 1, checkQuorum: true, preVote: true };
+  // The shortest timeout and the longest.
+  const [early, late] = [0, 9].map((drawn, i) => {
+    const random = Object.assign(new SeededRandom(1), { below: () => drawn });
+    return newNode(BigInt(i + 1), [1n, 2n, 3n], { ...options, random });
+  });
+  const exchange = (): void => {
+    while (early.node.hasReady() || late.node.hasReady()) {
+      for (const [from, to] of [
+        [early, late],
+        [late, early],
+      ]) {
+        if (!from.node.hasReady()) continue;
+        const { messages, messagesAfterPersist } = round(from.node, from.storage);
+        for (const message of [...messages, ...messagesAfterPersist])
+          if (message.to !== 3n) to.node.step(message);
+      }
+    }
+  };
+  for (const [i, { node }] of [early, late].entries())
+    node.step(Object.assign(new RaftMessage(MessageType.Heartbeat, BigInt(i + 1)), { from: 3n, term: 1 }));
+  for (let tick = 0; tick < 16; tick++) {
+    for (const { node } of [early, late]) {
+      node.tick();
+      exchange();
+      expect(node.isCutOff).toBe(false);
+    }
+  }
+  expect(early.node.isLeader).toBe(true);
 });

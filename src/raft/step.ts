@@ -2,7 +2,7 @@
 // of an older one is ignored). follower.ts, candidate.ts and leader.ts handle messages of the current term.
 
 import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
-import { hup, stepCandidate } from "./candidate.js";
+import { hup, repeatPreVote, stepCandidate } from "./candidate.js";
 import { tickCandidateContact } from "./contact.js";
 import { stepFollower } from "./follower.js";
 import { stepLeader, tickLeader } from "./leader.js";
@@ -18,7 +18,7 @@ export function tick(raft: Raft): void {
   if (raft.promotable && raft.electionElapsed >= raft.electionTimeout) {
     raft.electionElapsed = 0;
     hup(raft);
-  }
+  } else repeatPreVote(raft);
 }
 
 /** Processes one message. It belongs to raft from now on and must not change. */
