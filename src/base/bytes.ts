@@ -43,11 +43,15 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
 
 /** Below this a copy is quicker in a loop than through a call into the engine. */
 const LOOP_COPY_BYTES = 48;
+/** From this on Node copies: V8's `set` takes ten times as long when another thread shares one of the two. */
+const NODE_COPY_BYTES = 512;
+const { copy } = Buffer.prototype as Buffer;
 
 /** Copies `from[start, end)` to `to`, at `at`. */
 export function copyInto(to: Uint8Array, at: number, from: Uint8Array, start: number, end: number): void {
   const size = end - start;
   if (size <= LOOP_COPY_BYTES) for (let i = 0; i < size; i++) to[at + i] = from[start + i];
+  else if (size >= NODE_COPY_BYTES && at + size <= to.length) copy.call(from, to, at, start, end);
   else if (size === from.length) to.set(from, at);
   // `subarray` would make a Buffer of a Buffer, which takes several times as long.
   else to.set(new Uint8Array(from.buffer, from.byteOffset + start, size), at);

@@ -2,7 +2,7 @@
 // place and a writer over one growing buffer. Numbers stay `number` wherever a protocol field is a revision, index,
 // term, size or enum; only opaque 64-bit ids are bigint (a bigint varint costs about nine times as much).
 
-import { EMPTY_BYTES } from "./bytes.js";
+import { copyInto, EMPTY_BYTES } from "./bytes.js";
 
 const TWO_32 = 0x100000000;
 
@@ -341,11 +341,7 @@ export class WireWriter {
     const count = end - start;
     const at = this.length;
     if (at + count > this.buf.length) this.reserve(count);
-    const buf = this.buf;
-    // A short copy is quicker in a loop than through a call into the engine.
-    if (count <= 24) for (let i = 0; i < count; i++) buf[at + i] = bytes[start + i];
-    else if (start === 0 && end === bytes.length) buf.set(bytes, at);
-    else buf.set(bytes.subarray(start, end), at);
+    copyInto(this.buf, at, bytes, start, end);
     this.length = at + count;
   }
 
