@@ -54,11 +54,17 @@ export interface FileStat {
   readonly links?: number;
 }
 
+/** A long file is synced each time that so much of it is written. Left to itself the system writes gigabytes at once, and the log's syncs wait behind
+ *  them. */
+export const UNSYNCED_BYTES_MAX = 8 << 20;
+
 /** An open file. Positions are bytes from the start. Every failure is a `DiskError`. */
 export interface DiskFile {
   readonly path: string;
   /** The system's number of the open file, by which another thread can read it too. Absent where there is no system. */
   readonly descriptor?: number;
+  /** Opened by `Disk.openDirect`: a write waits for the disk, however short it is. */
+  readonly isDirect?: boolean;
   /** Up to `length` bytes; fewer only at the end of the file. The result belongs to the caller. @param memory to read into, in place of new memory */
   read(position: number, length: number, memory?: Uint8Array): Promise<Uint8Array>;
   /** Reads into `target`, from `at` on, before it returns. Returns how many bytes there were: fewer than `length` only at the end of the file. */
@@ -85,6 +91,9 @@ export interface DiskLock {
 /** Files and directories. Every failure is a `DiskError`; `stat` alone answers undefined for what is not there. */
 export interface Disk {
   open(path: string, mode: OpenMode, permissions?: number): Promise<DiskFile>;
+  /** Opens a file for a log: writes pass the system's cache by, where it allows that, and still need their sync. Each write may put zeros into the
+   *  4 KiB behind its end. One at a time. */
+  openDirect?(path: string): Promise<DiskFile>;
   /** Creates the directory and its missing parents; existing ones are left as they are. */
   makeDirectory(path: string, permissions?: number): Promise<void>;
   /** Names (not paths) in the directory, sorted. */

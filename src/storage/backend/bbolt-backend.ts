@@ -46,6 +46,8 @@ const MOVES = 512;
 const FILE_BYTES_MIN = 16 << 20;
 /** Share of free pages from which on commits move pages down. */
 const FREE_SHARE_MAX = 0.1;
+/** Up to this size a database is committed in a few milliseconds, while a thread for it would take 50 ms to start, and 15 MB. */
+const SMALL_BYTES = 1 << 20;
 
 export interface BboltBackendOptions {
   readonly disk: Disk;
@@ -55,7 +57,7 @@ export interface BboltBackendOptions {
   readonly unsafeNoFsync?: boolean;
   /** Keeps the pages of the file in memory (etcd's --memory-mlock). */
   readonly lockPages?: boolean;
-  /** Commits in this thread: for disks that no other thread can reach. */
+  /** True: commits in this thread, for disks that no other can reach. False: in another. Absent: in this one while the database is small. */
   readonly inProcess?: boolean;
 }
 
@@ -64,6 +66,7 @@ export class BboltBackend implements StorageBackend {
   keptHeads: DiskFile | undefined;
   /** Starts with the first commit. */
   private committer: TreeCommitter | undefined;
+  private isCommitterHere = false;
   /** The last transaction has succeeded. After a failure its committer may have to refuse all others, which a new one would not know. */
   private hasCommitted = false;
   /** Commits, pins and replacements. */
@@ -223,9 +226,7 @@ export class BboltBackend implements StorageBackend {
 
   async rest(): Promise<void> {
     await this.transactions.run(async () => {
-      // Only this committer knows which dropped pages an open view still needs.
-      const isIdle = this.pending.isEmpty && this.tree.openViews.oldestView === undefined;
-      if (this.committer === undefined || !isIdle || !this.hasCommitted) return;
+      if (!this.pending.isEmpty || !this.mayStopCommitter) return;
       this.pending.dropAll();
       await this.stopCommitter();
     });
@@ -316,10 +317,14 @@ export class BboltBackend implements StorageBackend {
   private async transact(changes: readonly BucketChanges[], moves: number): Promise<Committed> {
     // It may have broken while this one waited for its turn.
     if (this.broken !== undefined) throw this.broken;
-    const { disk, path, unsafeNoFsync = false, inProcess = false } = this.options;
-    this.committer ??= await (inProcess
-      ? openCommitter(disk, path, unsafeNoFsync)
-      : startCommitter({ path, unsafeNoFsync }));
+    const { disk, path, unsafeNoFsync = false, inProcess = this.sizeOnDisk() <= SMALL_BYTES } = this.options;
+    if (this.isCommitterHere && !inProcess && this.mayStopCommitter) await this.stopCommitter();
+    if (this.committer === undefined) {
+      this.isCommitterHere = inProcess;
+      this.committer = await (inProcess
+        ? openCommitter(disk, path, unsafeNoFsync)
+        : startCommitter({ path, unsafeNoFsync }));
+    }
     this.hasCommitted = false;
     const committed = await this.committer.commit({ changes, options: { ...this.tree.openViews, moves } });
     this.hasCommitted = true;
@@ -343,6 +348,11 @@ export class BboltBackend implements StorageBackend {
 
   private transactEmpty(moves: number): Promise<void> {
     return this.transactions.run(async () => this.tree.reader.advance(await this.transact([], moves)));
+  }
+
+  /** Only the present committer knows which dropped pages an open view still needs. */
+  private get mayStopCommitter(): boolean {
+    return this.committer !== undefined && this.hasCommitted && this.tree.viewCount === 0;
   }
 
   private async stopCommitter(): Promise<void> {

@@ -93,7 +93,7 @@ test.runIf(process.platform === "linux")(
   async () => {
     const directory = mkdtempSync(join(tmpdir(), "commits-"));
     const path = join(directory, "db");
-    const backend = await BboltBackend.open({ disk: new NodeDisk(), path });
+    const backend = await BboltBackend.open({ disk: new NodeDisk(), path, inProcess: false });
     backend.appendRevision(1, 0, false, value);
     renameSync(path, `${path}.away`);
     await expect(backend.openView()).rejects.toThrow(DiskError);
@@ -114,6 +114,42 @@ test.runIf(process.platform === "linux")(
     expect(files.filter((path) => path.startsWith(directory))).toEqual([]);
   },
 );
+
+test("a small database that grows gets a thread for its commits, but not while a view is open", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "commits-"));
+  const path = join(directory, "db");
+  const disk = new NodeDisk();
+  let threads = 0;
+  const onThread = (): number => threads++;
+  process.on("worker", onThread);
+  const backend = await BboltBackend.open({ disk, path });
+  backend.appendRevision(1, 0, false, value);
+  const view = await backend.openView();
+  const hash = await view.hash();
+  threads = 0;
+  const large = new Uint8Array(1 << 20).fill(7);
+  backend.deleteRevision(1, 0);
+  for (const main of [2, 3, 4]) {
+    backend.appendRevision(main, 0, false, large);
+    await backend.commit();
+  }
+  expect(threads).toBe(0);
+  expect(await view.hash()).toBe(hash);
+  await view.close();
+  threads = 0;
+  backend.appendRevision(5, 0, false, large);
+  await backend.commit();
+  process.off("worker", onThread);
+  expect(threads).toBe(1);
+  await backend.close();
+  const again = await BboltBackend.open({ disk, path });
+  expect([1, 2, 3, 4, 5].map((main) => again.readRevision(main, 0)?.length)).toEqual([
+    undefined,
+    ...Array(4).fill(1 << 20),
+  ]);
+  await again.close();
+  rmSync(directory, { recursive: true });
+});
 
 test("a defragmentation gives the space back to the disk without waiting for more writes", async () => {
   const disk = new FaultyDisk();

@@ -33,7 +33,7 @@ function threadSubject(): Subject {
   const directory = mkdtempSync(join(tmpdir(), "backend-"));
   directories.push(directory);
   return {
-    open: () => BboltBackend.open({ disk: new NodeDisk(), path: join(directory, "db") }),
+    open: () => BboltBackend.open({ disk: new NodeDisk(), path: join(directory, "db"), inProcess: false }),
     store: async (bytes) => {
       writeFileSync(join(directory, "image"), bytes);
       return join(directory, "image");

@@ -6,8 +6,9 @@ import { assert } from "#base";
 import { verifyFile } from "../bbolt/image.js";
 import { saveHeads } from "../bbolt/leaf-heads.js";
 import { TreeReader } from "../bbolt/tree-reader.js";
-import { useNativeCrc32c } from "../disk/native-crc32c.js";
-import { NodeDisk, NodeFile } from "../disk/node-disk.js";
+import { useNativeCrc32c } from "../disk/native-crc.js";
+import { NodeDisk } from "../disk/node-disk.js";
+import { NodeFile } from "../disk/node-file.js";
 import { type HashRequest, type HeadsRequest, hashOf } from "./tree-hash.js";
 import { giveWay, serveRequests } from "./worker-host.js";
 

@@ -11,8 +11,8 @@
 //
 //   index, after the page header: for each part 4 bytes page, 4 bytes CRC-32
 
-import { crc32 } from "node:zlib";
 import { assert } from "#base";
+import { crc32 } from "../disk/native-crc.js";
 import { PAGE_HEADER, viewOf } from "./format.js";
 import type { Meta, TablePlace } from "./meta.js";
 

@@ -203,12 +203,15 @@ describe("the lock of a process", () => {
     },
   );
 
-  test("a file gets its space without a write, where the system has a program for that", async () => {
+  test("files get their space without a write, whatever their names, where the system has a program for that", async () => {
     const disk = new NodeDisk();
-    const file = await disk.open(path.join(temporary, "space"), "w+");
-    if (await disk.allocate(file.path, 1 << 20)) expect(await file.size()).toBe(1 << 20);
-    else expect(spawnSync("fallocate", ["-l", "4096", file.path]).status).not.toBe(0);
-    await file.close();
+    const isPossible = spawnSync("fallocate", ["-l", "4096", path.join(temporary, "probe")]).status === 0;
+    const files = ["space", ' a "b" $(c) \\ * '].map((name) => path.join(temporary, name));
+    for (const file of files) fs.writeFileSync(file, "");
+    const missing = path.join(temporary, "none/space");
+    const asked = [files[0], missing, `${files[0]}\n1`, files[1]].map((file) => disk.allocate(file, 1 << 20));
+    expect(await Promise.all(asked)).toEqual([isPossible, false, false, isPossible]);
+    for (const file of files) expect(fs.statSync(file).size).toBe(isPossible ? 1 << 20 : 0);
   });
 
   test("is refused on a system that cannot take it", () => {

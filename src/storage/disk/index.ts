@@ -2,5 +2,5 @@
 
 export { allOrNothing } from "./all-or-nothing.js";
 export { MemoryDisk } from "./memory-disk.js";
-export { useNativeCrc32c } from "./native-crc32c.js";
+export { useNativeCrc32c } from "./native-crc.js";
 export { makeDirectorySync, NodeDisk } from "./node-disk.js";

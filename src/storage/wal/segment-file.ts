@@ -6,6 +6,11 @@ import { type Disk, DiskError, type DiskFile, type Logger } from "#base";
 import type { HardState } from "#proto";
 import { endOfTornWrite, type ScanEnd, ZEROS } from "./scan.js";
 
+/** Opens a segment to append to it. @param sync each write is synced, so that nothing is gained by the system's cache */
+export function openSegment(disk: Disk, path: string, sync: boolean): Promise<DiskFile> {
+  return (sync ? disk.openDirect?.(path) : undefined) ?? disk.open(path, "r+");
+}
+
 /**
  * Creates (or empties) the file at `path` and fills it with `bytes` zeros, durably if `sync`. Never blocks for long.
  * @param isForLongWrites the space is enough, if the disk can give it without a write
@@ -17,7 +22,8 @@ export async function createFilled(
   sync: boolean,
   isForLongWrites = false,
 ): Promise<DiskFile> {
-  const file = await disk.open(path, "w+");
+  await (await disk.open(path, "w+")).close();
+  const file = await openSegment(disk, path, sync);
   try {
     const hasSpace = isForLongWrites && (await disk.allocate?.(path, bytes)) === true;
     if (!hasSpace) await fillZeros(file, 0, bytes, sync);
@@ -29,16 +35,17 @@ export async function createFilled(
   }
 }
 
-/** Written at a time. Linux keeps in one piece in its cache what was written at once, and a short record in a piece of a megabyte costs its sync a
+/** Written at a time through the cache. Linux keeps in one piece in its cache what was written at once, and a short record in a piece of a megabyte costs its sync a
  *  tenth more, and counts as a megabyte in /proc/PID/io. */
 const PIECE_BYTES = 64 * 1024;
 /** Between two syncs: small enough that a sync of the log next door does not have to wait long for its turn. */
 const SYNC_EVERY_BYTES = 4 * ZEROS.length;
 
 async function fillZeros(file: DiskFile, from: number, to: number, sync: boolean): Promise<void> {
-  for (let at = from; at < to; at += PIECE_BYTES) {
-    await file.write(at, ZEROS.subarray(0, Math.min(PIECE_BYTES, to - at)));
-    if (sync && (at - from + PIECE_BYTES) % SYNC_EVERY_BYTES === 0) await file.datasync();
+  const piece = file.isDirect === true ? ZEROS.length : PIECE_BYTES;
+  for (let at = from; at < to; at += piece) {
+    await file.write(at, ZEROS.subarray(0, Math.min(piece, to - at)));
+    if (sync && (at - from + piece) % SYNC_EVERY_BYTES === 0) await file.datasync();
   }
 }
 

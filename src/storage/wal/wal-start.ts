@@ -18,7 +18,7 @@ import { removePrepared } from "./next-segment.js";
 import { RecordEncoder, WalSnapshot } from "./record.js";
 import { Replay } from "./replay.js";
 import { noSegments, scanSegments, snapshotNotFound } from "./scan.js";
-import { createFilled, mendTail } from "./segment-file.js";
+import { createFilled, mendTail, openSegment } from "./segment-file.js";
 import { WalError } from "./wal-error.js";
 
 /** etcd's size of a segment. A segment exceeds it by at most one batch. */
@@ -98,7 +98,7 @@ export async function buildFirstSegment(
     const { crc, out } = encoder;
     const state = new HardState();
     // Opened once more by its name: errors carry the path that the file was opened with.
-    const file = await disk.open(`${directory}/${name}`, "r+");
+    const file = await openSegment(disk, `${directory}/${name}`, sync);
     return { metadata, segments, file, offset: out.length, fullAt, crc, state, lastIndex: 0 };
   } finally {
     await built.close();
@@ -119,21 +119,22 @@ export async function readAndMend(
   if (!replay.matched) throw snapshotNotFound(directory, snapshot);
   const { metadata, hardState, lastIndex, entries } = replay;
   if (metadata === undefined) panic("a log without metadata passed the scan", { directory });
-  const file = await disk.open(`${directory}/${segments[segments.length - 1].name}`, "r+");
+  const path = `${directory}/${segments[segments.length - 1].name}`;
+  const mended = await disk.open(path, "r+");
   const fullAt = Math.min(
     Math.max(end.fileBytes, FIRST_SEGMENT_BYTES),
     options.segmentBytes ?? SEGMENT_BYTES,
   );
   try {
     await removePrepared(disk, directory);
-    await mendTail(disk, file, end, hardState, fullAt, options.logger ?? SILENT);
+    await mendTail(disk, mended, end, hardState, fullAt, options.logger ?? SILENT);
     // Names too may be visible without being durable, if a sync of the directory failed in an earlier life.
     await disk.syncDirectory(directory);
     await disk.syncDirectory(parentOf(directory));
-  } catch (error) {
-    await file.close();
-    throw error;
+  } finally {
+    await mended.close();
   }
+  const file = await openSegment(disk, path, options.unsafeNoFsync !== true);
   const { offset, crc } = end;
   const start: WalStart = { metadata, segments, file, offset, fullAt, crc, state: hardState, lastIndex };
   return { start, contents: { metadata, hardState, entries } };

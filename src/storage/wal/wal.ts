@@ -36,7 +36,7 @@ import { type Entry, HardState, NO_ENTRIES } from "#proto";
 import { listSegments, type SegmentName, segmentName } from "./names.js";
 import { NextSegment } from "./next-segment.js";
 import { RecordEncoder, WalSnapshot } from "./record.js";
-import { REWRITE_BYTES, removeSegment } from "./segment-file.js";
+import { openSegment, REWRITE_BYTES, removeSegment } from "./segment-file.js";
 import {
   buildFirstSegment,
   readAndMend,
@@ -56,7 +56,7 @@ const WRITE_HERE_BYTES_MAX = 256 * 1024;
 const PREPARE_NEXT_AT = 1 / 4;
 
 /** Writes that are this long on average gain nothing from a segment full of zeros. */
-const LONG_WRITE_BYTES = 256 * 1024;
+const LONG_WRITE_BYTES = 8 * 1024;
 
 /** One call of `save` in the queue. */
 interface Job {
@@ -353,7 +353,8 @@ export class Wal {
   private async flush(): Promise<void> {
     const start = this.clock.now();
     const bytes = this.encoder.out.view();
-    if (bytes.length <= WRITE_HERE_BYTES_MAX) this.file.writeSync(this.offset, bytes);
+    if (bytes.length <= WRITE_HERE_BYTES_MAX && this.file.isDirect !== true)
+      this.file.writeSync(this.offset, bytes);
     else await this.writeLong(bytes);
     this.writeTimes?.observe((this.clock.now() - start) / 1000);
     this.advance();
@@ -430,7 +431,7 @@ export class Wal {
     await this.disk.rename(file.path, path);
     if (!this.unsafeNoFsync) await this.disk.syncDirectory(this.directory);
     // Opened once more by its name: errors carry the path that the file was opened with.
-    this.file = await this.disk.open(path, "r+");
+    this.file = await openSegment(this.disk, path, !this.unsafeNoFsync);
     await file.close();
     this.held.push({ name, sequence, firstIndex });
     this.logger.info("created a new WAL segment", { path });

@@ -1,6 +1,7 @@
+import { crc32 as zlibCrc32 } from "node:zlib";
 import { afterEach, expect, test } from "vitest";
 import { crc32c, SeededRandom, sumLongInputBy } from "#base";
-import { useNativeCrc32c } from "./native-crc32c.js";
+import { crc32, useNativeCrc32c } from "./native-crc.js";
 
 afterEach(() => {
   sumLongInputBy(undefined);
@@ -22,5 +23,14 @@ test("gives the sums of the tables, for any length, place and memory", () => {
     expect(calls).toBeGreaterThan(50);
     useNativeCrc32c();
     expect(sums()).toEqual(expected);
+  }
+});
+
+test("gives the CRC-32 of zlib, before and after so much that the package is loaded", () => {
+  const random = new SeededRandom(2);
+  const bytes = new Uint8Array(new SharedArrayBuffer(1 << 20)).map(() => random.below(256));
+  for (let i = 0; i < 200; i++) {
+    const part = bytes.subarray(random.below(5000), 5000 + random.below(1_000_000));
+    expect(crc32(part)).toBe(zlibCrc32(part));
   }
 });

@@ -1,0 +1,90 @@
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { DiskError, type DiskFile, SeededRandom } from "#base";
+import { DirectFile } from "./direct-file.js";
+import { NodeDisk } from "./node-disk.js";
+import { NodeFile } from "./node-file.js";
+
+const directory = fs.mkdtempSync(join(tmpdir(), "direct-"));
+afterAll(() => fs.rmSync(directory, { recursive: true }));
+
+const SOURCE = Buffer.alloc(9 << 20, "no block of 4096 bytes is like the next");
+const LENGTHS = [1, 8, 4095, 4096, 4097, 8192, 100_000];
+
+/** Takes whole blocks only, as O_DIRECT does, and refuses the write with this number. */
+class Strict extends NodeFile {
+  writes = 0;
+
+  constructor(
+    path: string,
+    private readonly refused: number,
+    private readonly code: string,
+  ) {
+    super(path, fs.openSync(path, "r+"));
+  }
+
+  override async write(position: number, bytes: Uint8Array): Promise<void> {
+    this.writeSync(position, bytes);
+  }
+
+  override writeSync(position: number, bytes: Uint8Array): void {
+    expect([position % 4096, bytes.length % 4096, bytes.byteOffset]).toEqual([0, 0, 0]);
+    if (this.writes++ === this.refused) throw new DiskError(this.code, "write", this.path);
+    super.writeSync(position, bytes);
+  }
+}
+
+function openStrict(path: string, refused = -1, code = "EINVAL"): DirectFile {
+  return new DirectFile(path, fs.openSync(path, "r+"), new Strict(path, refused, code));
+}
+
+/** Appends to a file that has some bytes, in both ways, and compares. */
+async function appendAndCompare(name: string, open: (path: string) => DiskFile | Promise<DiskFile>) {
+  const path = join(directory, name);
+  const random = new SeededRandom(1);
+  let end = 5000;
+  fs.writeFileSync(path, SOURCE.subarray(0, end));
+  const file = await open(path);
+  for (let i = 0; i < 60; i++) {
+    if (i === 40) {
+      end -= 6000;
+      await file.truncate(end);
+    }
+    const length = i === 30 ? 5 << 20 : LENGTHS[random.below(LENGTHS.length)];
+    const bytes = SOURCE.subarray(end, end + length);
+    if (random.below(2) === 0) file.writeSync(end, bytes);
+    else await file.write(end, bytes);
+    end += length;
+  }
+  await file.datasync();
+  await file.close();
+  const found = fs.readFileSync(path);
+  expect(found.subarray(0, end).equals(SOURCE.subarray(0, end))).toBe(true);
+  expect(found.length - end).toBeLessThan(4096);
+  expect(found.subarray(end).every((byte) => byte === 0)).toBe(true);
+  return file;
+}
+
+test("appends of any length are in the file, followed by zeros", async () => {
+  await appendAndCompare("real", (path) => new NodeDisk().openDirect(path));
+  expect((await appendAndCompare("strict", openStrict)).isDirect).toBe(true);
+});
+
+test.each([0, 1, 2, 3, 31])(
+  "a file system that takes direct write %i no more gets it through the cache",
+  async (refused) => {
+    const file = await appendAndCompare(`refused-${refused}`, (path) => openStrict(path, refused));
+    expect(file.isDirect).toBe(false);
+  },
+);
+
+test("any other failure is that of the write", async () => {
+  const path = join(directory, "failing");
+  fs.writeFileSync(path, "");
+  const [first, second] = [openStrict(path, 0, "EIO"), openStrict(path, 0, "ENOSPC")];
+  expect(() => first.writeSync(0, SOURCE)).toThrow("EIO");
+  await expect(second.write(0, SOURCE)).rejects.toMatchObject({ code: "ENOSPC" });
+  await Promise.all([first.close(), second.close()]);
+});

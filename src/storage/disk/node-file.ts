@@ -1,0 +1,113 @@
+// An open file of the real disk. Writes are positional and retried until all bytes are taken; a short read means the end of the file and
+// nothing else.
+
+import * as fs from "node:fs";
+import { promisify } from "node:util";
+import { DiskError, type DiskFile, errorCode } from "#base";
+
+const read = promisify(fs.read);
+const write = promisify(fs.write);
+const fdatasync = promisify(fs.fdatasync);
+const fsync = promisify(fs.fsync);
+const ftruncate = promisify(fs.ftruncate);
+const fstat = promisify(fs.fstat);
+const close = promisify(fs.close);
+
+export class NodeFile implements DiskFile {
+  constructor(
+    readonly path: string,
+    private readonly fd: number,
+  ) {}
+
+  get descriptor(): number {
+    return this.fd;
+  }
+
+  readSync(position: number, target: Uint8Array, at: number, length: number): number {
+    try {
+      let done = 0;
+      while (done < length) {
+        const count = fs.readSync(this.fd, target, at + done, length - done, position + done);
+        if (count === 0) break;
+        done += count;
+      }
+      return done;
+    } catch (error) {
+      throw diskError(error, "read", this.path);
+    }
+  }
+
+  async read(position: number, length: number, memory?: Uint8Array): Promise<Uint8Array> {
+    const buffer = memory?.subarray(0, length) ?? Buffer.allocUnsafeSlow(length);
+    for (let filled = 0; filled < buffer.length; ) {
+      const reading = read(this.fd, buffer, filled, buffer.length - filled, position + filled);
+      const { bytesRead } = await settle("read", this.path, reading);
+      if (bytesRead === 0) return buffer.subarray(0, filled);
+      filled += bytesRead;
+    }
+    return buffer;
+  }
+
+  async write(position: number, bytes: Uint8Array): Promise<void> {
+    for (let written = 0; written < bytes.length; ) {
+      const writing = write(this.fd, bytes, written, bytes.length - written, position + written);
+      const { bytesWritten } = await settle("write", this.path, writing);
+      if (bytesWritten === 0) throw new DiskError("ENOSPC", "write", this.path);
+      written += bytesWritten;
+    }
+  }
+
+  writeSync(position: number, bytes: Uint8Array): void {
+    try {
+      for (let written = 0; written < bytes.length; ) {
+        const count = fs.writeSync(this.fd, bytes, written, bytes.length - written, position + written);
+        if (count === 0) throw new DiskError("ENOSPC", "write", this.path);
+        written += count;
+      }
+    } catch (error) {
+      throw diskError(error, "write", this.path);
+    }
+  }
+
+  datasync(): Promise<void> {
+    return settle("datasync", this.path, fdatasync(this.fd));
+  }
+
+  datasyncSync(): void {
+    try {
+      fs.fdatasyncSync(this.fd);
+    } catch (error) {
+      throw diskError(error, "datasync", this.path);
+    }
+  }
+
+  sync(): Promise<void> {
+    return settle("sync", this.path, fsync(this.fd));
+  }
+
+  truncate(size: number): Promise<void> {
+    return settle("truncate", this.path, ftruncate(this.fd, size));
+  }
+
+  async size(): Promise<number> {
+    return (await settle("stat", this.path, fstat(this.fd))).size;
+  }
+
+  close(): Promise<void> {
+    return settle("close", this.path, close(this.fd));
+  }
+}
+
+export async function settle<T>(operation: string, path: string, work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    throw diskError(error, operation, path);
+  }
+}
+
+export function diskError(error: unknown, operation: string, path: string): DiskError {
+  return error instanceof DiskError
+    ? error
+    : new DiskError(errorCode(error) ?? "EIO", operation, path, error);
+}
