@@ -21,7 +21,7 @@ export const LEASE_BODY_BYTES_MAX = 64 * KIB;
 /** Bytes that may wait in the socket of one stream. More is dropped and the member reported as unreachable. */
 export const STREAM_BACKLOG_BYTES_MAX = 64 * MIB;
 /** The buffer in which a stream gathers its next write is given back after a write above this size. */
-export const STREAM_BUFFER_BYTES_KEPT = 256 * KIB;
+export const STREAM_BUFFER_BYTES_KEPT = 2 * MIB;
 /** Messages that wait to be posted to one member, and how many are posted at a time. */
 export const POST_QUEUE_MAX = 64;
 export const POSTS_IN_FLIGHT_MAX = 4;

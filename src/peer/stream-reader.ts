@@ -135,8 +135,9 @@ export class StreamReader {
     request.on("response", (response) => {
       if (this.request === request) this.onStatus(response.statusCode ?? 0);
       response.on("data", (chunk: Buffer) => {
-        // Copies: a chunk keeps all 64 KiB that the socket has read into, and raft keeps entries for a long time.
-        if (this.request === request) this.onBody(copyBytes(chunk));
+        // Raft keeps entries for a long time, and a short chunk may keep all 64 KiB that the socket has read into.
+        const isShort = 2 * chunk.length < chunk.buffer.byteLength;
+        if (this.request === request) this.onBody(isShort ? copyBytes(chunk) : chunk);
       });
       response.on("end", end);
       response.on("error", end);

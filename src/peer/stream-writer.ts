@@ -19,6 +19,8 @@ const LF = 10;
 
 export class StreamWriter {
   private out = emptyChunk();
+  /** The buffer of an earlier write, which the socket is done with. */
+  private spare: WireWriter | undefined;
 
   /**
    * @param socket of an answer whose head has been written, with `Transfer-Encoding: chunked`
@@ -54,11 +56,13 @@ export class StreamWriter {
     out.byte(CR);
     out.byte(LF);
     this.statistics.sentBytes += size;
-    socket.write(out.view());
-    // What the kernel has taken may be written over. Otherwise the socket keeps the buffer.
-    if (socket.writableLength === 0 && out.buf.length <= STREAM_BUFFER_BYTES_KEPT)
+    this.out = this.spare ?? emptyChunk();
+    this.spare = undefined;
+    // The socket keeps the buffer until it calls back, which over TLS is never within this turn.
+    socket.write(out.view(), () => {
       out.length = CHUNK_HEAD_BYTES;
-    else this.out = emptyChunk();
+      if (out.buf.length <= STREAM_BUFFER_BYTES_KEPT) this.spare = out;
+    });
   }
 
   /** Ends the answer, which the other member takes for a clean end of the stream. */

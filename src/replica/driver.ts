@@ -34,6 +34,7 @@ import {
   SYNC_BESIDE_ENTRIES,
 } from "./limits.js";
 import type { LogSnapshots } from "./log-snapshots.js";
+import { Notices } from "./notices.js";
 import type { Links, ReplicaObserver } from "./ports.js";
 import type { Proposals } from "./proposals.js";
 import type { LinearizableReads } from "./reads.js";
@@ -71,6 +72,7 @@ export interface DriverHost {
 
 export class RaftDriver {
   readonly syncPolicy: SyncPolicy;
+  readonly notices: Notices;
   /** Any process can send bytes to a peer port. */
   private readonly refusals: LimitedLog;
   /** Proposals of other members that wait as those of this one do, and since when. */
@@ -93,11 +95,13 @@ export class RaftDriver {
     private readonly environment: Pick<Environment, "bounds" | "clock" | "config" | "failure" | "logger">,
   ) {
     this.refusals = new LimitedLog(environment.logger, environment.clock);
+    this.notices = new Notices(host.links, environment.clock);
     this.syncPolicy = new SyncPolicy(environment.bounds?.mainThreadSync !== false);
   }
 
   stop(): void {
     this.stopped = true;
+    this.notices.stop();
   }
 
   /** After `stop`: waits for the log write or snapshot install under way. */
@@ -174,6 +178,7 @@ export class RaftDriver {
 
   private step(message: RaftMessage): void {
     const result = this.node.step(message);
+    if (message.type === MessageType.Prop) this.notices.onProposed(message.from, this.node.last.index);
     if (result === StepResult.Ok) return;
     this.refusals.warn("failed to process Raft message", () => ({
       "remote-peer-id": message.from.toString(16),
@@ -278,9 +283,9 @@ export class RaftDriver {
   }
 
   private sendAll(messages: readonly RaftMessage[]): void {
-    if (!messages.some(isSnapshot)) return this.host.links.send(messages);
+    if (!messages.some(isSnapshot)) return this.notices.send(messages);
     for (const message of messages) if (isSnapshot(message)) this.host.sendSnapshot(message);
-    this.host.links.send(messages.filter((message) => !isSnapshot(message)));
+    this.notices.send(messages.filter((message) => !isSnapshot(message)));
   }
 
   private fail(error: unknown): void {

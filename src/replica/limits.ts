@@ -37,6 +37,8 @@ export const QUICK_SYNC_MS = 1;
 export const SYNC_BESIDE_ENTRIES = 128;
 /** Committed entries that are applied before what they answer leaves: clients go on while the rest is applied. */
 export const ANSWERED_TOGETHER = 128;
+/** How long a message without news waits for one that takes its place (notices.ts). */
+export const NOTICE_WAIT_MS = 5;
 /** Interval for timeouts, expired leases and progress notices. */
 export const TICK_MS = 100;
 /** Time between two commits of the backend, unless configured. */

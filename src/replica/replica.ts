@@ -380,6 +380,8 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
   }
 
   setConfState(confState: ConfState): void {
+    // The change may end the link to a member, or this member.
+    this.driver.notices.release();
     const { leader } = this.node;
     // The others hear a removed leader no more.
     if (isVoter(this.confState, leader) && !isVoter(confState, leader)) this.onGone(leader);
