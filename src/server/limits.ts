@@ -11,7 +11,7 @@ export const LATE_MESSAGES_MAX = 1000;
 /** A request limit above this gets a warning at start: large requests make every member slow. */
 export const RECOMMENDED_REQUEST_BYTES_MAX = 10 * 1024 * 1024;
 /** A quota above this gets a warning at start. */
-export const RECOMMENDED_QUOTA_BYTES_MAX = 8 * 1024 * 1024 * 1024;
+export const RECOMMENDED_QUOTA_BYTES_MAX = 32 * 1024 * 1024 * 1024;
 
 /** A range of up to this many keys is answered without a pause; a longer one yields to other requests. */
 export const RANGE_SLICE_KEYS = 2000;

@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { type FileHandle, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { errorCode } from "#base";
+import { errorCode, UNSYNCED_BYTES_MAX } from "#base";
 import type { DatabaseImage, MemberId } from "#proto";
 import { NodeDisk, WorkerHost, workerFile } from "#storage";
 import { type Backup, backupName, contentOf, listBackups, STOPPING } from "./backup-files.js";
@@ -48,9 +48,14 @@ export class BackupFolder {
     const file = await open(partial, "w+", 0o600);
     try {
       if (await this.isTaken()) return undefined;
+      let unsynced = 0;
       for await (const piece of contentOf(image)) {
         if (isStopped()) throw new Error(STOPPING);
         await file.appendFile(piece);
+        unsynced += piece.length;
+        if (unsynced < UNSYNCED_BYTES_MAX) continue;
+        await file.datasync();
+        unsynced = 0;
       }
       await file.sync();
       await verify(file, image.size, isStopped);

@@ -30,7 +30,7 @@ import {
   answerAfter,
   decodeMessage,
   failWith,
-  type SharingCall,
+  type StreamCall,
   type UnaryCall,
   type Unauthorized,
 } from "./call.js";
@@ -167,7 +167,7 @@ export class MaintenanceService {
     });
   }
 
-  snapshot(call: SharingCall, message: Uint8Array): CallObserver {
+  snapshot(call: StreamCall, message: Uint8Array): CallObserver {
     decodeMessage(rpcpb.SnapshotRequestSchema, message);
     const session = new SnapshotSession(call, this.sending);
     this.addSnapshot(session);

@@ -9,13 +9,13 @@ import { type CallObserver, NODE_CLOCK } from "#rpc";
 import { MemoryDisk } from "#storage";
 import { SNAPSHOTS_AT_ONCE } from "../limits.js";
 import { Life } from "../testkit.js";
-import type { SharingCall } from "./call.js";
+import type { StreamCall } from "./call.js";
 import { SnapshotSession, sendImage } from "./snapshot.js";
 
 const IMAGE = Buffer.from(Array.from({ length: 300_000 }, (_, i) => (i * 7) % 251));
 
 /** A client that has room for so many messages at a time, and reads when it is told to. */
-class Reader implements SharingCall {
+class Reader implements StreamCall {
   readonly cancelled = false;
   readonly session: SnapshotSession;
   readonly blobs: Uint8Array[] = [];
@@ -29,12 +29,8 @@ class Reader implements SharingCall {
   }
 
   send(message: Uint8Array): boolean {
-    this.blobs.push(fromBinary(rpcpb.SnapshotResponseSchema, message.slice()).blob);
+    this.blobs.push(fromBinary(rpcpb.SnapshotResponseSchema, new Uint8Array(message)).blob);
     return --this.room > 0;
-  }
-
-  sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean {
-    return this.send(Buffer.concat([head.subarray(start, end), body]));
   }
 
   read(): void {

@@ -3,36 +3,29 @@
 // one snapshot after the other, though they have asked for all.
 
 import { createHash } from "node:crypto";
-import { type Clock, concatBytes, EMPTY_BYTES, endOf, type Lane, sleep, type Task, WireWriter } from "#base";
+import { type Clock, endOf, type Lane, sleep, type Task, WireWriter } from "#base";
 import type { DatabaseImage, StatusCode } from "#proto";
 import type { CallObserver } from "#rpc";
 import { SNAPSHOT_BLOB_BYTES, SNAPSHOT_PATIENCE_MS, SNAPSHOT_PAUSE_MS } from "../limits.js";
-import type { SharingCall } from "./call.js";
+import type { StreamCall } from "./call.js";
 
-/** One SnapshotResponse: its blob is what ends it, so that it need not be copied. */
-interface BlobMessage {
-  readonly head: Uint8Array;
-  readonly blob: Uint8Array;
-}
-
-/** Consecutive messages with `bytes` in blobs.
+/** Consecutive SnapshotResponses with `bytes` in blobs, as views of `out`.
  *  @param after bytes that follow them in the image
  *  @param version of the storage, for every message; empty if it is not known */
-function messagesOf(bytes: Uint8Array, after: number, version: string): BlobMessage[] {
-  const messages: BlobMessage[] = [];
+function messagesOf(bytes: Uint8Array, after: number, version: string, out: WireWriter): Uint8Array[] {
+  const ends = [0];
+  out.reset();
   for (let at = 0; at < bytes.length; at += SNAPSHOT_BLOB_BYTES) {
     const blob = bytes.subarray(at, at + SNAPSHOT_BLOB_BYTES);
-    const out = new WireWriter(64);
     out.int64Field(0x10, after + bytes.length - at - blob.length);
     if (version !== "") {
       out.byte(0x22);
       out.string(version);
     }
-    out.byte(0x1a);
-    out.varint(blob.length);
-    messages.push({ head: out.view(), blob });
+    out.bytesField(0x1a, blob);
+    ends.push(out.length);
   }
-  return messages;
+  return ends.slice(1).map((end, i) => out.buf.subarray(ends[i], end));
 }
 
 export class SnapshotSession implements CallObserver, Task {
@@ -43,14 +36,14 @@ export class SnapshotSession implements CallObserver, Task {
   isBusy = false;
   /** Resolves when there is room behind them. */
   done = Promise.resolve();
-  private messages: readonly BlobMessage[] = [];
+  private messages: readonly Uint8Array[] = [];
   private sent = 0;
   private isLast = false;
   private onDone = (): void => {};
 
   /** @param lane shared by all sessions; it counts blobs */
   constructor(
-    private readonly call: SharingCall,
+    private readonly call: StreamCall,
     private readonly lane: Lane,
   ) {}
 
@@ -64,7 +57,7 @@ export class SnapshotSession implements CallObserver, Task {
   }
 
   /** Sends the messages of the next `bytes`. @param isLast whether the call ends with them */
-  send(messages: readonly BlobMessage[], bytes: number, isLast: boolean): void {
+  send(messages: readonly Uint8Array[], bytes: number, isLast: boolean): void {
     this.position += bytes;
     this.isBusy = true;
     this.messages = messages;
@@ -80,8 +73,7 @@ export class SnapshotSession implements CallObserver, Task {
     const { call, messages } = this;
     const end = Math.min(messages.length, this.sent + blobs);
     while (this.sent < end && !this.cancelled) {
-      const { head, blob } = messages[this.sent++];
-      if (!call.sendWithBody(head, 0, head.length, blob) && !this.isLast) return false;
+      if (!call.send(messages[this.sent++]) && !this.isLast) return false;
     }
     if (this.sent < messages.length && !this.cancelled) return true;
     this.isBusy = false;
@@ -128,25 +120,28 @@ async function sendOnce(
 ): Promise<void> {
   const sum = createHash("sha256");
   let at = 0;
+  // Used again for each chunk: with new memory a third of the work was to fault it in and to collect it.
+  let out = new WireWriter();
   /** Sends `bytes`, which begin `at` this place, to the sessions that have all before them. It waits for the quickest as long as that
    *  takes, and for the others until `SNAPSHOT_PATIENCE_MS` have passed. */
   const send = async (bytes: Uint8Array, isLast: boolean): Promise<void> => {
     const end = at + bytes.length;
-    const after = isLast ? 0 : image.size - end;
-    const places = new Map<number, BlobMessage[]>();
-    const sent: Promise<void>[] = [];
-    for (const session of sessions) {
-      const { position, isBusy, cancelled } = session;
-      if (isBusy || cancelled || position < at || position >= end) continue;
-      const messages = places.get(position) ?? messagesOf(bytes.subarray(position - at), after, version);
-      places.set(position, messages);
-      session.send(messages, end - position, isLast);
-      sent.push(session.done);
-    }
+    const takers = sessions.filter(
+      ({ position, isBusy, cancelled }) => !isBusy && !cancelled && position >= at && position < end,
+    );
+    const start = at;
     at = end;
-    if (sent.length === 0) return;
+    if (takers.length === 0) return;
+    const messages = messagesOf(bytes, isLast ? 0 : image.size - end, version, out);
+    for (const session of takers) {
+      const { position } = session;
+      session.send(messages.slice((position - start) / SNAPSHOT_BLOB_BYTES), end - position, isLast);
+    }
+    const sent = takers.map(({ done }) => done);
     await Promise.race(sent);
     await endOf(Promise.all(sent), clock, SNAPSHOT_PATIENCE_MS);
+    // One that is left behind keeps its messages.
+    if (takers.some(({ isBusy }) => isBusy)) out = new WireWriter();
   };
   for await (const chunk of wholeBlobs(image.chunks)) {
     sum.update(chunk);
@@ -158,14 +153,15 @@ async function sendOnce(
 }
 
 /** The same bytes in chunks that are cut into blobs without a rest, but for the last: clients may count on equal blobs, as etcd sends. The
- *  bytes of each chunk are its own, and never change. */
+ *  next chunk takes the memory of the one before. */
 async function* wholeBlobs(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let rest = EMPTY_BYTES;
+  const held = new WireWriter();
   for await (const chunk of chunks) {
-    const bytes = concatBytes([rest, chunk]);
-    const end = bytes.length - (bytes.length % SNAPSHOT_BLOB_BYTES);
-    if (end > 0) yield bytes.subarray(0, end);
-    rest = bytes.subarray(end);
+    held.raw(chunk);
+    const end = held.length - (held.length % SNAPSHOT_BLOB_BYTES);
+    if (end > 0) yield held.buf.subarray(0, end);
+    held.buf.copyWithin(0, end, held.length);
+    held.length -= end;
   }
-  if (rest.length > 0) yield rest;
+  if (held.length > 0) yield held.view();
 }
