@@ -1,7 +1,17 @@
 // Waits for a calm disk. After gigabytes have been written, or freed, a virtual disk may go on stalling syncs for a minute,
 // which program asks for them; what is measured meanwhile says nothing of the program.
 
-import { closeSync, fdatasyncSync, fsyncSync, openSync, rmSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fdatasyncSync,
+  fsyncSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -39,4 +49,14 @@ export async function calmDisk(folder) {
     closeSync(file);
     rmSync(path, { force: true });
   }
+}
+
+const SECTOR_BYTES = 512;
+
+/** Bytes that the device under `folder` has written, for all programs; NaN for a file system without one device. */
+export function bytesWritten(folder) {
+  const { dev } = statSync(folder);
+  const path = `/sys/dev/block/${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}/stat`;
+  if (!existsSync(path)) return Number.NaN;
+  return Number(readFileSync(path, "utf8").trim().split(/\s+/)[6]) * SECTOR_BYTES;
 }

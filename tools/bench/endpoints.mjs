@@ -12,7 +12,8 @@ import { findField, RANGE, rangeRequest, STATUS } from "./messages.mjs";
 
 const CLOCK_TICKS = Number(execFileSync("getconf", ["CLK_TCK"], { encoding: "utf8" }));
 const QUOTA_BYTES = 8 * 1024 ** 3;
-const START_TIMEOUT_MS = 120_000;
+/** A start may have to read a database of 30 GB. */
+const START_TIMEOUT_MS = 1_200_000;
 const STOP_TIMEOUT_MS = 60_000;
 const LOG_LINES_SHOWN = 15;
 const PROBE = rangeRequest(Buffer.from("bench-probe"));
@@ -157,6 +158,12 @@ export class Endpoint {
   /** Chooses ports and a folder for a new member and starts it. */
   async create(folder, ports) {
     if (!this.owned) return;
+    await this.place(folder, ports);
+    await this.start();
+  }
+
+  /** The same without the start. @param {string} name in its cluster */
+  async place(folder, ports, name = "bench") {
     const peer = await ports.take();
     this.port = await ports.take();
     this.tlsPort = 0;
@@ -164,24 +171,23 @@ export class Endpoint {
     this.logFile = join(folder, `${this.name}.log`);
     const clientUrl = `http://127.0.0.1:${this.port}`;
     const peerUrl = `http://127.0.0.1:${peer}`;
+    this.peerUrl = peerUrl;
     this.dataDir = join(folder, `${this.name}.etcd`);
     this.flags = [
-      "--name=bench",
+      `--name=${name}`,
       `--data-dir=${this.dataDir}`,
       `--listen-client-urls=${clientUrl}`,
       `--advertise-client-urls=${clientUrl}`,
       `--listen-peer-urls=${peerUrl}`,
       `--initial-advertise-peer-urls=${peerUrl}`,
-      `--initial-cluster=bench=${peerUrl}`,
+      `--initial-cluster=${name}=${peerUrl}`,
       `--quota-backend-bytes=${QUOTA_BYTES}`,
     ];
-    await this.start();
   }
 
-  /** Starts the process on its data. Resolves with the milliseconds from exec to the first answered get. */
-  async start() {
+  /** Starts the process on its data. */
+  spawn() {
     const log = openSync(this.logFile, "a");
-    const began = performance.now();
     const child = spawn(this.command[0], [...this.command.slice(1), ...this.flags], {
       stdio: ["ignore", log, log],
     });
@@ -191,6 +197,12 @@ export class Endpoint {
     child.once("exit", () => {
       this.child = undefined;
     });
+  }
+
+  /** The same. Resolves with the milliseconds from exec to the first answered get. */
+  async start() {
+    const began = performance.now();
+    this.spawn();
     while (!(await this.answers())) {
       if (this.child === undefined)
         throw new Error(`${this.name} has exited; its log ends\n${this.logEnd()}`);
@@ -219,12 +231,12 @@ export class Endpoint {
   }
 
   /** Ends the process and waits for it. */
-  async stop() {
+  async stop(signal = "SIGTERM") {
     const { child } = this;
     if (child === undefined) return;
     const gone = new Promise((resolve) => child.once("exit", resolve));
     child.kill("SIGCONT");
-    child.kill("SIGTERM");
+    child.kill(signal);
     const timer = setTimeout(() => child.kill("SIGKILL"), STOP_TIMEOUT_MS);
     await gone;
     clearTimeout(timer);

@@ -41,8 +41,8 @@ export function interleaved(i, count) {
 }
 
 /** A put of that key with a value that differs from round to round. */
-export function numberedPut(number, round) {
-  return putRequest(numberedKey(number), Buffer.alloc(VALUE_BYTES, `${round}-${number}-`));
+export function numberedPut(number, round, valueBytes = VALUE_BYTES) {
+  return putRequest(numberedKey(number), Buffer.alloc(valueBytes, `${round}-${number}-`));
 }
 
 /** Sends the puts that `request(i)` makes for i below `count`, as fast as they are answered with this many in flight.

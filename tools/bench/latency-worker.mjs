@@ -7,11 +7,13 @@ import { dial } from "./http2.mjs";
 import { numberedPut, shuffled } from "./keys.mjs";
 import { PUT } from "./messages.mjs";
 
-const { host, port, perSecond, keys } = workerData;
+const { host, port, perSecond, keys, valueBytes } = workerData;
 const WARM_UP = 100;
 const client = await dial(host, port);
 const interval = 1000 / perSecond;
 let latencies = [];
+/** Why puts have failed. */
+let failures = [];
 let latenessMs = 0;
 let sent = 0;
 let outstanding = 0;
@@ -20,13 +22,13 @@ let round = 1;
 let timer;
 
 function put() {
-  const request = numberedPut(shuffled(sent++ % keys, keys), `p${round}`);
+  const request = numberedPut(shuffled(sent++ % keys, keys), `p${round}`, valueBytes);
   const began = performance.now();
   outstanding++;
   client.call(PUT, request, {
     onMessage() {},
     onEnd(error) {
-      if (error !== undefined) throw error;
+      if (error !== undefined) failures.push(error.message);
       latencies.push(performance.now() - began);
       outstanding--;
       if (!running && outstanding === 0) report();
@@ -43,18 +45,19 @@ function run() {
       put();
       due += interval;
     }
-    timer = setTimeout(tick, due - performance.now());
+    timer = setTimeout(tick, Math.max(0, due - performance.now()));
   };
   tick();
 }
 
 function report() {
-  parentPort.postMessage({ latencies, latenessMs });
+  parentPort.postMessage({ latencies, latenessMs, failures });
 }
 
 parentPort.on("message", (order) => {
   if (order === "start") {
     latencies = [];
+    failures = [];
     latenessMs = 0;
     running = true;
     round++;
@@ -69,5 +72,6 @@ parentPort.on("message", (order) => {
   }
 });
 
-for (let i = 0; i < WARM_UP; i++) await client.unary(PUT, numberedPut(shuffled(i % keys, keys), "warm"));
+for (let i = 0; i < WARM_UP; i++)
+  await client.unary(PUT, numberedPut(shuffled(i % keys, keys), "warm", valueBytes));
 parentPort.postMessage("ready");

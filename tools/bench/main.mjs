@@ -15,6 +15,7 @@ import { measureCold } from "./cold.mjs";
 import { calmDisk } from "./disk.mjs";
 import { Endpoint, Pair, Ports } from "./endpoints.mjs";
 import { measureKubernetes } from "./kubernetes.mjs";
+import { measureLarge } from "./large.mjs";
 import { measureLists } from "./lists.mjs";
 import { measureLoad } from "./load.mjs";
 import { Members } from "./members.mjs";
@@ -29,12 +30,13 @@ import { measureWatch } from "./watch.mjs";
 const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,cold,kubernetes; clients includes queue
-                        (default: all)
+                        catch-up,cold,kubernetes,large; clients includes queue
+                        (default: all but large, which needs 70 GB of disk)
   --quick               small sizes: to see that it works, not to learn figures
   --rounds N            rounds of each load (default 5)
   --scale-keys N        keys of the scale and restarts sections (default 1000000)
   --revisions N         revisions added before the compaction (default half of the keys)
+  --objects N           objects of 15 KB in the large section (default 1000000)
   --name NAME           name of the result (default: bench and the time)
   --json FILE           where the result goes (default bench-results/NAME.json)
   --markdown FILE       also write the main figures, and each missed target, into the table at the end of FILE
@@ -86,6 +88,7 @@ const SECTIONS = {
   "catch-up": measureCatchUp,
   cold: measureCold,
   kubernetes: measureKubernetes,
+  large: measureLarge,
 };
 /** Sections that compare clusters of three. */
 const OF_CLUSTERS = ["cluster", "catch-up"];
@@ -101,6 +104,7 @@ function options() {
       rounds: string,
       "scale-keys": string,
       revisions: string,
+      objects: string,
       name: string,
       json: string,
       markdown: string,
@@ -114,7 +118,7 @@ function options() {
       help: { type: "boolean", short: "h", default: false },
     },
   });
-  const names = values.only?.split(",") ?? Object.keys(SECTIONS);
+  const names = values.only?.split(",") ?? Object.keys(SECTIONS).filter((name) => name !== "large");
   for (const name of names) if (!(name in SECTIONS)) throw new Error(`no section "${name}"\n\n${USAGE}`);
   const sections = [...new Set(names.flatMap((name) => (name === "clients" ? [name, "queue"] : [name])))];
   const keys = count(values["scale-keys"], values.quick ? 20_000 : 1_000_000);
@@ -127,6 +131,7 @@ function options() {
       rounds: count(values.rounds, values.quick ? 2 : 5),
       keys,
       revisions: count(values.revisions, keys / 2),
+      objects: count(values.objects, values.quick ? 10_000 : 1_000_000),
     },
     json: values.json ?? join("bench-results", `${name}.json`),
   };

@@ -3,10 +3,8 @@
 // Everything is measured in rounds, and a figure is the median of its rounds: a virtual disk stalls now and then for a tenth
 // of a second without any load, and what happens to fall into such a moment says nothing of the program.
 
-import { once } from "node:events";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Worker } from "node:worker_threads";
 import { calmDisk } from "./disk.mjs";
 import { numberedPut, putMany, shuffled } from "./keys.mjs";
 import {
@@ -18,10 +16,10 @@ import {
   rangeRequest,
   SNAPSHOT,
 } from "./messages.mjs";
+import { Prober, PUTS_PER_SECOND } from "./prober.mjs";
 import { median, percentile } from "./report.mjs";
 import { atMost, BUSY_P99_FACTOR_MAX, NO_WORSE, STALL_MS_MAX } from "./targets.mjs";
 
-const PUTS_PER_SECOND = 200;
 /** A p99 needs this many puts during the operation; a short operation is repeated. */
 const BUSY_SAMPLES_MIN = 400;
 const BUSY_REPEATS_MAX = 5;
@@ -71,7 +69,8 @@ async function putsDuring(endpoint, keys, operation) {
   const times = (await operation(client)) ?? 1;
   const tookMs = (performance.now() - began) / times;
   await sleep(AFTERMATH_MS);
-  const { latencies, latenessMs } = await prober.stop();
+  const { latencies, latenessMs, failures } = await prober.stop();
+  if (failures.length > 0) throw new Error(`${endpoint.name}: ${failures[0]}`);
   client.close();
   const sorted = latencies.sort((a, b) => a - b);
   return {
@@ -84,16 +83,16 @@ async function putsDuring(endpoint, keys, operation) {
   };
 }
 
-async function compact(client) {
+export async function compact(client) {
   const revision = headerRevision(await client.unary(RANGE, rangeRequest(Buffer.from("bench-probe"))));
   await client.unary(COMPACT, compactionRequest(revision));
 }
 
-async function defragment(client) {
+export async function defragment(client) {
   await client.unary(DEFRAGMENT, Buffer.alloc(0));
 }
 
-function snapshot(client) {
+export function snapshot(client) {
   return client.drain(SNAPSHOT, Buffer.alloc(0));
 }
 
@@ -144,27 +143,4 @@ function twiceQuiet(quietP99) {
     text: `<= ${BUSY_P99_FACTOR_MAX}x quiet (${limit.toFixed(2)} ms)`,
     met: ({ ours }) => ours <= limit,
   };
-}
-
-/** The thread that puts at a steady rate. */
-class Prober {
-  constructor(worker) {
-    this.worker = worker;
-  }
-
-  static async start({ host, port }, keys) {
-    const workerData = { host, port, perSecond: PUTS_PER_SECOND, keys };
-    const worker = new Worker(new URL("./latency-worker.mjs", import.meta.url), { workerData });
-    await once(worker, "message");
-    worker.postMessage("start");
-    return new Prober(worker);
-  }
-
-  async stop() {
-    this.worker.postMessage("stop");
-    const [result] = await once(this.worker, "message");
-    this.worker.postMessage("close");
-    await once(this.worker, "exit");
-    return result;
-  }
 }

@@ -40,10 +40,11 @@ export function putRequest(key, value) {
   return Buffer.concat([bytesField(1, key), bytesField(2, value)]);
 }
 
-export function rangeRequest(key, { end = EMPTY, countOnly = false } = {}) {
+export function rangeRequest(key, { end = EMPTY, limit = 0, countOnly = false } = {}) {
   return Buffer.concat([
     bytesField(1, key),
     end.length === 0 ? EMPTY : bytesField(2, end),
+    numberField(3, limit),
     numberField(9, countOnly ? 1 : 0),
   ]);
 }

@@ -18,6 +18,7 @@ import { dirname } from "node:path";
  * @property {string} target in words; empty when the figure is only reported
  * @property {"PASS" | "FAIL" | ""} verdict
  * @property {string} note
+ * @property {boolean} isShown in documents, whatever its verdict
  * @property {object} [raw] what the figure was made from
  */
 
@@ -53,7 +54,7 @@ export class Report {
   }
 
   /** Adds a row. `target` is one of targets.mjs; its verdict is about ours alone. */
-  add({ name, unit, better = "higher", ours, other = Number.NaN, target, note = "", raw }) {
+  add({ name, unit, better = "higher", ours, other = Number.NaN, target, note = "", raw, isShown = false }) {
     const ratio = better === "higher" ? ours / other : other / ours;
     const figure = {
       section: this.section,
@@ -67,6 +68,7 @@ export class Report {
       verdict: "",
       note,
       raw,
+      isShown,
     };
     if (target !== undefined) {
       figure.target = target.text;
@@ -136,7 +138,8 @@ export class Report {
 }
 
 /** Documents show rates, memory and starts that have a target, and every missed target. The JSON file has all figures. */
-function isOnPage({ name, better, target, verdict }) {
+function isOnPage({ name, better, target, verdict, isShown }) {
+  if (isShown) return true;
   if (target === "") return false;
   return verdict === "FAIL" || better === "higher" || /start(,| to )|memory after loading|latency/.test(name);
 }
