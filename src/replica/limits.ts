@@ -26,6 +26,13 @@ export const CATCHUP_LOG_BYTES = 16 * 1024 * 1024;
  *  limit it gets another image. */
 export const LAGGING_ENTRIES_MAX = 1_000_000;
 export const LAGGING_LOG_BYTES = 256 * 1024 * 1024;
+/** With a database of this size, entries for members that lag or are down go to a file instead (spilled-log.ts). It may take this share of the
+ *  database's size, while the disk has this much free. */
+export const SPILL_FROM_BYTES = 1024 * 1024 * 1024;
+export const SPILL_SHARE_MAX = 1 / 4;
+export const SPILL_FREE_BYTES_MIN = 1024 * 1024 * 1024;
+/** Entries on their way to one member. A member that catches up gets no more at once: its stream would drop them, and the leader pause to send them. */
+export const INFLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** Pause between two rounds of deleting old snapshots and log segments. */
 export const PURGE_INTERVAL_MS = 30_000;
 

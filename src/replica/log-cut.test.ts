@@ -1,7 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { Entry, EntryType } from "#proto";
+import { EMPTY_BYTES, SILENT } from "#base";
+import { ConfState, Entry, EntryType } from "#proto";
 import { type MemberStatus, MemoryLogStorage, ProgressState } from "#raft";
-import { cutIndex, neededBehind } from "./log-snapshots.js";
+import { ManualClock, until } from "#testing";
+import { FaultyDisk } from "../sim/disk/faulty-disk.js";
+import { PURGE_INTERVAL_MS, SPILL_FROM_BYTES } from "./limits.js";
+import { cutIndex, LogSnapshots, neededBehind } from "./log-snapshots.js";
+import { SpilledLog } from "./spilled-log.js";
 
 const CATCHUP_ENTRIES = 10;
 
@@ -46,5 +51,61 @@ describe("what connected members need", () => {
     expect(needed(2)).toBe(70);
     expect(needed(2, 3)).toBe(50);
     expect(needed(2, 3, 4)).toBe(20);
+  });
+});
+
+describe("a member that answers nothing while it installs an image", () => {
+  /** A leader with 100 entries, of which the member has 50, after a log snapshot. */
+  async function afterCut(databaseBytes: number, freeBytes = Number.POSITIVE_INFINITY) {
+    const disk = new FaultyDisk();
+    disk.space = freeBytes;
+    const clock = new ManualClock();
+    const spilled = new SpilledLog(storageOf(100), disk, "/entries", SILENT);
+    const members = [member(2, ProgressState.Snapshot, 0, 51)];
+    const nothing = async () => {};
+    let isCut = false;
+    const origin = {
+      disk,
+      backend: { sizeInUse: () => databaseBytes },
+      snapshotter: { directory: "/", save: nothing, removeOrphanDatabases: nothing },
+      wal: { saveSnapshot: nothing, releaseTo: () => (isCut = true) },
+      statistics: { snapSave: { observe: () => {} } },
+    };
+    const log = {
+      committer: { appliedIndex: 100, commit: nothing },
+      confState: new ConfState(),
+      node: { status: () => ({ id: 1n, members }) },
+      links: { reaches: () => false },
+    };
+    const environment = {
+      clock,
+      logger: SILENT,
+      config: { snapshotCount: 10, snapshotCatchupEntries: CATCHUP_ENTRIES },
+    };
+    const state = { snapshotData: () => EMPTY_BYTES };
+    const snapshots = new LogSnapshots(origin as never, state, spilled, log as never, environment as never);
+    snapshots.start();
+    snapshots.onApplied([]);
+    await until(() => isCut);
+    return { clock, disk, members, spilled };
+  }
+
+  test("finds the entries behind a large one, until it has them", async () => {
+    const { clock, disk, members, spilled } = await afterCut(SPILL_FROM_BYTES);
+    clock.advance(PURGE_INTERVAL_MS);
+    expect([spilled.firstIndex(), spilled.memory.firstIndex()]).toEqual([51, 91]);
+    members[0] = member(2, ProgressState.Replicate, 95, 101);
+    await expect
+      .poll(() => {
+        clock.advance(PURGE_INTERVAL_MS);
+        return disk.stat("/entries");
+      })
+      .toBeUndefined();
+    expect(spilled.firstIndex()).toBe(91);
+  });
+
+  test("gets another one if the database is small, or the disk nearly full", async () => {
+    expect((await afterCut(SPILL_FROM_BYTES - 1)).spilled.firstIndex()).toBe(91);
+    expect((await afterCut(SPILL_FROM_BYTES, 1000)).spilled.firstIndex()).toBe(91);
   });
 });

@@ -13,7 +13,7 @@
 import { errorText, isFullDisk, type Timer } from "#base";
 import type { Environment } from "#config";
 import type { ConfState, Entry, HardState, MemberId, Snapshot } from "#proto";
-import { type MemoryLogStorage, ProgressState, type Status } from "#raft";
+import { type MemoryLogStorage, ProgressState, type RawNode, type Status } from "#raft";
 import { WalSnapshot } from "#storage";
 import type { Committer } from "./committer.js";
 import { installImage } from "./images.js";
@@ -23,17 +23,21 @@ import {
   LAGGING_LOG_BYTES,
   PURGE_INTERVAL_MS,
   SNAPSHOT_LOG_BYTES,
+  SPILL_FREE_BYTES_MIN,
+  SPILL_FROM_BYTES,
+  SPILL_SHARE_MAX,
 } from "./limits.js";
 import type { Origin } from "./origin.js";
-import type { StateMachine } from "./ports.js";
+import type { Links, StateMachine } from "./ports.js";
+import type { SpilledLog } from "./spilled-log.js";
 
 /** The log that is cut. */
 export interface CutLog {
   readonly committer: Pick<Committer, "appliedIndex" | "commit">;
   /** The configuration as of the applied index. */
   readonly confState: ConfState;
-  /** Index behind which connected members need the log. */
-  readonly neededBehind: number;
+  readonly node: Pick<RawNode, "status">;
+  readonly links: Pick<Links, "reaches">;
 }
 
 export class LogSnapshots {
@@ -42,15 +46,17 @@ export class LogSnapshots {
   private bytesSince = 0;
   private isRequested = false;
   private work: Promise<void> | undefined;
+  /** Ends when a file of entries that no member needed any more is gone. */
+  private dropping: Promise<void> | undefined;
   private purgeTimer: Timer | undefined;
   private stopped = false;
 
   constructor(
     private readonly origin: Origin,
     private readonly state: Pick<StateMachine, "snapshotData">,
-    private readonly storage: MemoryLogStorage,
+    private readonly spilled: SpilledLog,
     private readonly log: CutLog,
-    private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
+    private readonly environment: Pick<Environment, "bounds" | "clock" | "config" | "failure" | "logger">,
   ) {
     this.lastIndex = origin.snapshot?.index ?? 0;
   }
@@ -93,9 +99,11 @@ export class LogSnapshots {
     );
   }
 
-  /** Waits for the snapshot under way. */
+  /** Waits for the snapshot under way. No member gets old entries from this one afterwards. */
   async settle(): Promise<void> {
     await this.work;
+    await this.dropping;
+    await this.spilled.drop();
   }
 
   /** A received snapshot: its file, and its record in the log together with the state without which the record would not
@@ -119,8 +127,9 @@ export class LogSnapshots {
   }
 
   private async take(index: number): Promise<void> {
-    const { log, origin, state, storage } = this;
-    const { config, clock, logger } = this.environment;
+    const { log, origin, state } = this;
+    const storage = this.spilled.memory;
+    const { clock, logger } = this.environment;
     const { snapshotter, wal, statistics } = origin;
     this.lastIndex = index;
     this.bytesSince = 0;
@@ -133,9 +142,35 @@ export class LogSnapshots {
     statistics.snapSave.observe((clock.now() - began) / 1000);
     await wal.saveSnapshot(new WalSnapshot(snapshot.index, snapshot.term, snapshot.confState));
     logger.info("saved snapshot", { "snapshot-index": index });
-    const cut = cutIndex(storage, index, config.snapshotCatchupEntries, log.neededBehind);
+    const cut = await this.prepareCut(index);
     if (storage.compact(cut)) logger.info("compacted Raft logs", { "compact-index": cut });
     wal.releaseTo(index);
+  }
+
+  /** Keeps what members that lag still need, in a file or else in memory. @returns the index of the last entry that may leave the memory */
+  private async prepareCut(index: number): Promise<number> {
+    const { log, origin, spilled } = this;
+    const { bounds, config } = this.environment;
+    const cutFor = (needed: number): number =>
+      cutIndex(spilled.memory, index, config.snapshotCatchupEntries, needed);
+    await this.dropping;
+    const usual = cutFor(Number.POSITIVE_INFINITY);
+    const databaseBytes = origin.backend.sizeInUse();
+    const maySpill =
+      databaseBytes >= (bounds?.spillFromBytes ?? SPILL_FROM_BYTES) &&
+      spilled.bytes < SPILL_SHARE_MAX * databaseBytes;
+    if (maySpill && this.neededByAny < usual) {
+      const hasRoom = (await origin.disk.freeBytes(origin.snapshotter.directory)) >= SPILL_FREE_BYTES_MIN;
+      if (hasRoom && (await spilled.spill(this.neededByAny, usual))) return usual;
+    }
+    await spilled.drop();
+    return cutFor(neededBehind(log.node.status(), (id) => log.links.reaches(id)));
+  }
+
+  /** Index behind which members need the log, of those that it can still help. One that installs an image answers nothing for a while. */
+  private get neededByAny(): number {
+    const first = this.spilled.firstIndex();
+    return neededBehind(this.log.node.status(), (_, has) => has + 1 >= first);
   }
 
   private purge(): void {
@@ -144,6 +179,9 @@ export class LogSnapshots {
     const { config, logger } = this.environment;
     const { wal, snapshotter } = this.origin;
     const { maxWals, maxSnapshots } = config;
+    const { spilled } = this;
+    const isUnneeded = spilled.bytes > 0 && this.neededByAny + 1 >= spilled.memory.firstIndex();
+    if (isUnneeded && this.work === undefined) this.dropping = spilled.drop();
     // Raft refuses an image that brings nothing new. One behind the applied index may be about to be installed, however old it is.
     const work: Promise<unknown>[] = [snapshotter.removeOrphanDatabases(this.log.committer.appliedIndex + 1)];
     if (maxWals > 0) work.push(wal.purge(maxWals));
@@ -176,17 +214,16 @@ export function cutIndex(
   return Math.min(usual, Math.max(least, needed));
 }
 
-/** Returns the lowest index up to which a connected member has the log, or will have it with its image. Infinity: no limit. */
+/** Returns the lowest index up to which a member that counts has the log, or will have it with its image. Infinity: no limit. */
 export function neededBehind(
   { id, members }: Pick<Status, "id" | "members">,
-  isConnected: (id: MemberId) => boolean,
+  counts: (id: MemberId, has: number) => boolean,
 ): number {
   let lowest = Number.POSITIVE_INFINITY;
   for (const member of members) {
-    if (member.id === id || !isConnected(member.id)) continue;
     // While entries are pipelined, `next` runs ahead of what has arrived.
     const has = member.state === ProgressState.Replicate ? member.match : member.next - 1;
-    lowest = Math.min(lowest, has);
+    if (member.id !== id && counts(member.id, has)) lowest = Math.min(lowest, has);
   }
   return lowest;
 }

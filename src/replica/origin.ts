@@ -3,8 +3,9 @@
 import type { Disk } from "#base";
 import type { Environment } from "#config";
 import { type ConfState, HardState, type MemberId, type Snapshot } from "#proto";
-import { type BootstrapPeer, MemoryLogStorage, RawNode } from "#raft";
+import { type BootstrapPeer, type LogStorage, MemoryLogStorage, RawNode } from "#raft";
 import type { Snapshotter, StorageBackend, Wal, WalContents } from "#storage";
+import { INFLIGHT_BYTES_MAX } from "./limits.js";
 import type { StateMachine } from "./ports.js";
 import type { ReplicaStatistics } from "./statistics.js";
 
@@ -28,7 +29,7 @@ export interface Origin {
 
 export function createNode(
   origin: Origin,
-  storage: MemoryLogStorage,
+  storage: LogStorage,
   appliedIndex: number,
   { bounds, config, logger, random }: Environment,
 ): RawNode {
@@ -42,6 +43,7 @@ export function createNode(
     heartbeatTicks: 1,
     preVote: config.preVote,
     checkQuorum: true,
+    inflightBytesMax: INFLIGHT_BYTES_MAX,
     ...bounds?.raft,
   });
   if (origin.peers.length > 0) node.bootstrap(origin.peers);

@@ -25,12 +25,13 @@ import { type DriverHost, RaftDriver } from "./driver.js";
 import { ImageReceiver, prepareImage } from "./images.js";
 import { LeaderLog } from "./leader-log.js";
 import { READS_MAX, TICK_MS } from "./limits.js";
-import { type CutLog, LogSnapshots, neededBehind } from "./log-snapshots.js";
+import { type CutLog, LogSnapshots } from "./log-snapshots.js";
 import { createNode, loadLog, type Origin } from "./origin.js";
 import type { Links, ReplicaEnvironment, ReplicaObserver, StateMachine } from "./ports.js";
 import { Proposals } from "./proposals.js";
 import { Quota } from "./quota.js";
 import { LinearizableReads, type ReadWaiter } from "./reads.js";
+import { SpilledLog } from "./spilled-log.js";
 import type { ReplicaStatistics } from "./statistics.js";
 import { NOTICE_MS, Succession } from "./succession.js";
 import type { Waiter } from "./waiters.js";
@@ -86,10 +87,11 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     this.quota = new Quota(config.quotaBackendBytes, backend);
     this.committer = new Committer(backend, this.quota, statistics.backendCommit, environment);
     const storage = loadLog(origin, this.committer.appliedIndex, this.confState, state);
-    this.node = createNode(origin, storage, this.committer.appliedIndex, environment);
+    const spilled = new SpilledLog(storage, origin.disk, origin.snapshotter.spillPath, logger);
+    this.node = createNode(origin, spilled, this.committer.appliedIndex, environment);
     this.reads = new LinearizableReads(clock, requestTimeoutMs(config));
     this.proposals = new Proposals(this.node, statistics, environment);
-    this.snapshots = new LogSnapshots(origin, state, storage, this, environment);
+    this.snapshots = new LogSnapshots(origin, state, spilled, this, environment);
     this.driver = new RaftDriver(this.node, storage, wal, this, environment);
     this.applying = new ApplyLoop(state, this, environment);
     this.images = new ImageReceiver(origin, environment);
@@ -372,11 +374,6 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     this.reads.expire(nowMs);
     if (this.reads.waitingForAnswer) this.driver.schedule();
     this.observer.onTick(nowMs);
-  }
-
-  /** Index up to which every connected member has the log, or will have it with its image. */
-  get neededBehind(): number {
-    return neededBehind(this.node.status(), (id) => this.links.reaches(id));
   }
 
   setConfState(confState: ConfState): void {

@@ -67,6 +67,7 @@ class Member {
         saveSync: (state: HardState | undefined, entries: readonly Entry[]) => this.write(state, entries),
       },
       peers: ids.map((one) => ({ id: one, context: EMPTY_BYTES })),
+      snapshotter: {},
       statistics: new ReplicaStatistics(this.clock),
     } as unknown as Origin;
     const state = {

@@ -13,9 +13,10 @@ export const RECOMMENDED_REQUEST_BYTES_MAX = 10 * 1024 * 1024;
 /** A quota above this gets a warning at start. */
 export const RECOMMENDED_QUOTA_BYTES_MAX = 32 * 1024 * 1024 * 1024;
 
-/** A range of up to this many keys is answered without a pause; a longer one yields to other requests. */
+/** A range of up to this many keys is answered without a pause; a longer one yields to other requests. Its bytes may have to come from the disk,
+ *  value by value. */
 export const RANGE_SLICE_KEYS = 2000;
-export const RANGE_SLICE_BYTES = 1024 * 1024;
+export const RANGE_SLICE_BYTES = 256 * 1024;
 /** Long ranges that are read at the same time. More would only share the processor, each with a buffer that grows. */
 export const RANGES_AT_ONCE = 3;
 /** Buffers of long answers, each of up to WHOLE_ANSWER_BYTES, that may be on their way to clients instead of copies. */

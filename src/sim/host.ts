@@ -127,6 +127,8 @@ export class Host {
         watchFragmentBytes: plan.watchFragmentBytes,
         leaseCheckpointIntervalMs: plan.leaseCheckpointIntervalMs,
         keptHeadsBytes: KEPT_HEADS_BYTES,
+        // In the other runs every member that lags needs an image.
+        ...(plan.seed % 2 === 1 ? { spillFromBytes: 0 } : {}),
         raft: {
           messageBytesMax: plan.raftMessageBytes,
           inflightMessagesMax: plan.raftInflightMessages,

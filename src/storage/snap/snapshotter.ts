@@ -34,6 +34,11 @@ export class Snapshotter {
     return `${this.directory}/db.tmp.${hex16(index)}.${nth}`;
   }
 
+  /** Where a leader keeps old entries for members that lag. A start removes it, also one of etcd. */
+  get spillPath(): string {
+    return `${this.directory}/db.tmp.entries`;
+  }
+
   /** Durable when the promise is fulfilled. The empty snapshot (index 0) is not stored. */
   async save(snapshot: Snapshot): Promise<void> {
     if (snapshot.index === 0) return;

@@ -1,6 +1,6 @@
 // Making and mending the files of segments. A new segment is filled with real zeros before it takes records: an
 // fdatasync into written space needs no change of metadata, so it takes a fraction of the time of one that allocates. Where writes are long that
-// gains nothing, and the disk would write everything twice: such a segment only gets its space.
+// gains little, and the disk would write everything twice: such a segment only gets its space.
 
 import { type Disk, DiskError, type DiskFile, type Logger } from "#base";
 import type { HardState } from "#proto";

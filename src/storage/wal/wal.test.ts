@@ -244,7 +244,7 @@ describe("segments", () => {
 
   test("one for long writes gets its space without being written, if the disk can do that", async () => {
     for (const [bytes, expected] of [
-      [300_000, 0],
+      [15_000, 0],
       [1000, 1 << 20],
     ]) {
       const disk = new FaultyDisk();

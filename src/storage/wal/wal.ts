@@ -10,9 +10,9 @@
 // Saves queue; one writer takes all that wait, encodes them into one buffer, writes once and syncs once. The state goes
 // behind the entries of the whole write, also when it did not change: unsynced-write.ts relies on it. `saveSync` does
 // the same on the calling thread, for a disk so quick that going through the thread pool would cost more; it is
-// there only while nothing is under way (`canSaveSync`). On any disk a short write fills the page cache on the calling
-// thread, and only its sync gets another. The change to the next segment happens behind the save that filled the current
-// one; only a save that comes meanwhile waits for it.
+// there only while nothing is under way (`canSaveSync`). Where the log goes through the page cache, a short write fills
+// that on the calling thread, and only its sync gets another. The change to the next segment happens behind the save that
+// filled the current one; only a save that comes meanwhile waits for it.
 //
 // A state that differs in nothing but the commit index needs no sync (raft finds the commit index again), so it is not
 // even written by itself: the next record takes it along, or `close`.
@@ -55,7 +55,7 @@ const WRITE_HERE_BYTES_MAX = 256 * 1024;
  *  that has just started, whose first writes are waited for, does not do it. */
 const PREPARE_NEXT_AT = 1 / 4;
 
-/** Writes that are this long on average gain nothing from a segment full of zeros. */
+/** Writes that are this long on average gain too little from a segment full of zeros: the disk would write each byte once more. */
 const LONG_WRITE_BYTES = 8 * 1024;
 
 /** One call of `save` in the queue. */

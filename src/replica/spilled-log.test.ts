@@ -1,0 +1,83 @@
+import { expect, test } from "vitest";
+import { SILENT } from "#base";
+import { Entry, EntryType } from "#proto";
+import { MemoryLogStorage, TERM_COMPACTED } from "#raft";
+import { FaultyDisk } from "../sim/disk/faulty-disk.js";
+import { SpilledLog } from "./spilled-log.js";
+
+const PATH = "/entries";
+/** Ten of each term, five to a block. */
+const ALL = Array.from(
+  { length: 60 },
+  (_, i) => new Entry(1 + Math.floor(i / 10), i + 1, EntryType.Normal, new Uint8Array(200_000).fill(i)),
+);
+
+function begin() {
+  const disk = new FaultyDisk();
+  const memory = new MemoryLogStorage();
+  memory.append(ALL);
+  const warnings: string[] = [];
+  const log = new SpilledLog(memory, disk, PATH, { ...SILENT, warn: (text) => warnings.push(text) });
+  const cut = async (needed: number, last: number): Promise<boolean> => {
+    const isKept = await log.spill(needed, last);
+    memory.compact(last);
+    return isKept;
+  };
+  return { disk, log, cut, warnings };
+}
+
+const brief = ({ index, term, data }: Entry) => [index, term, data.length, data[0]];
+
+test("entries that have left the memory are read from the file, with their terms", async () => {
+  const { log, cut } = begin();
+  expect([await cut(10, 23), await cut(10, 47)]).toEqual([true, true]);
+  expect([log.firstIndex(), log.memory.firstIndex(), log.lastIndex()]).toEqual([11, 48, 60]);
+  expect([log.term(9), log.entries(10, 12, 1)]).toEqual([TERM_COMPACTED, undefined]);
+  for (const { index, term } of ALL.slice(9)) expect(log.term(index)).toBe(term);
+  for (const [maxBytes, most] of [
+    [1, 1],
+    [450_000, 2],
+    [1 << 20, 5],
+  ]) {
+    const read: Entry[] = [];
+    while (read.length < 48) {
+      const entries = log.entries(11 + read.length, 59, maxBytes)!;
+      expect(entries.length).toBeGreaterThan(0);
+      expect(entries.length).toBeLessThanOrEqual(most);
+      read.push(...entries);
+    }
+    expect(read.map(brief)).toEqual(ALL.slice(10, 58).map(brief));
+  }
+});
+
+test("what no member needs any more leaves the disk", async () => {
+  const { disk, log, cut } = begin();
+  await cut(0, 30);
+  await cut(35, 40);
+  expect([log.firstIndex(), log.term(35), log.term(34)]).toEqual([36, 4, TERM_COMPACTED]);
+  expect((await disk.stat(PATH))?.size).toBeLessThan(1_100_000);
+  await log.drop();
+  expect([log.firstIndex(), await disk.stat(PATH)]).toEqual([41, undefined]);
+});
+
+test("damaged entries count as compacted, and the file begins anew", async () => {
+  const { disk, log, cut, warnings } = begin();
+  await cut(0, 30);
+  const file = await disk.open(PATH, "r+");
+  await file.write(1000, Uint8Array.of(99));
+  expect([log.entries(1, 3, 1), log.firstIndex(), log.term(5), warnings.length]).toEqual([
+    undefined,
+    31,
+    TERM_COMPACTED,
+    1,
+  ]);
+  await cut(30, 40);
+  expect(log.entries(31, 32, 1)?.map(brief)).toEqual([brief(ALL[30])]);
+});
+
+test("a disk that refuses leaves no gap in the log", async () => {
+  const { disk, log, cut, warnings } = begin();
+  await cut(0, 20);
+  disk.plan = ({ kind }) => (kind === "write" ? { fail: "ENOSPC" } : {});
+  expect([await cut(0, 40), log.firstIndex(), warnings.length]).toEqual([false, 41, 1]);
+});
