@@ -2,18 +2,7 @@
 // (bbolt/). Writes only fill the batch (write-batch.ts); `commit` seals it and the committer turns all sealed batches into one transaction.
 // The main thread therefore never waits for the disk to take a write, and pays one copy per write.
 
-import {
-  assert,
-  copyBytes,
-  type Disk,
-  DiskError,
-  type DiskFile,
-  type DiskLock,
-  latin1Text,
-  Panic,
-  panic,
-  WorkQueue,
-} from "#base";
+import { copyBytes, type DiskFile, latin1Text, Panic, panic, WorkQueue } from "#base";
 import {
   type BucketName,
   type EntryVisitor,
@@ -21,22 +10,19 @@ import {
   type RevisionWalker,
   writeRevisionKey,
 } from "#proto";
-import { createDatabase, openReader } from "../bbolt/database.js";
 import { verifyFile } from "../bbolt/image.js";
 import { REVISION_KEY } from "../bbolt/keys.js";
 import { LeafHeads } from "../bbolt/leaf-heads.js";
 import { spaceOfRecord } from "../bbolt/page-builder.js";
-import type { PlaceVisitor, TreeReader } from "../bbolt/tree-reader.js";
-import type { CommitOptions, Committed } from "../bbolt/tree-writer.js";
+import type { PlaceVisitor } from "../bbolt/tree-reader.js";
+import type { Committed } from "../bbolt/tree-writer.js";
 import { parentOf } from "../disk/directories.js";
-import { NodeDisk } from "../disk/node-disk.js";
 import { type BackendView, REVISION_BUCKET, type StorageBackend } from "./backend.js";
-import { EXCHANGE_BUCKETS, exchangeMain, exchangeSub } from "./exchange.js";
-import { PageLock } from "./lock-pages.js";
+import { exchangeMain, exchangeSub } from "./exchange.js";
+import { lockFile, OpenTree, type TreeOptions } from "./open-tree.js";
 import { PendingWrites } from "./pending-writes.js";
 import { RecordCache } from "./record-cache.js";
 import { openCommitter, startCommitter, type TreeCommitter } from "./tree-committer.js";
-import { TreeView } from "./tree-view.js";
 import { readInThread } from "./worker-host.js";
 import type { BucketChanges, Entry } from "./write-batch.js";
 
@@ -49,14 +35,7 @@ const FREE_SHARE_MAX = 0.1;
 /** Up to this size a database is committed in a few milliseconds, while a thread for it would take 50 ms to start, and 15 MB. */
 const SMALL_BYTES = 1 << 20;
 
-export interface BboltBackendOptions {
-  readonly disk: Disk;
-  /** The data file; its directory exists. */
-  readonly path: string;
-  /** Skips every fsync (etcd's --unsafe-no-fsync): a power cut may destroy the file. */
-  readonly unsafeNoFsync?: boolean;
-  /** Keeps the pages of the file in memory (etcd's --memory-mlock). */
-  readonly lockPages?: boolean;
+export interface BboltBackendOptions extends TreeOptions {
   /** True: commits in this thread, for disks that no other can reach. False: in another. Absent: in this one while the database is small. */
   readonly inProcess?: boolean;
 }
@@ -335,6 +314,11 @@ export class BboltBackend implements StorageBackend {
     await this.commit();
     let idle = 0;
     for (let before = Number.POSITIVE_INFINITY; idle < 3 && !this.isClosed; ) {
+      // The file cannot shrink while a view is open. A member that writes much opens one every few seconds, for its next start.
+      while (this.tree.briefViews.size > 0) {
+        await Promise.all(this.tree.briefViews);
+        idle = 0;
+      }
       await this.transactEmpty(MOVES);
       const { fileBytes, freeBytes } = this.tree.reader;
       if (freeBytes < fileBytes / 50) break;
@@ -365,89 +349,5 @@ export class BboltBackend implements StorageBackend {
     const last = this.tree.reader.lastKey(REVISION_BUCKET);
     this.lastMain = last === undefined ? -1 : exchangeMain(last);
     this.lastSub = last === undefined ? -1 : exchangeSub(last);
-  }
-}
-
-/** Locks the file before anything is read, since opening it writes to it. Makes it first if there is none. @throws DiskError when another
- *  program has it */
-async function lockFile(disk: Disk, path: string): Promise<DiskLock | undefined> {
-  if (!(disk instanceof NodeDisk)) return undefined;
-  for (;;) {
-    const lock = await disk.lockDatabase(path);
-    if (lock === undefined) throw new DiskError("EBUSY", "lock", path);
-    if ((await disk.stat(path))?.size !== 0) return lock;
-    // Takes the place of the empty file that is locked now.
-    await createDatabase(disk, path).finally(() => lock.release());
-  }
-}
-
-/** The file as this thread reads it, with the views that still need old pages of it. */
-class OpenTree {
-  private readonly pins: number[] = [];
-  private isClosing = false;
-
-  private constructor(
-    readonly reader: TreeReader,
-    private readonly file: DiskFile,
-    /** Against writers; absent for files that no other program can reach. */
-    private readonly lock: DiskLock | undefined,
-    private readonly pageLock: PageLock | undefined,
-  ) {
-    this.lockPages();
-  }
-
-  static async open({ disk, path, unsafeNoFsync, lockPages }: BboltBackendOptions): Promise<OpenTree> {
-    const lock = await lockFile(disk, path);
-    try {
-      const { reader, file } = await openReader(disk, path, { unsafeNoFsync }, EXCHANGE_BUCKETS);
-      return new OpenTree(reader, file, lock, lockPages === true ? new PageLock(path) : undefined);
-    } catch (error) {
-      await lock?.release();
-      throw error;
-    }
-  }
-
-  advance(committed: Committed): void {
-    this.reader.advance(committed);
-    this.lockPages();
-  }
-
-  /** The transactions that views show. */
-  get openViews(): Pick<CommitOptions, "oldestView" | "newestView"> {
-    return this.pins.length === 0
-      ? {}
-      : { oldestView: Math.min(...this.pins), newestView: Math.max(...this.pins) };
-  }
-
-  get viewCount(): number {
-    return this.pins.length;
-  }
-
-  openView(isBrief?: boolean): BackendView {
-    const { transaction } = this.reader;
-    this.pins.push(transaction);
-    return new TreeView(this.file, this.reader.pin(isBrief), async () => {
-      this.pins.splice(this.pins.indexOf(transaction), 1);
-      await this.closeUnread();
-    });
-  }
-
-  /** Views go on reading until they are closed. */
-  async close(): Promise<void> {
-    assert(!this.isClosing, "a file is closed once");
-    this.isClosing = true;
-    await this.lock?.release();
-    await this.closeUnread();
-  }
-
-  private async closeUnread(): Promise<void> {
-    if (!this.isClosing || this.pins.length > 0) return;
-    this.pageLock?.release();
-    await this.file.close();
-  }
-
-  private lockPages(): void {
-    const { descriptor } = this.file;
-    if (descriptor !== undefined) this.pageLock?.extend(descriptor, this.reader.fileBytes);
   }
 }

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { DiskError, Panic, SeededRandom } from "#base";
+import { turns } from "#testing";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { NodeDisk } from "../disk/index.js";
 import { BboltBackend } from "./bbolt-backend.js";
@@ -149,6 +150,21 @@ test("a small database that grows gets a thread for its commits, but not while a
   ]);
   await again.close();
   rmSync(directory, { recursive: true });
+});
+
+test("a defragmentation waits for the member's own brief view, which keeps the file from shrinking", async () => {
+  const disk = new FaultyDisk();
+  const backend = await open(disk);
+  for (let main = 1; main <= 20; main++) backend.appendRevision(main, 0, false, new Uint8Array(1_000_000));
+  await backend.commit();
+  for (let main = 1; main <= 15; main++) backend.deleteRevision(main, 0);
+  const view = await backend.openView(true);
+  const defragmented = backend.defragment();
+  await turns();
+  await view.close();
+  await defragmented;
+  expect((await disk.stat(PATH))?.size).toBeLessThan(8_000_000);
+  await backend.close();
 });
 
 test("a defragmentation gives the space back to the disk without waiting for more writes", async () => {
