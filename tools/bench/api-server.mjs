@@ -6,8 +6,8 @@ import { Client, compare, op } from "etcd-ts";
 
 const KB = 1024;
 const PAGE = 500;
-const RESOURCES = ["pods", "leases", "events", "minions"];
-const BASE = randomBytes(256 * KB);
+const RESOURCES = ["pods", "leases", "events", "minions", "configmaps", "secrets"];
+const BASE = randomBytes(2048 * KB);
 
 /** Other bytes each time, at no cost. */
 const value = (bytes, i) => BASE.subarray((i * 64) % (BASE.length - bytes)).subarray(0, bytes);
@@ -16,11 +16,24 @@ export const POD_BYTES = 15 * KB;
 /** What runs on one node, and how often each object is written. Writes per second follow from it. */
 const PODS = 30;
 const WRITES = [
-  { kind: "leases", bytes: 400, each: 1, everySeconds: 10 },
-  { kind: "pods", bytes: POD_BYTES, each: PODS, everySeconds: 60 },
-  { kind: "minions", bytes: 10 * KB, each: 1, everySeconds: 300 },
-  { kind: "events", bytes: 900, each: 1, everySeconds: 10 },
+  { kind: "leases", each: 1, everySeconds: 10 },
+  { kind: "pods", each: PODS, everySeconds: 60 },
+  { kind: "minions", each: 1, everySeconds: 300 },
+  { kind: "events", each: 1, everySeconds: 10 },
+  { kind: "configmaps", each: 1, everySeconds: 60 },
+  { kind: "secrets", each: 1 / 100, everySeconds: 60 },
 ];
+/** Bytes of the i-th object of each kind. */
+const BYTES = {
+  leases: () => 400,
+  pods: () => POD_BYTES,
+  minions: () => 10 * KB,
+  events: () => 900,
+  configmaps: (i) => (4 + (i % 17)) * KB,
+  secrets: () => 1000 * KB,
+};
+/** Kinds of which each node has one object from its start. */
+const OF_EACH_NODE = ["leases", "minions", "configmaps"];
 const EVENT_SECONDS = 3600;
 
 export class ApiServer {
@@ -64,18 +77,18 @@ export class ApiServer {
   }
 
   event(i) {
-    return this.write(`/registry/events/default/e${i}`, 900, { lease: this.lease.id });
+    return this.write(`/registry/events/default/e${i}`, BYTES.events(), { lease: this.lease.id });
   }
 
   pod(node, i) {
     return this.write(`/registry/pods/ns-${node}/pod-${i}`, POD_BYTES);
   }
 
-  /** Reads all pods in pages; returns how many there are. */
-  async list() {
+  /** Reads all objects of a kind in pages; returns how many there are. */
+  async list(kind = "pods") {
     let count = 0;
-    for (let from = "/registry/pods/"; ; ) {
-      const { kvs, more } = await this.client.kv.get(from, { rangeEnd: "/registry/pods0", limit: PAGE });
+    for (let from = `/registry/${kind}/`; ; ) {
+      const { kvs, more } = await this.client.kv.get(from, { rangeEnd: `/registry/${kind}0`, limit: PAGE });
       count += kvs.length;
       if (!more) return count;
       from = Buffer.concat([kvs.at(-1).key, Buffer.of(0)]);
@@ -94,30 +107,33 @@ export class ApiServer {
 
   /** Creates the objects of the nodes in [from, to). */
   addNodes(from, to) {
-    return inParallel((to - from) * (PODS + 2), async (i) => {
-      const node = from + Math.floor(i / (PODS + 2));
-      const which = i % (PODS + 2);
-      if (which < PODS) await this.pod(node, which);
-      else if (which === PODS) await this.write(`/registry/leases/node-${node}`, 400);
-      else await this.write(`/registry/minions/node-${node}`, 10 * KB);
+    const objects = PODS + OF_EACH_NODE.length;
+    return inParallel((to - from) * objects, (i) => {
+      const node = from + Math.floor(i / objects);
+      const which = i % objects;
+      if (which < PODS) return this.pod(node, which);
+      const kind = OF_EACH_NODE[which - PODS];
+      return this.write(`/registry/${kind}/node-${node}`, BYTES[kind](node));
     });
   }
 
-  /** Writes what so many nodes write, on schedule, answered or not. @returns the latencies in ms, sorted */
+  /** Writes what so many nodes write, on schedule, answered or not, and lists their config maps meanwhile.
+   *  @returns the latencies in ms, sorted */
   async serve(nodes, seconds) {
     const latencies = [];
-    const pending = [];
+    const pending = [this.list("configmaps")];
     const began = performance.now();
     // Of each kind, how many writes have left. Objects take turns.
     const sent = WRITES.map(() => 0);
     for (let now = began; now < began + seconds * 1000; now = performance.now()) {
-      for (const [i, { kind, bytes, each, everySeconds }] of WRITES.entries()) {
+      for (const [i, { kind, each, everySeconds }] of WRITES.entries()) {
         const perSecond = (nodes * each) / everySeconds;
         for (; sent[i] < ((now - began) / 1000) * perSecond; sent[i]++) {
           const due = began + (sent[i] / perSecond) * 1000;
           const key = this.keyOf(kind, sent[i], nodes);
           const options = kind === "events" ? { lease: this.lease.id } : {};
-          pending.push(this.write(key, bytes, options).then(() => latencies.push(performance.now() - due)));
+          const written = this.write(key, BYTES[kind](sent[i]), options);
+          pending.push(written.then(() => latencies.push(performance.now() - due)));
         }
       }
       await new Promise((resolve) => setTimeout(resolve, 2));

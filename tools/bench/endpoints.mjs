@@ -11,7 +11,7 @@ import { dial } from "./http2.mjs";
 import { findField, RANGE, rangeRequest, STATUS } from "./messages.mjs";
 
 const CLOCK_TICKS = Number(execFileSync("getconf", ["CLK_TCK"], { encoding: "utf8" }));
-const QUOTA_BYTES = 8 * 1024 ** 3;
+export const QUOTA_BYTES = 8 * 1024 ** 3;
 /** A start may have to read a database of 30 GB. */
 const START_TIMEOUT_MS = 1_200_000;
 const STOP_TIMEOUT_MS = 60_000;

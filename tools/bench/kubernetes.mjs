@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { ApiServer, inParallel } from "./api-server.mjs";
-import { calmDisk } from "./disk.mjs";
+import { bytesWritten, calmDisk } from "./disk.mjs";
 import { cpuSeconds, Ports } from "./endpoints.mjs";
 import { putMany } from "./keys.mjs";
 import { Members } from "./members.mjs";
@@ -25,9 +25,11 @@ const SIZES = [
 ];
 const IN_FLIGHT = 16;
 const EVENTS = 300;
+/** Between the two measurements: V8 compiles a function fully after some 3000 calls. */
+const EVENTS_BETWEEN = 3000;
 const PODS = 1000;
 const P99_MS_MAX = 100;
-const NODES_FIRST = 200;
+const NODES_FIRST = 400;
 const NODES_FACTOR = 1.25;
 const SERVE_SECONDS = 10;
 
@@ -41,11 +43,13 @@ export async function measureKubernetes(pair, report, { rounds, loadShare }) {
   try {
     const certificate = makeCertificate(folder);
     const results = [];
-    for (let round = 0; round < Math.ceil(rounds / 2); round++) {
-      const isLast = (round + 1) * 2 >= rounds;
+    for (let round = 0; round < rounds; round++) {
+      const isLast = round + 1 === rounds;
+      console.log(`  (${await calmDisk(dirname(pair.ours.dataDir))})`);
       const result = [];
       for (const { name, command, dataDir } of pair.both) {
-        console.log(`  (${name}: ${await calmDisk(dirname(dataDir))})`);
+        // The other cluster's nodes have written gigabytes.
+        if (isLast && result.length > 0) await calmDisk(dirname(dataDir));
         const members = new Members(name, command);
         members.certificate = certificate;
         const place = join(dirname(dataDir), `kubernetes-${name}-${round}`);
@@ -67,10 +71,18 @@ async function measureSizes(pair, report, rounds, loadShare) {
     // The first round is for the compilers.
     for (let round = 0; round <= rounds; round++) {
       const result = await pair.each(async (endpoint) => {
-        const [cpu, began] = [cpuSeconds(endpoint.pid), performance.now()];
+        const [cpu, disk, began] = [
+          cpuSeconds(endpoint.pid),
+          bytesWritten(endpoint.dataDir),
+          performance.now(),
+        ];
         await putMany(endpoint, puts, (i) => putRequest(Buffer.from(`size/${size}/${i}`), value), IN_FLIGHT);
         const seconds = (performance.now() - began) / 1000;
-        return { rate: puts / seconds, cpu: ((cpuSeconds(endpoint.pid) - cpu) / puts) * 1000 };
+        return {
+          rate: puts / seconds,
+          cpu: ((cpuSeconds(endpoint.pid) - cpu) / puts) * 1000,
+          disk: (bytesWritten(endpoint.dataDir) - disk) / puts / KB,
+        };
       });
       if (round > 0) results.push(result);
     }
@@ -79,6 +91,18 @@ async function measureSizes(pair, report, rounds, loadShare) {
     report.addMedian({ name, unit: "req/s", better: "higher", target }, results, "rate");
     const ofProcessor = { name: `${name}: processor`, unit: "ms/req", better: "lower", target: NO_WORSE };
     report.addMedian(ofProcessor, results, "cpu");
+    // A mean, as the database's last commit of a round falls into the next one.
+    const [ours, other] = [0, 1].map(
+      (side) => results.reduce((sum, round) => sum + round[side].disk, 0) / rounds,
+    );
+    report.add({
+      name: `${name}: written to the disk`,
+      unit: "KB/req",
+      better: "lower",
+      ours,
+      other,
+      target: NO_WORSE,
+    });
   }
 }
 
@@ -102,10 +126,11 @@ async function onCluster(members, folder, certificate, serveSeconds) {
   }
 }
 
-/** The same calls twice: on a cluster that has just started, and then. */
+/** The same calls twice: on a cluster that has just started, and once it has served for some seconds. */
 async function asFirstSeen(server) {
   const result = {};
   for (const when of ["new", "warm"]) {
+    if (when === "warm") for (let i = 0; i < EVENTS_BETWEEN; i++) await server.event(`between-${i}`);
     const timed = async (name, work) => {
       const began = performance.now();
       await work();
@@ -128,16 +153,20 @@ async function nodesOf(server, seconds) {
   for (let nodes = NODES_FIRST; ; nodes = Math.round(nodes * NODES_FACTOR)) {
     await server.addNodes(added, nodes);
     added = nodes;
-    const p99 = percentile(await server.serve(nodes, seconds), 0.99);
-    console.log(`  ${nodes} nodes: p99 of writes ${p99.toFixed(0)} ms`);
-    if (p99 >= P99_MS_MAX) return served;
+    const keepsUp = async () => {
+      const p99 = percentile(await server.serve(nodes, seconds), 0.99);
+      console.log(`  ${nodes} nodes: p99 of writes ${p99.toFixed(0)} ms`);
+      return p99 < P99_MS_MAX;
+    };
+    // A second try, since one stall of a virtual disk is a hundredth of the time.
+    if (!(await keepsUp()) && !(await keepsUp())) return served;
     served = nodes;
   }
 }
 
 function addRows(report, results) {
   const row = (name, field, target) =>
-    report.addMedian({ name, unit: "ms", better: "lower", target }, results, field);
+    report.addMedian({ name, unit: "ms", better: "lower", target, isShown: true }, results, field);
   for (const [when, text, target] of [
     ["new", "of a new cluster", NO_WORSE],
     ["warm", "when warm", atLeast(1.3)],

@@ -3,7 +3,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Endpoint } from "./endpoints.mjs";
+import { Endpoint, QUOTA_BYTES } from "./endpoints.mjs";
 import { findField, STATUS } from "./messages.mjs";
 
 const MEMBERS = 3;
@@ -42,6 +42,7 @@ export class Members {
         `--listen-peer-urls=${scheme}://127.0.0.1:${peer}`,
         `--initial-advertise-peer-urls=${scheme}://127.0.0.1:${peer}`,
         `--initial-cluster=${initial}`,
+        `--quota-backend-bytes=${QUOTA_BYTES}`,
       ];
       if (this.certificate !== undefined) await endpoint.addTls(this.certificate, ports, true);
       this.all.push(endpoint);
