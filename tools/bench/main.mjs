@@ -31,7 +31,7 @@ const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
                         catch-up,cold,kubernetes,large; clients includes queue
-                        (default: all but large, which needs 70 GB of disk)
+                        (default: all but large, which needs 80 GB of disk)
   --quick               small sizes: to see that it works, not to learn figures
   --rounds N            rounds of each load (default 5)
   --scale-keys N        keys of the scale and restarts sections (default 1000000)
