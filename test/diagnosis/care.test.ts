@@ -13,20 +13,32 @@ import { type Fault, plantInTurn, type } from "./plant-in-turn.js";
 
 /** A member needs half of them, and leaves the others to its clients. */
 const DESCRIPTORS = 90;
-const connections: ClientHttp2Session[] = [];
+const OCCUPIED_MS_MAX = 300_000;
+/** Closes the connections of `occupy`. */
+let vacate = async (): Promise<void> => {};
 
-/** Opens connections that nobody closes, again after the member has closed files that only its start needed. */
-async function occupy(cluster: FaultCluster, place: number): Promise<void> {
+/** Opens connections that stay open, and more whenever the member closes those that only its start needed, which takes it up to 5 s. */
+function occupy(cluster: FaultCluster, place: number): void {
   const files = `/proc/${cluster.pidOf(place)}/fd`;
-  let looks = 0;
-  await eventually("few files are left", async () => {
-    for (; readdirSync(files).length < 0.87 * DESCRIPTORS; looks = 0) {
-      const connection = connect(cluster.endpoints[place], { ca: readFileSync(cluster.file("ca.pem")) });
-      connections.push(connection);
-      await once(connection, "remoteSettings");
-    }
-    return ++looks > 10;
-  });
+  const connections: ClientHttp2Session[] = [];
+  let isOver = false;
+  const occupying = eventually(
+    "the fault is mended",
+    async () => {
+      while (!isOver && readdirSync(files).length < 0.87 * DESCRIPTORS) {
+        const connection = connect(cluster.endpoints[place], { ca: readFileSync(cluster.file("ca.pem")) });
+        connections.push(connection);
+        await once(connection, "remoteSettings");
+      }
+      return isOver;
+    },
+    OCCUPIED_MS_MAX,
+  );
+  vacate = async () => {
+    isOver = true;
+    await occupying;
+    for (const connection of connections) connection.destroy();
+  };
 }
 
 async function removeLast(cluster: FaultCluster): Promise<void> {
@@ -107,11 +119,11 @@ const FAULTS: readonly Fault[] = [
     cause: "EtcdFileDescriptors",
     plant: async (cluster) => {
       await cluster.run(2, { wrapper: ["prlimit", `--nofile=${DESCRIPTORS}:${DESCRIPTORS}`] });
-      await occupy(cluster, 2);
+      occupy(cluster, 2);
     },
-    mend: (cluster) => {
-      for (const connection of connections) connection.destroy();
-      return cluster.run(2);
+    mend: async (cluster) => {
+      await vacate();
+      await cluster.run(2);
     },
   },
   {
