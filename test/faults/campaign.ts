@@ -79,6 +79,7 @@ export class Campaign {
     const args = [String(seed), this.options.kind, folder, this.canStall ? "yes" : "no"];
     const child = fork(this.worker, args, {
       env: { ...process.env, ...PORTS, VITEST_POOL_ID: String(lane) },
+      serialization: "advanced", // a violation has ids, which are bigints
       detached: true, // a process group, so that its members end with it
       ...(this.canStall ? { execPath: "unshare", execArgv: ["--mount", process.execPath] } : {}),
     });

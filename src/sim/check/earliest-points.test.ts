@@ -42,6 +42,14 @@ describe("a history without times of its entries", () => {
     }
   });
 
+  test("is accepted if a write takes effect after its client has given up", () => {
+    const script = new Script();
+    script.read(rangeOp("a"), { called: 1200, returned: 1300 });
+    script.put("a", "1", { called: 1000, returned: 1100, outcome: UNKNOWN });
+    script.read(rangeOp("a"), { called: 1400, returned: 1500 });
+    expect(check(script.history)).toEqual([]);
+  });
+
   test("is refused if a read misses a write that was acknowledged before", () => {
     const script = new Script();
     script.put("a", "1", { called: 1000, returned: 1010 });

@@ -77,7 +77,10 @@ class Points {
       const call = this.takeCall(step, time);
       if (call !== undefined && isSettled(call.outcome)) this.lastSeen = Math.max(this.lastSeen, step.index);
       // A write that was answered before the read began cannot move behind it: the checker then names the read as the fault.
-      const unseenAt = Math.min(this.unseenAt.get(step) ?? 0, call?.returnedAt ?? Number.POSITIVE_INFINITY);
+      const unseenAt = Math.min(
+        this.unseenAt.get(step) ?? 0,
+        call === undefined ? Number.MAX_VALUE : endOf(call),
+      );
       time = Math.max(time, call?.calledAt ?? 0, unseenAt);
       times.set(step.index, time);
     }
