@@ -177,6 +177,7 @@ export class Faults {
     const lastsMs = 1000 + around(this.random, 5000);
     if (kind === "slow disk") {
       disk.slowSyncMs = Math.min(pick(this.random, [10, 50, 300, 2000, 30_000]), this.msLeft);
+      disk.slowUntil = this.world.now + this.msLeft;
       this.later(lastsMs, () => {
         disk.slowSyncMs = 0;
       });

@@ -28,6 +28,8 @@ export class SimDisk {
   pages = new FaultyDisk();
   /** Milliseconds added to each sync while the disk is slow. */
   slowSyncMs = 0;
+  /** No sync is delayed beyond this time, at which all faults end. */
+  slowUntil = 0;
   fault: DiskFault | undefined;
   operations = 0;
 
@@ -104,7 +106,9 @@ export class SimDisk {
       case "sync":
       case "datasync":
       case "syncdir":
-        return this.speed.syncMs * spread + this.slowSyncMs;
+        return (
+          this.speed.syncMs * spread + Math.min(this.slowSyncMs, Math.max(0, this.slowUntil - this.world.now))
+        );
       default:
         return this.speed.writeMs * spread;
     }
