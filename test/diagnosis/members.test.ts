@@ -51,8 +51,9 @@ const FAULTS: readonly Fault[] = [
   {
     how: "a certificate between members has expired",
     cause: "EtcdCertificateExpired",
-    plant: (cluster) => cluster.renew(0, "peer", -1),
-    mend: (cluster) => cluster.renew(0, "peer"),
+    // The leader's: that of a follower would explain why the followers miss each other, and rightly be the only finding.
+    plant: async (cluster) => cluster.renew(await cluster.leader(), "peer", -1),
+    mend: (cluster) => Promise.all([0, 1, 2].map((place) => cluster.renew(place, "peer"))),
   },
   {
     how: "no member reaches another one",
