@@ -8,9 +8,9 @@ import { until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { Life } from "./testkit.js";
 
-/** Puts until one is refused. */
+/** Puts until one is refused. That is a matter of time and not of their number: a small commit of the database waits for a second. */
 async function putUntilRefused(life: Life, acknowledged: string[], name: string): Promise<RpcError> {
-  for (let i = 0; i < 2000; i++) {
+  for (let i = 0, began = performance.now(); performance.now() < began + 60_000; i++) {
     const key = `${name}${i}`;
     const error = await life.put(key);
     if (error !== undefined) return error;

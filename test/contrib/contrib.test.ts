@@ -35,8 +35,10 @@ describe("alerts and dashboard", () => {
   beforeAll(async () => {
     const clientTls = { ...defaultConfig().clientTls, autoTls: true };
     const listenClientUrls = ["http://127.0.0.1:0", "https://127.0.0.1:0"];
+    // For the certificate.
+    const dataDir = mkdtempSync(join(tmpdir(), "etcd-contrib-"));
     await using secure = await Etcd.start(
-      { clientTls, listenClientUrls, listenPeerUrls: [] },
+      { clientTls, dataDir, listenClientUrls, listenPeerUrls: [] },
       { memory: true },
     );
     await using cluster = await Etcd.cluster(2, { memory: true });
@@ -49,6 +51,7 @@ describe("alerts and dashboard", () => {
         for (const end of type === "histogram" ? ["_bucket", "_sum", "_count"] : [""])
           exported.add(name + end);
     }
+    rmSync(dataDir, { recursive: true });
   });
 
   const expressions = [
