@@ -10,7 +10,10 @@
 import { QUICK_SYNC_MS } from "./limits.js";
 
 /** Weight of the newest sample. */
-const GAIN = 0.2;
+const GAIN = 0.1;
+/** On a busy machine one sync in a hundred takes some milliseconds, as the thread waits for a processor afterwards. That says nothing of the disk, so a
+ *  sample counts as twice the limit at most. From this time on it is a stall, and counts whole. */
+const STALL_MS = 20;
 const RETRY_AFTER = 128;
 
 export class SyncPolicy {
@@ -29,15 +32,16 @@ export class SyncPolicy {
   /** A write and sync on the main thread took this long. */
   observe(tookMs: number): void {
     this.onThread = 0;
-    this.averageMs += (tookMs - this.averageMs) * GAIN;
+    const sampleMs = tookMs < STALL_MS ? Math.min(tookMs, 2 * QUICK_SYNC_MS) : tookMs;
+    this.averageMs += (sampleMs - this.averageMs) * GAIN;
     this.isQuick = this.allowed && this.averageMs < QUICK_SYNC_MS;
   }
 
   /** A write and sync ran on a thread because the disk is slow. */
   observeThread(): void {
     if (++this.onThread < RETRY_AFTER) return;
-    // The trial that follows counts for itself, not for what made the thread necessary.
-    this.averageMs = 0;
+    // So near the limit that one slow sync ends the trial.
+    this.averageMs = (1 - GAIN) * QUICK_SYNC_MS;
     this.isQuick = this.allowed;
   }
 }
