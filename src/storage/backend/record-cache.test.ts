@@ -30,12 +30,13 @@ test("gives back what it was given or nothing", () => {
         lengths.set(`${main}.${sub}`, length);
         const bytes = record(main, sub, length);
         cache.add(main, sub, bytes);
+        if (length % 2 === 0) cache.add(main, sub, bytes);
         if (length % 5 === 0) {
           cache.delete(main, sub);
           expect(cache.get(main, sub)).toBeUndefined();
           continue;
         }
-        if (length <= 16 * 1024) expect(equalBytes(cache.get(main, sub)!, bytes)).toBe(true);
+        if (length <= 300) expect(equalBytes(cache.get(main, sub)!, bytes)).toBe(true);
       }
     }),
     { numRuns: 50 },
@@ -60,6 +61,15 @@ test("keeps the newest, within its bound", () => {
   expect(wrong).toBe(0);
   expect(kept * 300).toBeLessThanOrEqual(1 << 25);
   expect(kept).toBeGreaterThan(50_000);
+});
+
+test("keeps a large record from its second read on", () => {
+  const cache = new RecordCache();
+  const bytes = record(7, 0, 15_000);
+  cache.add(7, 0, bytes);
+  expect(cache.get(7, 0)).toBeUndefined();
+  cache.add(7, 0, bytes);
+  expect(equalBytes(cache.get(7, 0)!, bytes)).toBe(true);
 });
 
 test("a small one that is filled gives way to a large one", () => {

@@ -15,6 +15,9 @@ const RECORD_BYTES = 256;
  * as from the tree (14 us), and a read that has to add it first takes a third longer (tools/bench-storage.mjs).
  */
 const RECORD_BYTES_MAX = 128 * 1024;
+/** A larger record is kept from its second read on. Most are read once, by a list or as the value that a write replaces, and their copies would
+ *  take longer than their reads. */
+const KEPT_AT_ONCE_BYTES_MAX = 4096;
 
 export class RecordCache {
   private readonly ring: Uint8Array;
@@ -54,15 +57,18 @@ export class RecordCache {
       : undefined;
   }
 
-  /** Keeps a copy. */
+  /** Keeps a copy of a record that was read, if that is likely to pay. */
   add(main: number, sub: number, record: Uint8Array): void {
     if (record.length > RECORD_BYTES_MAX) return;
+    const slot = this.slotOf(main, sub);
+    const wasRead = this.mains[slot] === main && this.subs[slot] === sub;
+    this.mains[slot] = main;
+    this.subs[slot] = sub;
+    this.positions[slot] = 0;
+    if (record.length > KEPT_AT_ONCE_BYTES_MAX && !wasRead) return;
     // A record is not divided between the end of the ring and its beginning.
     const rest = this.ringBytes - (this.next % this.ringBytes);
     if (record.length > rest) this.next += rest;
-    const slot = this.slotOf(main, sub);
-    this.mains[slot] = main;
-    this.subs[slot] = sub;
     this.positions[slot] = this.next;
     this.lengths[slot] = record.length;
     this.ring.set(record, this.next % this.ringBytes);

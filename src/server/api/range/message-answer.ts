@@ -52,6 +52,8 @@ class MessageAnswer extends RangeAnswer {
     const { headerBytes, out } = this;
     if (this.measured === 0 && out.length <= WHOLE_ANSWER_BYTES) {
       if (isLast) this.reply();
+      // Memory that stays untouched costs nothing, while each doubling copies all that is there into fresh pages.
+      else if (out.length >= RANGE_SLICE_BYTES) out.reserve(WHOLE_ANSWER_BYTES - out.length);
       return true;
     }
     this.measured += out.length - headerBytes;
