@@ -32,10 +32,14 @@ const isRehearsal = process.env.ETCD_TS_REHEARSAL !== undefined;
 const IGNORED = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGXCPU", "SIGXFSZ", "SIGIO", "SIGPWR"];
 
 /**
- * Compiled code is good for one set of V8's flags. A member changes these two while it runs (`src/cli/etcd/memory.ts`), so they are put back whenever
+ * Compiled code is good for one set of V8's flags. A member changes these while it runs (`src/cli/etcd/memory.ts`), so they are put back whenever
  * something is compiled, unless the process was started with others.
  */
-const CHANGED_FLAGS = { "expose-gc": "--no-expose-gc", "heap-growing-percent": "--heap-growing-percent=0" };
+const CHANGED_FLAGS = {
+  "expose-gc": "--no-expose-gc",
+  "heap-growing-percent": "--heap-growing-percent=0",
+  "retain-maps-for-n-gc": "--retain-maps-for-n-gc=2",
+};
 let mayChangeFlags = false;
 
 /** Of the process. */
@@ -88,6 +92,8 @@ function requireFrom(id) {
   if (!SELDOM.test(id)) return requireNow(id);
   let module;
   const get = (_, name) => {
+    // Node's own modules come with compiled code too.
+    if (module === undefined) useFlagsOfStart();
     // A certificate that is taken apart before node:tls has loaded leaves that without `createSecureContext`, in all versions of Node.
     if (name === "X509Certificate") require("node:tls");
     module ??= requireNow(id);

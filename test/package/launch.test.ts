@@ -60,7 +60,8 @@ describe("a launched program", () => {
     renameSync(join(root, "dist/bundle/greet.js"), join(root, "dist/bundle/etcd.js"));
     writeFileSync(join(root, "bin/greet"), 'require("./launch.js")("etcd");');
     const path = join(root, "dist/bundle/word.js");
-    const flag = 'require("node:v8").setFlagsFromString("--heap-growing-percent=50");';
+    const flag =
+      'require("node:v8").setFlagsFromString("--heap-growing-percent=50 --retain-maps-for-n-gc=9");';
     writeFileSync(
       path,
       `// ${NAME.replace("0", "1")}\n(function (exports, require) { ${flag} exports.word = "hello"; })`,

@@ -11,6 +11,9 @@ const BUSY_SHARE = 0.05;
 /** By so much a small heap may grow before V8 looks for garbage. At its own pace that took up to half of the time of large writes. */
 const GARBAGE_BYTES = 64e6;
 const GROWTH_PERCENT_MAX = 600;
+/** Full collections for which V8 keeps the shape of objects that have all died, and the optimized code that knows it. Large values cause several a
+ *  second, and with V8's two the code that reads and applies requests was compiled again and again. */
+const SHAPES_KEPT_FOR = 1_000_000;
 
 /**
  * Keeps the garbage of a load in bounds, and gives memory back once it is over: V8 keeps the space for new objects as large as the load has
@@ -32,7 +35,9 @@ export function watchMemory(): void {
   }, LOOK_MS).unref();
 }
 
+/** Called again and again, since the flags are put back whenever a part of the program is loaded (bin/launch.js). */
 function allowGarbage(): void {
+  setFlagsFromString(`--retain-maps-for-n-gc=${SHAPES_KEPT_FOR}`);
   setFlagsFromString(`--heap-growing-percent=${growthPercent(getHeapStatistics().used_heap_size)}`);
 }
 
