@@ -133,7 +133,8 @@ export class ApiServer {
           const key = this.keyOf(kind, sent[i], nodes);
           const options = kind === "events" ? { lease: this.lease.id } : {};
           const written = this.write(key, BYTES[kind](sent[i]), options);
-          pending.push(written.then(() => latencies.push(performance.now() - due)));
+          const took = written.then(() => performance.now() - due, tookForEver);
+          pending.push(took.then((ms) => latencies.push(ms)));
         }
       }
       await new Promise((resolve) => setTimeout(resolve, 2));
@@ -147,6 +148,12 @@ export class ApiServer {
     if (kind !== "pods") return `/registry/${kind}/node-${i % nodes}`;
     return `/registry/pods/ns-${i % nodes}/pod-${Math.floor(i / nodes) % PODS}`;
   }
+}
+
+/** A write that a cluster refuses or lets time out because it is overloaded. Throws other errors. */
+function tookForEver(error) {
+  if (!/too many requests|timed out/.test(error.message)) throw error;
+  return Number.POSITIVE_INFINITY;
 }
 
 /** Calls `work(i)` for i below `count`, this many at a time. */

@@ -32,6 +32,7 @@ const P99_MS_MAX = 100;
 const NODES_FIRST = 400;
 const NODES_FACTOR = 1.25;
 const SERVE_SECONDS = 10;
+const TRIES = 3;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
 export async function measureKubernetes(pair, report, { rounds, loadShare }) {
@@ -44,20 +45,15 @@ export async function measureKubernetes(pair, report, { rounds, loadShare }) {
     const certificate = makeCertificate(folder);
     const results = [];
     for (let round = 0; round < rounds; round++) {
-      const isLast = round + 1 === rounds;
       console.log(`  (${await calmDisk(dirname(pair.ours.dataDir))})`);
       const result = [];
-      for (const { name, command, dataDir } of pair.both) {
-        // The other cluster's nodes have written gigabytes.
-        if (isLast && result.length > 0) await calmDisk(dirname(dataDir));
-        const members = new Members(name, command);
-        members.certificate = certificate;
-        const place = join(dirname(dataDir), `kubernetes-${name}-${round}`);
-        result.push(await onCluster(members, place, certificate, isLast ? SERVE_SECONDS * loadShare : 0));
-      }
+      for (const endpoint of pair.both) result.push(await onCluster(endpoint, certificate, asFirstSeen));
       results.push(result);
     }
-    addRows(report, results);
+    const nodes = await onCluster(pair.ours, certificate, (our) =>
+      onCluster(pair.other, certificate, (their) => nodesOf([our, their], SERVE_SECONDS * loadShare)),
+    );
+    addRows(report, results, nodes);
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -106,16 +102,17 @@ async function measureSizes(pair, report, rounds, loadShare) {
   }
 }
 
-/** @param serveSeconds how long each number of nodes is tried; 0 to leave that out */
-async function onCluster(members, folder, certificate, serveSeconds) {
+/** Gives `work` an API server on a new cluster of three such members. */
+async function onCluster({ name, command, dataDir }, certificate, work) {
+  const members = new Members(name, command);
+  members.certificate = certificate;
   const killAll = () => members.kill();
   process.once("exit", killAll); // the bench may be interrupted
   try {
-    await members.create(folder, new Ports());
+    await members.create(mkdtempSync(join(dirname(dataDir), "kubernetes-")), new Ports());
     const server = new ApiServer(members, readFileSync(certificate.cert));
     await server.begin();
-    const result = await asFirstSeen(server);
-    if (serveSeconds > 0) result.nodes = await nodesOf(server, serveSeconds);
+    const result = await work(server);
     await server.end();
     await members.stop();
     return result;
@@ -146,25 +143,28 @@ async function asFirstSeen(server) {
   return result;
 }
 
-/** How many nodes the cluster can have until a hundredth of the writes takes longer than allowed. */
-async function nodesOf(server, seconds) {
-  let served = 0;
-  let added = 0;
-  for (let nodes = NODES_FIRST; ; nodes = Math.round(nodes * NODES_FACTOR)) {
-    await server.addNodes(added, nodes);
+/** How many nodes each cluster can have until a hundredth of the writes takes longer than allowed. They take turns at each number, as the speed of a
+ *  virtual machine changes from one minute to the next. */
+async function nodesOf(servers, seconds) {
+  const served = servers.map(() => 0);
+  for (let added = 0, nodes = NODES_FIRST; served.includes(added); nodes = Math.round(nodes * NODES_FACTOR)) {
+    for (const [side, server] of servers.entries()) {
+      if (served[side] !== added) continue;
+      await server.addNodes(added, nodes);
+      const keepsUp = async () => {
+        const p99 = percentile(await server.serve(nodes, seconds), 0.99);
+        console.log(`  ${side === 0 ? "ours" : "other"}, ${nodes} nodes: p99 of writes ${p99.toFixed(0)} ms`);
+        return p99 < P99_MS_MAX;
+      };
+      // More tries, since one stall of a virtual disk is a hundredth of the time.
+      for (let i = 0; i < TRIES && served[side] < nodes; i++) if (await keepsUp()) served[side] = nodes;
+    }
     added = nodes;
-    const keepsUp = async () => {
-      const p99 = percentile(await server.serve(nodes, seconds), 0.99);
-      console.log(`  ${nodes} nodes: p99 of writes ${p99.toFixed(0)} ms`);
-      return p99 < P99_MS_MAX;
-    };
-    // A second try, since one stall of a virtual disk is a hundredth of the time.
-    if (!(await keepsUp()) && !(await keepsUp())) return served;
-    served = nodes;
   }
+  return served;
 }
 
-function addRows(report, results) {
+function addRows(report, results, [ours, other]) {
   const row = (name, field, target) =>
     report.addMedian({ name, unit: "ms", better: "lower", target, isShown: true }, results, field);
   for (const [when, text, target] of [
@@ -176,7 +176,6 @@ function addRows(report, results) {
     row(`a list of ${PODS} pods ${text}`, `list ${when}`, NO_WORSE);
     row(`their deletion ${text}`, `delete ${when}`, NO_WORSE);
   }
-  const last = [results.at(-1)];
   const name = `nodes with 30 pods each, p99 of writes below ${P99_MS_MAX} ms`;
-  report.addMedian({ name, unit: "nodes", better: "higher", target: NO_WORSE }, last, "nodes");
+  report.add({ name, unit: "nodes", better: "higher", ours, other, target: NO_WORSE, isShown: true });
 }
