@@ -1,6 +1,7 @@
 // Plants faults in one cluster, each while the one before is still there, and then alone. The terminal, the console and the alerts must name
 // the same causes with the same commands, and nothing else. What mends a fault must end its finding.
 
+import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeEach, expect, test } from "vitest";
 import type { CauseName } from "#diagnosis";
 import { runOurs } from "../cli/in-process.js";
@@ -20,6 +21,8 @@ export interface Fault {
 
 const TIMEOUT_MS = 120_000;
 const POLL = { timeout: 60_000, interval: 500 };
+/** Of the page, after which it tells every fault that is still there. */
+const LOOKS_MAX = 5;
 /** What a busy machine has beside the planted faults, and rightly so. */
 const SLOW =
   /^Etcd(SlowLog|SlowDatabase|SlowLink|MemberLags|LeaderChanges|ProposalsFail|ProposalsPending|CallsFail):/;
@@ -53,9 +56,17 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
     await expect.poll(causes, POLL).toEqual(present.map(({ cause }) => cause).sort());
     if (alerts !== undefined)
       await expect.poll(async () => once(await alerts!.told("pending", "firing")), POLL).toEqual(once(told));
-    await page?.setClock();
-    if (page !== undefined) await expect.poll(async () => planted(await page!.next()), POLL).toEqual(told);
+    if (page !== undefined) await expect.poll(() => shownBy(page!, told), POLL).toEqual(told);
     return told;
+  }
+
+  /** Each look puts the page's clock forward, so that faults have lasted, and backups soon seem old. So each try begins at the right time. */
+  async function shownBy(page: ConsolePage, expected: readonly Told[]): Promise<Told[]> {
+    await page.setClock();
+    for (let looks = 1; ; looks++) {
+      const shown = planted(await page.next());
+      if (looks === LOOKS_MAX || isDeepStrictEqual(shown, expected)) return shown;
+    }
   }
 
   /** After a failure the next fault gets a new cluster. */
