@@ -236,14 +236,23 @@ export class FaultCluster {
     return join(copy, "bin");
   }
 
-  /** Place of the member whose process has opened a connection from a port; -1: none. */
+  /** Place of the member whose process has opened a connection from a port; -1: none. A connection that is taken for nobody's passes a cut. */
   private dialer(port: number): number {
-    const local = `0100007F:${port.toString(16).toUpperCase().padStart(4, "0")}`;
-    const line = readFileSync("/proc/net/tcp", "utf8")
-      .split("\n")
-      .find((one) => one.includes(`: ${local} `));
-    const socket = `socket:[${line?.trim().split(/\s+/)[9]}]`;
-    return this.members.findIndex(({ program }) => program !== undefined && hasOpen(program.pid, socket));
+    const address = (one: number): string => `0100007F:${one.toString(16).toUpperCase().padStart(4, "0")}`;
+    const proxies = this.peerPorts.map(address);
+    // The table misses lines when it changes while it is read, and has the same port for other connections, also for closed ones.
+    for (let reads = 0; reads < 3; reads++) {
+      const sockets = readFileSync("/proc/net/tcp", "utf8")
+        .split("\n")
+        .map((line) => line.trim().split(/\s+/))
+        .filter(([, local, remote]) => local === address(port) && proxies.includes(remote))
+        .map((fields) => `socket:[${fields[9]}]`);
+      const place = this.members.findIndex(
+        ({ program }) => program !== undefined && sockets.some((socket) => hasOpen(program.pid, socket)),
+      );
+      if (place >= 0) return place;
+    }
+    return -1;
   }
 
   /** Ends something else with the cluster. */
