@@ -240,19 +240,14 @@ export class FaultCluster {
   private dialer(port: number): number {
     const address = (one: number): string => `0100007F:${one.toString(16).toUpperCase().padStart(4, "0")}`;
     const proxies = this.peerPorts.map(address);
-    // The table misses lines when it changes while it is read, and has the same port for other connections, also for closed ones.
-    for (let reads = 0; reads < 3; reads++) {
-      const sockets = readFileSync("/proc/net/tcp", "utf8")
-        .split("\n")
-        .map((line) => line.trim().split(/\s+/))
-        .filter(([, local, remote]) => local === address(port) && proxies.includes(remote))
-        .map((fields) => `socket:[${fields[9]}]`);
-      const place = this.members.findIndex(
-        ({ program }) => program !== undefined && sockets.some((socket) => hasOpen(program.pid, socket)),
-      );
-      if (place >= 0) return place;
-    }
-    return -1;
+    // Other connections may have the same port, also closed ones.
+    const sockets = readFileSync("/proc/net/tcp", "utf8")
+      .split("\n")
+      .filter((line) => proxies.some((proxy) => line.includes(`: ${address(port)} ${proxy} `)))
+      .map((line) => `socket:[${line.trim().split(/\s+/)[9]}]`);
+    return this.members.findIndex(
+      ({ program }) => program !== undefined && sockets.some((socket) => hasOpen(program.pid, socket)),
+    );
   }
 
   /** Ends something else with the cluster. */
