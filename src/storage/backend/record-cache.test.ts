@@ -30,13 +30,16 @@ test("gives back what it was given or nothing", () => {
         lengths.set(`${main}.${sub}`, length);
         const bytes = record(main, sub, length);
         cache.add(main, sub, bytes);
-        if (length % 2 === 0) cache.add(main, sub, bytes);
+        if (length > 300) {
+          expect(cache.get(main, sub)).toBeUndefined();
+          cache.add(main, sub, bytes);
+        }
         if (length % 5 === 0) {
           cache.delete(main, sub);
           expect(cache.get(main, sub)).toBeUndefined();
           continue;
         }
-        if (length <= 300) expect(equalBytes(cache.get(main, sub)!, bytes)).toBe(true);
+        if (length <= 16 * 1024) expect(equalBytes(cache.get(main, sub)!, bytes)).toBe(true);
       }
     }),
     { numRuns: 50 },
