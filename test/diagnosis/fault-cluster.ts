@@ -236,14 +236,14 @@ export class FaultCluster {
     return join(copy, "bin");
   }
 
-  /** Place of the member whose process has opened a connection from a port; -1: none. A connection that is taken for nobody's passes a cut. */
+  /** Place of the member whose process has opened a connection from a port; -1: none. A connection of no member passes a cut. */
   private dialer(port: number): number {
     const address = (one: number): string => `0100007F:${one.toString(16).toUpperCase().padStart(4, "0")}`;
-    const proxies = this.peerPorts.map(address);
+    const pairs = this.peerPorts.map((proxy) => `: ${address(port)} ${address(proxy)} `);
     // Other connections may have the same port, also closed ones.
     const sockets = readFileSync("/proc/net/tcp", "utf8")
       .split("\n")
-      .filter((line) => proxies.some((proxy) => line.includes(`: ${address(port)} ${proxy} `)))
+      .filter((line) => pairs.some((pair) => line.includes(pair)))
       .map((line) => `socket:[${line.trim().split(/\s+/)[9]}]`);
     return this.members.findIndex(
       ({ program }) => program !== undefined && sockets.some((socket) => hasOpen(program.pid, socket)),
