@@ -12,7 +12,7 @@ import { scenarioOf } from "./words.js";
 
 const HELP = `Searches every behaviour of small clusters, and checks each state.
 
-  --all              also the large bounds, for an hour
+  --all              also the large bounds, for some minutes
   --bounds a,b       only these: ${BOUNDS.map(({ name }) => name).join(", ")}
   --planted [a,b]    plants mistakes, one after another; exit code 1 if one is not found
   --try JSON         other bounds, such as '{"members":3,"messages":3,"timeouts":2,"crashes":1}'; src/sim/explore/layout.ts has the names
