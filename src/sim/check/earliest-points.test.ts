@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { SeededRandom } from "#base";
 import type { History, TxnOp } from "../history.js";
 import { withEarliestPoints } from "./earliest-points.js";
 import { linearizability } from "./linearizability.js";
@@ -8,6 +9,25 @@ import { deleteOp, findings, rangeOp, refusal, Script, UNKNOWN } from "./testkit
 function check(history: History): string[] {
   for (const [index, entry] of history.log) history.log.set(index, { ...entry, firstAppliedAt: 0 });
   return findings(linearizability, withEarliestPoints(history));
+}
+
+/** Short and long calls, most of them deletions of two keys that seldom exist. Some get no answer, and some of these have no entry. */
+function linearizable(seed: number): History {
+  const random = new SeededRandom(seed);
+  const script = new Script();
+  const span = (): number => 1 + random.below(random.below(3) === 0 ? 200 : 10);
+  for (let applied = 1000; applied < 1200; applied += 10) {
+    const key = "ab"[random.below(2)];
+    const times = { called: applied - span(), applied, returned: applied + span() };
+    const kind = random.below(12);
+    if (kind === 0) script.put(key, `${applied}`, times);
+    else if (kind === 1) script.read(rangeOp(key), times);
+    else if (kind === 2) script.call(deleteOp(key), UNKNOWN, times);
+    else script.write(deleteOp(key), kind === 3 ? { ...times, outcome: UNKNOWN } : times);
+  }
+  script.history.operations.sort((a, b) => a.calledAt - b.calledAt);
+  script.history.endedAt = 2000;
+  return script.history;
 }
 
 describe("a history without times of its entries", () => {
@@ -29,6 +49,33 @@ describe("a history without times of its entries", () => {
     script.write(deleteOp("b"), { called: 1010, returned: 1100 });
     script.write(deleteOp("a"), { called: 1200, returned: 1300 });
     expect(check(script.history)).toEqual([]);
+  });
+
+  test("is accepted if of two equal writes the second was called first and answered last", () => {
+    const script = new Script();
+    script.write(deleteOp("a"), { called: 1100, returned: 1110 });
+    script.write(deleteOp("b"), { called: 1200, returned: 1210 });
+    script.write(deleteOp("a"), { called: 1000, returned: 1400 });
+    expect(check(script.history)).toEqual([]);
+  });
+
+  test("is refused if two equal writes were answered before the call of a write that the log has between them", () => {
+    const script = new Script();
+    script.write(deleteOp("a"), { called: 1100, returned: 1110 });
+    script.write(deleteOp("b"), { called: 1200, returned: 1210 });
+    script.write(deleteOp("a"), { called: 1000, returned: 1150 });
+    expect(check(script.history)).not.toEqual([]);
+  });
+
+  test("is refused if the log has a write twice that was called once", () => {
+    const script = new Script();
+    script.write(deleteOp("a"), { called: 1000, returned: 1400 });
+    script.entry(deleteOp("a"));
+    expect(check(script.history)).toHaveLength(1);
+  });
+
+  test("is accepted whenever each call took effect while it lasted, however many are equal", () => {
+    for (let seed = 1; seed <= 2000; seed++) expect(check(linearizable(seed)), `seed ${seed}`).toEqual([]);
   });
 
   test("is accepted if an equal write was never answered, whether it has an entry or not", () => {

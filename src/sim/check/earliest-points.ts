@@ -7,6 +7,10 @@
 //   - An entry comes after the one before it in the log.
 //   - A read that says revision R precedes revision R+1, and a read of an old revision precedes the compaction that removes it.
 //
+// Equal calls may have equal answers, such as deletions of a key that does not exist, so their entries could be swapped. Two passes take
+// turns until no time moves: one from the first entry, in which every entry gets a call, and one from the last, in which every answered
+// call gets an entry.
+//
 // Nothing tells when the last entries were applied if no answer and no event shows them, such as the expiry of a lease after the
 // last call. They count as applied at the end of the history.
 
@@ -31,23 +35,27 @@ export function withEarliestPoints(history: History): History {
   return { ...history, log };
 }
 
+/** Entries with the same text and outcome, in the order of the log, and the calls that were answered so. */
+interface Equals {
+  readonly steps: readonly Step[];
+  readonly calls: Set<OperationRecord>;
+}
+
 class Points {
-  /** Calls that have no entry yet, by the text of their entries. */
-  private readonly calls = new Map<string, OperationRecord[]>();
-  /** Entries by their text. */
-  private readonly steps = new Map<string, Step[]>();
+  private readonly equals: ReadonlyMap<Step, Equals>;
   /** When the last read began that did not see an entry. */
   private readonly unseenAt = new Map<Step, number>();
-  /** Index of the last entry that an answer or an event shows. */
+  /** When the answered call began that needs this entry or an earlier one. */
+  private readonly neededAt = new Map<Step, number>();
+  /** Index of the last entry that a read or an event shows. */
   private lastSeen = 0;
 
   /** @param calls those that an entry may belong to */
   constructor(
     private readonly replay: Replay,
-    calls: readonly OperationRecord[],
+    private readonly calls: readonly OperationRecord[],
   ) {
-    for (const step of replay.steps) addTo(this.steps, step.text, step);
-    for (const call of calls) addTo(this.calls, textOfCall(call), call);
+    this.equals = equalsOf(replay.steps, calls);
   }
 
   addRead({ op, outcome, calledAt }: OperationRecord): void {
@@ -71,11 +79,24 @@ class Points {
 
   /** The time of each entry by its index. */
   times(endedAt: number): Map<number, number> {
+    let pass = this.fromFirst();
+    while (this.fromLast(pass.times)) pass = this.fromFirst();
+    const { times, lastAnswered } = pass;
+    const lastSeen = Math.max(this.lastSeen, lastAnswered);
+    for (const [index, at] of times) if (index > lastSeen) times.set(index, Math.max(at, endedAt));
+    return times;
+  }
+
+  private fromFirst(): { times: Map<number, number>; lastAnswered: number } {
+    const free = new Map<string, OperationRecord[]>();
+    for (const call of this.calls) addTo(free, textOfCall(call), call);
     const times = new Map<number, number>();
     let time = 0;
+    let lastAnswered = 0;
     for (const step of this.replay.steps) {
-      const call = this.takeCall(step, time);
-      if (call !== undefined && isSettled(call.outcome)) this.lastSeen = Math.max(this.lastSeen, step.index);
+      time = Math.max(time, this.neededAt.get(step) ?? 0);
+      const call = takeCall(free.get(step.text) ?? [], step, time, this.equals.get(step));
+      if (call !== undefined && isSettled(call.outcome)) lastAnswered = step.index;
       // A write that was answered before the read began cannot move behind it: the checker then names the read as the fault.
       const unseenAt = Math.min(
         this.unseenAt.get(step) ?? 0,
@@ -84,8 +105,30 @@ class Points {
       time = Math.max(time, call?.calledAt ?? 0, unseenAt);
       times.set(step.index, time);
     }
-    for (const [index, at] of times) if (index > this.lastSeen) times.set(index, Math.max(at, endedAt));
-    return times;
+    return { times, lastAnswered };
+  }
+
+  /**
+   * Gives each entry to the call that began last, of those that were not yet answered at its time.
+   * @returns whether an entry has to be later for that
+   */
+  private fromLast(times: ReadonlyMap<number, number>): boolean {
+    let hasMoved = false;
+    for (const { steps, calls } of new Set(this.equals.values())) {
+      // A call too many is a violation at any times. Moving entries for it would make the calls of all later entries look wrong too.
+      if (calls.size > steps.length) continue;
+      const free = [...calls].sort((a, b) => b.calledAt - a.calledAt);
+      for (const step of steps.toReversed()) {
+        const time = times.get(step.index) ?? 0;
+        const call = free.find(({ returnedAt }) => returnedAt >= time);
+        if (call === undefined) continue;
+        free.splice(free.indexOf(call), 1);
+        if (call.calledAt <= time) continue;
+        this.neededAt.set(step, call.calledAt);
+        hasMoved = true;
+      }
+    }
+    return hasMoved;
   }
 
   /** The compaction that removed what a revision needs. */
@@ -96,29 +139,37 @@ class Points {
   private afterRead(step: Step | undefined, calledAt: number): void {
     if (step !== undefined) this.unseenAt.set(step, Math.max(calledAt, this.unseenAt.get(step) ?? 0));
   }
+}
 
-  /**
-   * Equal calls may have equal answers: deletions of a key that does not exist. The entry goes to one that had begun by `time`, and of these to
-   * the one that ended first, as the others can wait for a later entry. If none had begun, the first to begin gets it.
-   */
-  private takeCall(step: Step, time: number): OperationRecord | undefined {
-    const calls = this.calls.get(step.text) ?? [];
-    let fitting = calls.filter((call) => !isSettled(call.outcome) || isOutcome(call, step));
-    const answered = fitting.filter(({ outcome }) => isSettled(outcome));
-    // A call without an answer needs no entry. It gets none that an answered one needs.
-    if (answered.length > 0 && answered.length >= this.countFrom(step, answered[0])) fitting = answered;
-    const [first] = fitting.sort(
-      (a, b) => Math.max(a.calledAt, time) - Math.max(b.calledAt, time) || endOf(a) - endOf(b),
-    );
-    if (first !== undefined) calls.splice(calls.indexOf(first), 1);
-    return first;
-  }
+/**
+ * Takes the call of an entry out of `calls`. That is one that had begun by `time`, and of these the one that ended first, as the others can
+ * wait for a later entry. If none had begun, it is the first to begin.
+ */
+function takeCall(calls: OperationRecord[], step: Step, time: number, equals: Equals | undefined) {
+  const answered = calls.filter((call) => equals?.calls.has(call));
+  // A call without an answer needs no entry. It gets none that an answered one needs.
+  const isSpare = equals === undefined || answered.length < equals.steps.length - equals.steps.indexOf(step);
+  const unknown = isSpare ? calls.filter(({ outcome }) => !isSettled(outcome)) : [];
+  const [first] = [...answered, ...unknown].sort(
+    (a, b) => Math.max(a.calledAt, time) - Math.max(b.calledAt, time) || endOf(a) - endOf(b),
+  );
+  if (first === undefined) return undefined;
+  calls.splice(calls.indexOf(first), 1);
+  return first;
+}
 
-  /** Entries from a step on that may belong to a call. */
-  private countFrom({ index, text }: Step, call: OperationRecord): number {
-    const steps = this.steps.get(text) ?? [];
-    return steps.filter((step) => step.index >= index && isOutcome(call, step)).length;
+/** Has no entry whose outcome is in no answer. */
+function equalsOf(allSteps: readonly Step[], calls: readonly OperationRecord[]): Map<Step, Equals> {
+  const byText = new Map<string, Step[]>();
+  for (const step of allSteps) addTo(byText, step.text, step);
+  const byStep = new Map<Step, Equals>();
+  for (const call of calls.filter(({ outcome }) => isSettled(outcome))) {
+    const steps = (byText.get(textOfCall(call)) ?? []).filter((step) => isOutcome(call, step));
+    const equals = byStep.get(steps[0]) ?? { steps, calls: new Set() };
+    equals.calls.add(call);
+    for (const step of steps) byStep.set(step, equals);
   }
+  return byStep;
 }
 
 /** The expiry of a lease looks like a call that revokes it, so only an answer tells that there was one. */
