@@ -4,6 +4,9 @@
 // The seed decides the size of the cluster, its settings, the operations and the faults. When something happens depends on
 // the machine, so a seed that failed need not fail again.
 
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { serialize } from "node:v8";
 import { SeededRandom } from "#base";
 import {
   ALL_CHECKERS,
@@ -103,7 +106,7 @@ async function run(
     );
     await collectFinals(cluster, history);
     for (const member of cluster.present) await member.process.stop();
-    return await judge(history, cluster, faults);
+    return await judge(history, cluster, faults, folder);
   } finally {
     await cluster.destroy();
   }
@@ -220,6 +223,7 @@ async function judge(
   history: History,
   cluster: FaultCluster,
   faults: readonly FaultReport[],
+  folder: string,
 ): Promise<RunReport> {
   history.memberEvents.push(...cluster.events);
   const upTo = Math.max(...history.finals.map((state) => state.appliedIndex));
@@ -230,6 +234,9 @@ async function judge(
   const log = await readCommittedLog(stopped, upTo);
   const complete = withEarliestPoints({ ...history, log });
   const checkers = ALL_CHECKERS.filter(({ name }) => CHECKS.has(name));
+  const violations = checkers.flatMap((checker) => checker.check(complete));
+  // A run cannot be repeated, and the members' files do not say what the clients saw. `deserialize` of node:v8 reads this.
+  if (violations.length > 0) writeFileSync(join(folder, "history.v8"), serialize(complete));
   const { operations } = history;
   const first = operations[0]?.calledAt ?? 0;
   return {
@@ -243,7 +250,7 @@ async function judge(
     ),
     entries: log.size,
     seconds: Math.round((history.quietFrom - first) / 1000),
-    violations: checkers.flatMap((checker) => checker.check(complete)),
+    violations,
   };
 }
 
