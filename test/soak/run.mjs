@@ -24,6 +24,8 @@ import { Writer } from "./writer.mjs";
 
 const SAMPLE_MS = 1000;
 const SAMPLES_PER_LINE = 10;
+/** The history is what the machine writes in up to twice the retention. At 140 MB/s that is more than the benches' quota of 8 GiB. */
+const QUOTA_BYTES = 64 * 1024 ** 3;
 const PREFIX = Buffer.from("soak/");
 const root = resolve(import.meta.dirname, "../..");
 
@@ -51,7 +53,9 @@ async function main() {
     if (!values.keep) rmSync(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
   });
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
-  await endpoint.create(folder, new Ports());
+  await endpoint.place(folder, new Ports());
+  endpoint.flags.push(`--quota-backend-bytes=${QUOTA_BYTES}`);
+  await endpoint.start();
   const random = new SeededRandom(Number(values.seed));
   const writer = new Writer(Number(values.keys), Number(values["value-bytes"]), () => random.float());
   const until = performance.now() + minutes * 60_000;
