@@ -131,9 +131,12 @@ test("five programs, while members and workers are killed, frozen and cut off", 
     await until(() => config.lines.at(-1)?.startsWith("kept config/end: ") === true);
     const expected = changes.map((change) => change.replace(/\{"size":(\d+)\}/, "$1"));
     expect(config.lines.slice(1).filter((line) => !line.startsWith("kept config/end: "))).toEqual(expected);
-    const sizes = expected.map((line) => `${line.split(" ")[1]} connections, beta is off`);
     await until(() => settings.lines.at(-1)?.startsWith("kept config/end: ") === true);
-    expect(settings.lines.slice(1, -1)).toEqual(sizes);
+    // This one prints the view at each change. Changes that arrive together are all in the view before the loop gets the first of them.
+    const states = expected.map((line) => `${line.split(" ")[1]} connections, beta is off`);
+    const shown = settings.lines.slice(1).filter((line) => !line.startsWith("kept config/end: "));
+    expect(shown).toHaveLength(states.length);
+    for (const [i, line] of shown.entries()) expect(states.slice(i), `line ${i}`).toContain(line);
 
     // Each job was done, and no two workers did the same one, or worked at one fencing revision.
     const done = await client.kv.get("done/", { prefix: true });
