@@ -91,6 +91,7 @@ describe("RaftDriver", () => {
     };
     const log: LogWriter = {
       canSaveSync: false,
+      hasRoomFor: () => true,
       saveSync: () => undefined,
       save: (state, entries) => note("log", state, entries),
     };

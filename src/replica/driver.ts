@@ -45,6 +45,8 @@ import { SyncPolicy } from "./sync-policy.js";
 export interface LogWriter {
   /** Whether `saveSync` may be called now. */
   readonly canSaveSync: boolean;
+  /** Whether these entries need no new segment, which only `save` can begin. */
+  hasRoomFor(entries: readonly Entry[]): boolean;
   saveSync(hardState: HardState | undefined, entries: readonly Entry[]): void;
   save(hardState: HardState | undefined, entries: readonly Entry[]): Promise<void>;
 }
@@ -220,7 +222,8 @@ export class RaftDriver {
     if (ready.entries.length === 0 && ready.hardState === undefined) return this.finish(ready, false);
     // A commit index alone is only noted, whatever the disk.
     const mayBlock = !ready.mustSync || this.syncPolicy.isQuick;
-    if (mayBlock && ready.entries.length <= SYNC_BESIDE_ENTRIES && this.log.canSaveSync) {
+    const isShort = ready.entries.length <= SYNC_BESIDE_ENTRIES;
+    if (mayBlock && isShort && this.log.canSaveSync && this.log.hasRoomFor(ready.entries)) {
       const began = this.environment.clock.now();
       this.log.saveSync(ready.hardState, ready.entries);
       if (ready.mustSync) this.syncPolicy.observe(this.environment.clock.now() - began);

@@ -64,6 +64,7 @@ class Member {
       backend,
       wal: {
         canSaveSync: true,
+        hasRoomFor: () => true,
         saveSync: (state: HardState | undefined, entries: readonly Entry[]) => this.write(state, entries),
       },
       peers: ids.map((one) => ({ id: one, context: EMPTY_BYTES })),

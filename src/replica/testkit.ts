@@ -40,6 +40,7 @@ export function environmentOf(
 /** A log whose saves end when the test says so. */
 export class HeldLog implements LogWriter {
   readonly canSaveSync = true;
+  readonly hasRoomFor = (): boolean => true;
   /** Entries of each save on the calling thread. */
   readonly savedHere: number[] = [];
   /** Entries of each save on a thread. */

@@ -136,7 +136,7 @@ describe.skipIf(!have("mount"))("a full disk", () => {
     const etcd = await run(flags).ready();
     const client = new Client({ endpoints: [endpoint], maxUnaryRetries: 1 });
     const { refusal } = await fill(client);
-    expect(refusal).toContain("etcdserver: mvcc: database space exceeded");
+    expect(refusal, etcd.stderr).toContain("etcdserver: mvcc: database space exceeded");
     expect((await client.kv.get("k", { prefix: true, countOnly: true })).count).toBeGreaterThanOrEqual(0);
     await client.kv.delete("k", { prefix: true });
     client.close();
@@ -155,7 +155,7 @@ describe.skipIf(!have("mount"))("a full disk", () => {
     const etcd = await run(flags).ready();
     const client = new Client({ endpoints: [endpoint], maxUnaryRetries: 1 });
     const { acknowledged, refusal } = await fill(client);
-    expect(refusal).toContain("etcdserver: mvcc: database space exceeded");
+    expect(refusal, etcd.stderr).toContain("etcdserver: mvcc: database space exceeded");
     mount("remount,size=400m");
     await until(async () => (await client.maintenance.alarms()).alarms.length === 0, "the alarm ends");
     await client.kv.put("after", "");

@@ -229,9 +229,10 @@ test.each([
   [30, true],
 ])("%i lost megabytes are written again before anybody is told", async (megabytes, isSync) => {
   const disk = await newDisk();
-  const options = { segmentBytes: 32 << 20 };
+  const options = { segmentBytes: 40 << 20 };
   const wal = await Wal.create(disk, DIRECTORY, METADATA, options);
-  await wal.save(new HardState(1, VOTER, 0), [entry(1)]);
+  // Too long for the first segment, which is a short one. The second has room for the batch too.
+  await wal.save(new HardState(1, VOTER, 0), [entry(1, 1, 8 << 20)]);
   disk.plan = ({ kind }) => (kind === "datasync" ? { fail: "EIO" } : {});
   const batch = Array.from({ length: megabytes }, (_, i) => entry(2 + i, 1, 1 << 20));
   if (isSync) expect(() => wal.saveSync(undefined, batch)).toThrow("EIO");
@@ -259,8 +260,8 @@ test("acknowledged entries behind many lost megabytes are not cut off", async ()
   const large = (from: number, count: number): Entry[] =>
     Array.from({ length: count }, (_, i) => entry(from + i, 1, 1 << 20));
   // The first segment is a short one.
-  await wal.save(new HardState(1, VOTER, 0), large(1, 8));
-  await wal.save(undefined, [entry(9)]);
+  await wal.save(new HardState(1, VOTER, 0), [...large(1, 7), entry(8, 1, 659_000)]);
+  await wal.save(undefined, [entry(9, 1, 1000)]);
   const names = (await disk.list(DIRECTORY)).filter((found) => found.endsWith(".wal"));
   expect(names.length).toBe(2);
   const file = await disk.open(`${DIRECTORY}/${names[1]}`, "r+");

@@ -242,6 +242,24 @@ describe("segments", () => {
     expect((await reopen(disk)).entries.length).toBe(6);
   });
 
+  test("no write goes past the space of its segment, where a full disk would refuse it", async () => {
+    const disk = new FaultyDisk();
+    const wal = await Wal.create(disk, DIRECTORY, METADATA, SMALL);
+    let index = 0;
+    for (let size = 0; size < 3000; size += 37) {
+      const entries = [entry(++index, 1, size), entry(++index, 1, 0)];
+      if (size % 2 === 0 && wal.canSaveSync && wal.hasRoomFor(entries)) wal.saveSync(state(1, 0), entries);
+      else await wal.save(state(1, 0), entries);
+      // Those that wait together are one write, as far as they fit.
+      await Promise.all([1, 2, 3].map(() => wal.save(state(1, 0), [entry(++index, 1, size)])));
+    }
+    await wal.save(state(1, index), []);
+    await wal.close();
+    for (const name of await disk.list(DIRECTORY))
+      expect((await disk.stat(`${DIRECTORY}/${name}`))?.size, name).toBeLessThanOrEqual(SMALL.segmentBytes);
+    expect((await reopen(disk)).entries.length).toBe(index);
+  });
+
   test("one for long writes gets its space without being written, if the disk can do that", async () => {
     for (const [bytes, expected] of [
       [15_000, 0],

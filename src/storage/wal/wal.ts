@@ -11,8 +11,8 @@
 // behind the entries of the whole write, also when it did not change: unsynced-write.ts relies on it. `saveSync` does
 // the same on the calling thread, for a disk so quick that going through the thread pool would cost more; it is
 // there only while nothing is under way (`canSaveSync`). Where the log goes through the page cache, a short write fills
-// that on the calling thread, and only its sync gets another. The change to the next segment happens behind the save that
-// filled the current one; only a save that comes meanwhile waits for it.
+// that on the calling thread, and only its sync gets another. The change to the next segment happens before the save that
+// would not fit the current one.
 //
 // A state that differs in nothing but the commit index needs no sync (raft finds the commit index again), so it is not
 // even written by itself: the next record takes it along, or `close`.
@@ -57,6 +57,11 @@ const PREPARE_NEXT_AT = 1 / 4;
 
 /** Writes that are this long on average gain too little from a segment full of zeros: the disk would write each byte once more. */
 const LONG_WRITE_BYTES = 8 * 1024;
+
+/** Frame, sum, numbers and padding: all that a record of an entry or a state has beside the entry's data. */
+const RECORD_OVERHEAD_MAX = 64;
+/** Enough for the record of a snapshot with 40 members. */
+const SNAPSHOT_RECORD_BYTES = 512;
 
 /** One call of `save` in the queue. */
 interface Job {
@@ -174,6 +179,11 @@ export class Wal {
     return !this.isWorking && this.failure === undefined && !this.isClosed;
   }
 
+  /** Whether these entries fit the space that the last segment has. If not, `save` changes over to the next one; `saveSync` cannot. */
+  hasRoomFor(entries: readonly Entry[]): boolean {
+    return this.offset + bytesAtMost(entries) <= this.fullAt;
+  }
+
   /**
    * Appends the entries and the state. Fulfilled when they are durable, as far as they must be. Neither the array nor the
    * entries may change before that.
@@ -195,7 +205,7 @@ export class Wal {
     return this.save(state, NO_ENTRIES, snapshot);
   }
 
-  /** As `save`, but done when it returns. Only while `canSaveSync`. Throws Panic when the disk fails. */
+  /** As `save`, but done when it returns. Only while `canSaveSync`. Without `hasRoomFor` the segment grows. Throws Panic when the disk fails. */
   saveSync(state: HardState | undefined, entries: readonly Entry[]): void {
     this.checkUsable();
     if (this.isWorking) panic("saveSync while the log is busy", { directory: this.directory });
@@ -279,12 +289,14 @@ export class Wal {
     this.isWorking = true;
     try {
       for (;;) {
-        if (this.offset >= this.fullAt) await this.cut();
+        if (this.needsNextSegment()) await this.cut();
         this.encoder.out.reset();
         let mustSync = false;
         for (let job = this.jobs.peek(); job !== undefined; job = this.jobs.peek()) {
           // Within a write a snapshot comes first (unsynced-write.ts).
           if (job.snapshot !== undefined && batch.length > 0) break;
+          const end = this.offset + this.encoder.out.length + bytesAtMost(job.entries);
+          if (end > this.fullAt && batch.length > 0) break;
           batch.push(job);
           this.jobs.shift();
           if (job.snapshot !== undefined) this.encodeSnapshot(job.snapshot);
@@ -304,6 +316,14 @@ export class Wal {
       for (let job = this.jobs.shift(); job !== undefined; job = this.jobs.shift()) job.reject(failure);
     }
     this.isWorking = false;
+  }
+
+  /** A write past the end of a segment needs new space, which a full disk does not have. Only one that is longer than any segment goes there. */
+  private needsNextSegment(): boolean {
+    const room = this.fullAt - this.offset;
+    const job = this.jobs.peek();
+    const bytes = job === undefined ? 0 : bytesAtMost(job.entries, job.snapshot);
+    return room <= 0 || (bytes > room && bytes <= this.segmentBytes);
   }
 
   /** The record counts only up to a commit index that the log itself tells, so what is known goes first. A commit index that only the snapshot
@@ -452,6 +472,13 @@ export class Wal {
     this.onFailure?.(failure);
     return failure;
   }
+}
+
+/** Of a write with these entries. It leaves room for the states around a snapshot, and for the one that `close` writes. */
+function bytesAtMost(entries: readonly Entry[], snapshot?: WalSnapshot): number {
+  let bytes = 3 * RECORD_OVERHEAD_MAX + (snapshot === undefined ? 0 : SNAPSHOT_RECORD_BYTES);
+  for (let i = 0; i < entries.length; i++) bytes += RECORD_OVERHEAD_MAX + entries[i].data.length;
+  return bytes;
 }
 
 function remedyFor(cause: unknown): string {
