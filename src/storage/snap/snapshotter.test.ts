@@ -48,7 +48,7 @@ test("a member starts from the newest file with a record in the log, wherever th
   const wal = await Wal.create(disk, log, METADATA, { segmentBytes: 4096 });
   expect(await snaps.findNewest(log)).toBeUndefined();
   const save = async (index: number): Promise<void> => {
-    await wal.save(new HardState(1, 0n, index - 1), [entry(index, 1, 1000)]);
+    await wal.save(new HardState(1, 0n, index - 1), [entry(index, 1, 800)]);
     if (index % 10 === 0) await snaps.save(snapshot(index));
   };
   for (let index = 1; index <= 11; index++) await save(index);
