@@ -158,7 +158,7 @@ function takeCall(calls: OperationRecord[], step: Step, time: number, equals: Eq
   return first;
 }
 
-/** Has no entry whose outcome is in no answer. */
+/** The group of each entry. An entry that fits no answered call is left out. */
 function equalsOf(allSteps: readonly Step[], calls: readonly OperationRecord[]): Map<Step, Equals> {
   const byText = new Map<string, Step[]>();
   for (const step of allSteps) addTo(byText, step.text, step);
