@@ -7,6 +7,7 @@ export class KeyArrivals {
   /** Blocks that are not looked up yet, with the hashes of their keys. */
   readonly refs = new Uint32Array(BATCH);
   readonly hashes = new Uint32Array(BATCH);
+  readonly scratch = new Uint32Array(BATCH);
   count = 0;
   /** The keys that were new, in the order in which they came; undefined once they are put in order. */
   keys: RefList | undefined = new RefList();

@@ -234,7 +234,7 @@ export class KeyEntries {
     return details;
   }
 
-  private byteAt(ref: number, at: number): number {
+  byteAt(ref: number, at: number): number {
     return this.memory.slabOf(ref).u8[offsetOf(ref) * 8 + HEADER_BYTES + at];
   }
 }

@@ -17,6 +17,8 @@ const SEGMENT_SLOTS_MAX = 1 << 14;
 /** Together with the 14 bits of the slot this uses all 32 bits of the hash. */
 const DEPTH_MAX = 18;
 const PROBES_MAX = 128;
+/** Nine keys in ten are found within so many steps. */
+const TOUCHED_PROBES = 4;
 
 /** The lookup found nothing, and the key may still exist: ask the ordered keys. */
 export const UNSETTLED = -1;
@@ -114,13 +116,31 @@ export class KeyTable {
     return overflowed ? UNSETTLED : 0;
   }
 
-  /** Reads where lookups of these hashes will begin, all at once, so that they find it in the cache. */
-  touch(hashes: Uint32Array, count: number): void {
-    let sum = 0;
+  /**
+   * Reads what lookups of these hashes will read, so that they find it in the cache. Within each loop no read depends on another, so the processor
+   * waits for many at once.
+   * @param refs is written over
+   */
+  touch(hashes: Uint32Array, count: number, refs: Uint32Array): void {
+    const { directory, entries } = this;
+    const shift = 32 - this.depth;
     for (let i = 0; i < count; i++) {
-      const segment = this.directory[hashes[i] >>> (32 - this.depth)];
-      sum ^= segment.slots[(hashes[i] & segment.mask) * 2 + 1];
+      const { slots, mask } = directory[hashes[i] >>> shift];
+      refs[i] = slots[(hashes[i] & mask) * 2 + 1];
     }
+    let known = 0;
+    for (let i = 0; i < count; i++) {
+      const { slots, mask } = directory[hashes[i] >>> shift];
+      for (let probe = 0; probe < TOUCHED_PROBES; probe++) {
+        const at = ((hashes[i] + probe) & mask) * 2;
+        if (slots[at] !== hashes[i] || slots[at + 1] === 0) continue;
+        refs[known++] = slots[at + 1];
+        break;
+      }
+    }
+    let sum = 0;
+    for (let i = 0; i < known; i++) sum ^= entries.keyLength(refs[i]);
+    for (let i = 0; i < known; i++) sum ^= entries.byteAt(refs[i], entries.keyLength(refs[i]) - 1) ^ entries.older(refs[i]);
     this.touched = sum;
   }
 

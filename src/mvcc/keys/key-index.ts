@@ -233,7 +233,7 @@ export class KeyIndex {
 
   private takeArrivals(arrivals: KeyArrivals): void {
     const { refs, hashes, count } = arrivals;
-    this.table.touch(hashes, count);
+    this.table.touch(hashes, count, arrivals.scratch);
     for (let i = 0; i < count; i++) this.takeArrival(arrivals, refs[i], hashes[i]);
     arrivals.count = 0;
   }

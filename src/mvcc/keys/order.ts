@@ -21,11 +21,7 @@
 
 import { fourBytesOf, LeafDirectory } from "./directory.js";
 import type { KeyEntries } from "./entry.js";
-import { KeyRevision } from "./history.js";
 import { sortRefs } from "./sort.js";
-
-/** Scratch of `buildLeaf`. */
-const revision = new KeyRevision();
 
 const LEAF_BITS = 8;
 const LEAF_WORDS = 1 << LEAF_BITS;
@@ -87,7 +83,7 @@ export class OrderedKeys {
     return this.liveOf[this.directory.leafAt(position)];
   }
 
-  /** The last main revision at which a key of the leaf came to life or died. */
+  /** A main revision after which no key of the leaf came to life or died. */
   changedAt(position: number): number {
     return this.changedOf[this.directory.leafAt(position)];
   }
@@ -208,9 +204,9 @@ export class OrderedKeys {
     let live = 0;
     let changed = 0;
     for (let i = 0; i < refs.length; i++) {
-      entries.read(refs[i], revision);
-      if (!revision.tombstone) live++;
-      changed = Math.max(changed, revision.tombstone ? revision.main : revision.created);
+      if (!entries.isTombstone(refs[i])) live++;
+      // The key came to life no later than this. To find out when would be one more cache miss.
+      changed = Math.max(changed, entries.main(refs[i]));
     }
     this.liveOf[leaf] = live;
     this.changedOf[leaf] = changed;

@@ -33,6 +33,8 @@ const SHARE_MAX = 1 / 8;
 /** The file, read once from its beginning along the leaves of a tree. */
 export class LeafHeads {
   private block: TreePage = { bytes: EMPTY_BYTES, view: viewOf(EMPTY_BYTES) };
+  /** Of the blocks, one after the other: fresh memory costs more than reading into it. */
+  private memory = EMPTY_BYTES;
   private position = 0;
   /** The present leaf: its page, its sum, and the place of its content in the block. */
   private page = 0;
@@ -84,19 +86,21 @@ export class LeafHeads {
     const head = viewOf(this.read(HEAD_BYTES));
     const isHead = head.byteLength === HEAD_BYTES && head.getUint32(0, true) === MAGIC;
     const length = isHead ? head.getUint32(4, true) : 0;
+    const sum = isHead ? head.getUint32(8, true) : 0;
     const bytes = length <= 2 * BLOCK_BYTES ? this.read(length) : EMPTY_BYTES;
     this.block = { bytes, view: viewOf(bytes) };
     this.end = 0;
     const isWhole = bytes.length > 0 && bytes.length === length;
-    if (!isWhole || crc32c(0, bytes) !== head.getUint32(8, true)) this.file = undefined;
+    if (!isWhole || crc32c(0, bytes) !== sum) this.file = undefined;
   }
 
+  /** The next bytes, in the place of those before. */
   private read(length: number): Uint8Array {
-    const bytes = new Uint8Array(length);
+    if (length > this.memory.length) this.memory = new Uint8Array(2 * length);
     try {
-      const count = this.file?.readSync(this.position, bytes, 0, length);
+      const count = this.file?.readSync(this.position, this.memory, 0, length) ?? 0;
       this.position += length;
-      return bytes.subarray(0, count);
+      return this.memory.subarray(0, count);
     } catch (error) {
       if (error instanceof DiskError) return EMPTY_BYTES;
       throw error;

@@ -121,7 +121,10 @@ export class PageTable {
 
   /** The entries as readers need them, and as the file has them. */
   copy(): Uint32Array {
-    return this.entries.map(stored);
+    const entries = this.entries.slice();
+    // `map` takes ten times as long, and a large database has millions of pages.
+    for (let page = 0; page < entries.length; page++) entries[page] = stored(entries[page]);
+    return entries;
   }
 
   /** Enters a run of pages that is in use. */

@@ -58,6 +58,7 @@ export class TreeReader {
   private state: TreeState;
   private found: Map<string, Bucket> | undefined;
   private readonly branches = new Map<number, TreePage>();
+  private passing: TreePage | undefined;
   /** The pages of the last read: `ahead` of them from `first` on. */
   private memory: Uint8Array;
   private first = 0;
@@ -190,8 +191,20 @@ export class TreeReader {
     for (let at = 0; at < count; at++) {
       const child = childAt(branch, at);
       if (height === 1) visit(child, branch, at);
-      else this.eachLeafBelow(this.load(child), height - 1, visit);
+      else this.eachLeafBelow(height === 2 ? this.loadOnce(child) : this.load(child), height - 1, visit);
     }
+  }
+
+  /** A branch that is not kept, valid until the next one: those above the leaves of 30 GB are 80 MB, in objects that each collection visits. */
+  private loadOnce(page: number): TreePage {
+    const count = endOfRun(this.entries, page, this.state.pages) - page;
+    if (this.passing?.bytes.length !== count * this.pageSize) {
+      const bytes = new Uint8Array(count * this.pageSize);
+      this.passing = { bytes, view: viewOf(bytes) };
+    }
+    this.read(page, count, this.passing.bytes);
+    this.pages.check(page, this.passing.bytes, this.entries[page]);
+    return this.passing;
   }
 
   /** What the page table says of a page. */
@@ -244,7 +257,7 @@ export class TreeReader {
     return branch;
   }
 
-  /** Reads these pages, and as many more as is likely to pay. A member that cannot read its data must stop, as one whose data are damaged. */
+  /** Reads these pages, and as many more as is likely to pay. */
   private fetch(page: number, count: number): void {
     const isNext = this.ahead > 0 && page === this.first + this.ahead;
     const likely = isNext ? Math.min(this.ahead * 2, AHEAD_MAX, this.state.pages - page) : 1;
@@ -252,14 +265,19 @@ export class TreeReader {
     const ahead = Math.max(count, likely);
     if (ahead > AHEAD_MAX || this.memory.length > AHEAD_MAX * this.pageSize)
       this.memory = new Uint8Array(Math.max(ahead, AHEAD_MAX) * this.pageSize);
+    this.read(page, ahead, this.memory);
+    this.first = page;
+    this.ahead = ahead;
+  }
+
+  /** A member that cannot read its data must stop, as one whose data are damaged. */
+  private read(page: number, count: number, target: Uint8Array): void {
     try {
-      this.pages.read(page, ahead, this.memory);
+      this.pages.read(page, count, target);
     } catch (error) {
       if (error instanceof DiskError) panic(`cannot read the database: ${error.message}`, {}, error);
       throw error;
     }
-    this.first = page;
-    this.ahead = ahead;
   }
 
   /** The memory of the last read gets other pages, or they are no longer those of the tree. */
