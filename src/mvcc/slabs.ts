@@ -13,6 +13,7 @@
 // A block's content is whatever its last owner left; the code that allocates it writes every field.
 
 import { panic } from "#base";
+import type { Pieces } from "./keys/pieces.js";
 
 const UNIT_BITS = 22;
 const SLAB_UNITS = 1 << UNIT_BITS; // 32 MiB
@@ -26,12 +27,13 @@ const CLASS_COUNT = EXACT_CLASSES + 1 + 8 * (UNIT_BITS - 1 - 6);
 
 /** One piece of memory under three views. */
 export class Slab {
+  readonly units: number;
   readonly f64: Float64Array;
   readonly u32: Uint32Array;
   readonly u8: Uint8Array;
 
-  constructor(readonly units: number) {
-    const memory = new ArrayBuffer(units * 8);
+  constructor(memory: ArrayBuffer) {
+    this.units = memory.byteLength / 8;
     this.f64 = new Float64Array(memory);
     this.u32 = new Uint32Array(memory);
     this.u8 = new Uint8Array(memory);
@@ -46,15 +48,37 @@ export function offsetOf(ref: number): number {
 export class Slabs {
   /** By slab number; public, because every access to a block begins here. */
   readonly slabs: Slab[] = [];
+  /** Bytes that were ever in a block, without those that went back to the system. */
+  bytesReserved = 0;
   /** Bytes in blocks that are handed out, rounding included. */
   bytesUsed = 0;
   private readonly free = new Uint32Array(CLASS_COUNT);
-  private readonly emptySlots: number[] = [];
+  private emptySlots: number[] = [];
   private current = 0;
   private next = 1; // unit 0 of slab 0 stays unused, which keeps ref 0 free for "none"
 
   constructor() {
     this.addSlab(SMALL_SLABS_UNITS[0]);
+  }
+
+  *save(): Generator<ArrayBufferView> {
+    yield Float64Array.of(this.slabs.length, this.current, this.next, this.bytesReserved, this.bytesUsed);
+    yield this.free;
+    yield Uint32Array.from(this.emptySlots);
+    for (const [slot, { u8 }] of this.slabs.entries()) {
+      yield slot === this.current ? u8.subarray(0, this.next * 8) : u8;
+    }
+  }
+
+  load(pieces: Pieces): void {
+    const [count, current, next, bytesReserved, bytesUsed] = pieces.numbers();
+    this.current = current;
+    this.next = next;
+    this.bytesReserved = bytesReserved;
+    this.bytesUsed = bytesUsed;
+    this.free.set(pieces.words());
+    this.emptySlots = [...pieces.words()];
+    for (let slot = 0; slot < count; slot++) this.slabs[slot] = new Slab(pieces.memory());
   }
 
   /** The slab that holds a block. */
@@ -95,6 +119,7 @@ export class Slabs {
     }
     const ref = (this.current << UNIT_BITS) + this.next;
     this.next += units;
+    this.bytesReserved += units * 8;
     return ref >>> 0;
   }
 
@@ -106,18 +131,21 @@ export class Slabs {
       if (classUnits(sizeClass) > rest) sizeClass--;
       this.shelve(((this.current << UNIT_BITS) + this.next) >>> 0, sizeClass);
       this.next += classUnits(sizeClass);
+      this.bytesReserved += classUnits(sizeClass) * 8;
       rest -= classUnits(sizeClass);
     }
   }
 
   private allocateAlone(units: number): number {
     this.bytesUsed += units * 8;
+    this.bytesReserved += units * 8;
     return (this.addSlab(units) << UNIT_BITS) >>> 0;
   }
 
   private releaseAlone(ref: number, units: number): void {
     const slot = ref >>> UNIT_BITS;
     this.bytesUsed -= units * 8;
+    this.bytesReserved -= units * 8;
     this.slabs[slot] = EMPTY_SLAB;
     this.emptySlots.push(slot);
   }
@@ -125,12 +153,12 @@ export class Slabs {
   private addSlab(units: number): number {
     const slot = this.emptySlots.pop() ?? this.slabs.length;
     if (slot >= SLABS_MAX) panic("key index is full", { slabs: slot });
-    this.slabs[slot] = new Slab(units);
+    this.slabs[slot] = new Slab(new ArrayBuffer(units * 8));
     return slot;
   }
 }
 
-const EMPTY_SLAB = new Slab(0);
+const EMPTY_SLAB = new Slab(new ArrayBuffer(0));
 
 /** The smallest class that holds `units`. */
 function classOf(units: number): number {

@@ -16,7 +16,7 @@ import { WRITE_LIMITS, type WriteLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
 import { ownedRange, RangeReader, readStored } from "./range.js";
 import { RangeStream } from "./range-stream.js";
-import { restoreState } from "./restore.js";
+import { restoreState, saveIndex } from "./restore.js";
 import { type StoreCounters, StoreState } from "./state.js";
 import { TxnRunner } from "./txn.js";
 import type { History, RecordVisitor } from "./watch/history.js";
@@ -71,11 +71,21 @@ export class Store implements History {
   }
 
   /** Rebuilds the state in memory from the backend: at start, or from another one after a snapshot was installed. The
-   *  leases must be there already; keys are attached to them. */
-  restore(backend: Backend = this.state.backend): void {
+   *  leases must be there already; keys are attached to them. @param keptIndex what `saveIndex` gave for the same content */
+  restore(backend: Backend = this.state.backend, keptIndex?: readonly ArrayBuffer[]): void {
     this.state.backend = backend;
     this.hashes.clear();
-    restoreState(this.state, this.compactor, this.leases);
+    restoreState(this.state, this.compactor, this.leases, keptIndex);
+  }
+
+  /** Views of the key index, for `restore`. They change with the next write. */
+  saveIndex(): Iterable<ArrayBufferView> {
+    return saveIndex(this.state);
+  }
+
+  /** See `KeyIndex`. */
+  get isIndexSparse(): boolean {
+    return this.state.index.isSparse;
   }
 
   get currentRevision(): number {

@@ -3,9 +3,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { crc32 } from "node:zlib";
 import { toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { crc32c, type Disk, printable, SeededRandom, SILENT, utf8 } from "#base";
+import { type Disk, SeededRandom, SILENT, utf8 } from "#base";
 import { Store } from "#mvcc";
 import {
   decodeDeleteRangeRequest,
@@ -17,7 +18,6 @@ import {
 } from "#proto";
 import { BboltBackend, KeptHeads, NodeDisk, type StorageBackend } from "#storage";
 import { seeds, until } from "#testing";
-import { KeyRevision } from "../mvcc/keys/history.js";
 import { RandomRequests } from "../mvcc/testing/random-requests.js";
 import { TestLeases } from "../mvcc/testing/session.js";
 import { checkDelete, checkPut, checkTxn } from "../mvcc/validate.js";
@@ -37,20 +37,12 @@ function newStore(backend: BboltBackend): Store {
   return new Store(backend, { leases });
 }
 
-/** Everything that a store's index knows, as text. */
-function indexOf(store: Store): string {
-  const { index } = store["state"];
-  const lines = [`${index.keys} keys, ${index.liveKeys} live`];
-  for (let position = 0; position < index.order.leafCount; position++) {
-    for (let slot = 0; slot < index.order.keyCount(position); slot++) {
-      const ref = index.order.refAt(position, slot);
-      const revision = new KeyRevision();
-      index.entries.read(ref, revision);
-      const key = printable(index.entries.keyView(ref));
-      lines.push(`${key} ${index.describeKey(ref)} ${index.leaseOf(ref)} ${JSON.stringify(revision)}`);
-    }
-  }
-  return lines.join("\n");
+/** All memory of a store's index. */
+function indexOf(store: Store): Buffer {
+  const pieces = Array.from(store.saveIndex(), ({ buffer, byteOffset, byteLength }) =>
+    Buffer.from(buffer, byteOffset, byteLength),
+  );
+  return Buffer.concat(pieces);
 }
 
 /** A store on a disk that loses power, and what is kept for its start. */
@@ -75,7 +67,7 @@ class Member {
     await heads.use(backend, () => this.store.restore());
     const twin = newStore(backend);
     twin.restore();
-    expect(indexOf(this.store)).toBe(indexOf(twin));
+    expect(indexOf(this.store).equals(indexOf(twin))).toBe(true);
     this.found += await heads.use(backend, () => countFound(backend));
   }
 
@@ -159,7 +151,7 @@ test("a damaged file, half of one, and one of another database are no danger", a
   const expectWhole = async (other: FaultyDisk, what: string): Promise<void> => {
     const store = newStore(backend);
     await new KeptHeads(other, "/heads", SILENT).use(backend, () => store.restore());
-    expect(indexOf(store), what).toBe(indexOf(whole));
+    expect(indexOf(store).equals(indexOf(whole)), what).toBe(true);
   };
   for (const position of [0, 4, 7, 8, 12, 40, size - 1]) {
     const damaged = disk.clone();
@@ -174,7 +166,7 @@ test("a damaged file, half of one, and one of another database are no danger", a
   const forged = disk.clone();
   const bytes = await (await forged.open("/heads", "r")).read(0, size);
   bytes[63]++; // the revision of the first record
-  new DataView(bytes.buffer, bytes.byteOffset).setUint32(8, crc32c(0, bytes, 12), true);
+  new DataView(bytes.buffer, bytes.byteOffset).setUint32(8, crc32(bytes.subarray(12)), true);
   await (await forged.open("/heads", "r+")).write(0, bytes);
   await expectWhole(forged, "a leaf that begins with another record");
   const elsewhere = new FaultyDisk();
@@ -203,8 +195,7 @@ test("a thread writes the file, and a member that stops does not wait for it", a
   const heads = new KeptHeads(disk, join(directory, "heads"), SILENT);
   const stopping = new AbortController();
   const saving = heads.save(backend, stopping.signal);
-  // `until` might look again only when the thread is done.
-  while (backend.viewCount() === 0) await new Promise(setImmediate);
+  await until(() => backend.viewCount() > 0);
   stopping.abort();
   expect(await saving).toBe(0);
   expect(backend.viewCount()).toBe(0);

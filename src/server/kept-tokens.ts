@@ -5,7 +5,8 @@
 // revision at which it was written: entries that ended a token since, under etcd too, have raised that.
 
 import type { Auth, KeptToken } from "#auth";
-import { type Clock, type Disk, DiskError, errorText, type Logger, utf8, utf8Text } from "#base";
+import { type Clock, errorText, type Logger, utf8, utf8Text } from "#base";
+import type { KeptFile } from "#storage";
 
 interface Content {
   readonly authRevision: number;
@@ -16,8 +17,7 @@ interface Content {
 
 export class KeptTokens {
   constructor(
-    private readonly disk: Disk,
-    private readonly path: string,
+    private readonly file: KeptFile,
     private readonly clock: Clock,
     private readonly logger: Logger,
   ) {}
@@ -26,18 +26,13 @@ export class KeptTokens {
     const tokens = auth.saveTokens(this.clock.now());
     if (tokens.length === 0) return;
     const content: Content = { authRevision: auth.revision, writtenAt: this.clock.wallTime(), tokens };
-    try {
-      const file = await this.disk.open(this.path, "w+");
-      await file.write(0, utf8(JSON.stringify(content))).finally(() => file.close());
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      this.logger.warn("cannot keep the tokens of users; they log in again after the next start", { error });
-      await this.disk.remove(this.path);
-    }
+    await this.file.save("cannot keep the tokens of users; they log in again after the next start", (file) =>
+      file.write(0, utf8(JSON.stringify(content))),
+    );
   }
 
   async take(auth: Auth): Promise<void> {
-    const text = await this.read();
+    const text = await this.file.take(async (file) => utf8Text(await file.read(0, await file.size())));
     if (text === undefined) return;
     try {
       const { authRevision, writtenAt, tokens }: Content = JSON.parse(text);
@@ -46,22 +41,6 @@ export class KeptTokens {
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error; // not written to its end
       this.logger.info("the kept tokens are damaged; users log in again", { error: errorText(error) });
-    }
-  }
-
-  /** Removes the file, whatever is in it. */
-  private async read(): Promise<string | undefined> {
-    if ((await this.disk.stat(this.path)) === undefined) return undefined;
-    try {
-      const file = await this.disk.open(this.path, "r");
-      const read = async (): Promise<string> => utf8Text(await file.read(0, await file.size()));
-      return await read().finally(() => file.close());
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      this.logger.warn("cannot read what the last stop has kept; starting without it", { error });
-      return undefined;
-    } finally {
-      await this.disk.remove(this.path);
     }
   }
 }

@@ -25,6 +25,8 @@ export const ANSWER_BUFFERS_MAX = 16;
 export const WHOLE_ANSWER_BYTES = 8 * 1024 * 1024;
 /** Bytes of a piece. Every long answer that is being sent holds at most one. */
 export const RANGE_PIECE_BYTES = 256 * 1024;
+/** A member with at least this many keys saves their index when it stops. A start rebuilds a smaller one in a few tenths of a second. */
+export const KEPT_INDEX_KEYS_MIN = 200_000;
 /** A member with a database of at least this size keeps what a start needs of it, again each time this much was written. */
 export const KEPT_HEADS_BYTES = 1024 * 1024 * 1024;
 /** Records hashed for HashKV in one turn of the event loop. */

@@ -12,6 +12,7 @@ import type { PasswordHasher } from "./auth/password-hash.js";
 import type { Booted } from "./boot/boot.js";
 import { closeAll, inTurn } from "./boot/open-files.js";
 import { createDuties, type Duties } from "./duties/create-duties.js";
+import { KEPT_INDEX_KEYS_MIN } from "./limits.js";
 import { withRemedies } from "./lost-data.js";
 import { createPeerHost } from "./peer-host.js";
 import type { OtherMembers } from "./peers.js";
@@ -39,15 +40,17 @@ export class Server {
   private announcedTerm = 0;
   private isAbandoned = false;
 
+  /** @param keptIndex of the database as it is. Not to be kept: the index changes and grows */
   constructor(
     readonly booted: Booted,
     others: OtherMembers,
     { tokens, passwords }: Authentication,
     private readonly environment: ServerEnvironment,
+    keptIndex: readonly ArrayBuffer[] | undefined,
   ) {
     const { failure } = environment;
     const guarded = { ...environment, clock: guardedClock(environment) };
-    this.state = new State(booted.origin.backend, tokens, guarded);
+    this.state = new State(booted.origin.backend, tokens, guarded, keptIndex);
     const remedying = { ...guarded, failure: withRemedies(guarded, this.state.members, booted.localId) };
     this.replica = new Replica(booted.origin, this.state, others.links, remedying);
     this.duties = createDuties(booted, this.state, this.replica, others, guarded);
@@ -84,7 +87,10 @@ export class Server {
     await this.replica.settle();
     // What is kept is that of the database only if everything was committed.
     if (this.isAbandoned) return;
-    await this.booted.keptTokens.save(this.state.auth);
+    const { auth, store } = this.state;
+    await this.booted.keptTokens.save(auth);
+    if (store.keyCount < KEPT_INDEX_KEYS_MIN || store.isIndexSparse) return;
+    await this.booted.keptIndex.save(store.saveIndex());
   }
 
   /** Stops the server because it cannot trust its state any more. */
@@ -142,7 +148,8 @@ export async function openServer(
   environment: ServerEnvironment,
 ): Promise<Server> {
   try {
-    const make = () => new Server(booted, others, authentication, environment);
+    const keptIndex = await booted.keptIndex.take();
+    const make = () => new Server(booted, others, authentication, environment, keptIndex);
     const server = await booted.keptHeads.use(booted.origin.backend, make);
     await booted.keptTokens.take(server.state.auth);
     return server;

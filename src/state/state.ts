@@ -42,11 +42,12 @@ export class State {
 
   readonly logger: Logger;
 
-  /** Reads the backend. @param tokens the kind that this member gives out and accepts */
+  /** Reads the backend. @param tokens the kind that this member gives out and accepts @param keptIndex see `Store.restore` */
   constructor(
     backend: Backend,
     tokens: TokenProvider,
     environment: Pick<Environment, "bounds" | "config" | "logger" | "random">,
+    keptIndex?: readonly ArrayBuffer[],
   ) {
     const { bounds, config, logger, random } = environment;
     const { maxLearners, maxRequestBytes, watchProgressNotifyIntervalMs } = config;
@@ -70,15 +71,15 @@ export class State {
     });
     this.store.publishTo(this.watch);
     this.auth = new Auth(backend, tokens, (id) => this.leases.lookup(id)?.keys() ?? []);
-    this.restore();
+    this.restore(keptIndex);
   }
 
   /** Reads everything again: at start, and after a database image replaced the content of the backend. */
-  restore(): void {
+  restore(keptIndex?: readonly ArrayBuffer[]): void {
     this.members.restore();
     // Before the store, which attaches the keys to their leases.
     this.leases.restore();
-    this.store.restore();
+    this.store.restore(undefined, keptIndex);
     this.alarms.restore();
     this.auth.restore();
     this.watch.requeueAll();

@@ -13,7 +13,9 @@ export { giveWay, serveRequests, WorkerHost, workerFile } from "./backend/worker
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";
 export * from "./datadir.js";
 export * from "./disk/index.js";
+export { KeptFile } from "./kept-file.js";
 export { KeptHeads } from "./kept-heads.js";
+export { KeptIndex } from "./kept-index.js";
 export { takeOverLmdb } from "./lmdb/take-over.js";
 export * from "./snap/snapshotter.js";
 export * from "./wal/index.js";

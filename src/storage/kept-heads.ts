@@ -1,4 +1,4 @@
-// What a start needs of a large database, kept in a file (bbolt/leaf-heads.ts) for the next start. The file is only a help: without
+// What a start needs of a large database, kept in a file (bbolt/leaf-heads.ts) for the start after a crash. The file is only a help: without
 // it, or with one that is old, torn or of another database, a start reads more of the database and finds the same.
 
 import { type Disk, DiskError, type DiskFile, errorText, type Logger } from "#base";

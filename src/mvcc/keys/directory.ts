@@ -10,6 +10,7 @@
 // Invariants: `shared` <= the bytes that the first keys of all leaves share; numbers ascend, not strictly.
 
 import type { KeyEntries } from "./entry.js";
+import type { Pieces } from "./pieces.js";
 
 export class LeafDirectory {
   /** Leaves; positions are [0, count). */
@@ -89,6 +90,20 @@ export class LeafDirectory {
   /** Grows the directory to hold `count` leaves. */
   reserve(leaves: number): void {
     if (leaves > this.leaves.length) this.grow(leaves);
+  }
+
+  *save(): Generator<ArrayBufferView> {
+    yield Float64Array.of(this.count, this.shared);
+    yield this.leaves;
+    yield this.firsts;
+    yield this.tags;
+  }
+
+  load(pieces: Pieces): void {
+    [this.count, this.shared] = pieces.numbers();
+    this.leaves = pieces.words();
+    this.firsts = pieces.words();
+    this.tags = pieces.numbers();
   }
 
   /** `from` is the first position whose number is not below `tag`: the first one whose first key is after `key`. */

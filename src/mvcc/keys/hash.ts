@@ -11,6 +11,7 @@
 // everything. Honest keys never get there.
 
 import type { KeyEntries } from "./entry.js";
+import type { Pieces } from "./pieces.js";
 
 const FIRST_SLOTS = 64;
 const SEGMENT_SLOTS_MAX = 1 << 14;
@@ -140,7 +141,8 @@ export class KeyTable {
     }
     let sum = 0;
     for (let i = 0; i < known; i++) sum ^= entries.keyLength(refs[i]);
-    for (let i = 0; i < known; i++) sum ^= entries.byteAt(refs[i], entries.keyLength(refs[i]) - 1) ^ entries.older(refs[i]);
+    for (let i = 0; i < known; i++)
+      sum ^= entries.byteAt(refs[i], entries.keyLength(refs[i]) - 1) ^ entries.older(refs[i]);
     this.touched = sum;
   }
 
@@ -162,6 +164,33 @@ export class KeyTable {
       if (found === 0) return;
       if (found === ref) return segment.removeAt(slot);
       slot = (slot + 1) & segment.mask;
+    }
+  }
+
+  *save(): Generator<ArrayBufferView> {
+    yield Float64Array.of(this.depth);
+    for (const { depth, count, overflowed, slots } of this.segments()) {
+      yield Float64Array.of(depth, count, overflowed ? 1 : 0);
+      yield slots;
+    }
+  }
+
+  load(pieces: Pieces): void {
+    [this.depth] = pieces.numbers();
+    this.directory = [];
+    while (this.directory.length < 1 << this.depth) {
+      const [depth, count, overflowed] = pieces.numbers();
+      const segment = new Segment(pieces.words(), depth);
+      segment.count = count;
+      segment.overflowed = overflowed === 1;
+      for (let places = 1 << (this.depth - depth); places > 0; places--) this.directory.push(segment);
+    }
+  }
+
+  /** Every segment once: it has 2^(depth of the directory - its own) places in a row. */
+  private *segments(): Generator<Segment> {
+    for (let at = 0; at < this.directory.length; at += 1 << (this.depth - this.directory[at].depth)) {
+      yield this.directory[at];
     }
   }
 

@@ -1,5 +1,6 @@
 // The key index against a naive one: same answers at every revision, whatever compaction has removed.
 
+import { crc32 } from "node:zlib";
 import { describe, expect, test, vi } from "vitest";
 import { EMPTY_BYTES, printable, type Random, SeededRandom, utf8 } from "#base";
 import { seeds } from "#testing";
@@ -9,6 +10,7 @@ import { KeyCursor } from "./cursor.js";
 import { hashBytes } from "./hash.js";
 import { KeyRevision } from "./history.js";
 import { KeyIndex } from "./key-index.js";
+import { Pieces } from "./pieces.js";
 
 /** Both indexes, driven together. */
 class Pair {
@@ -265,7 +267,20 @@ function restored(pair: Pair): KeyIndex {
   return index;
 }
 
-describe("restored from records", () => {
+/** The index that a start makes of the memory that a stop has kept. */
+function reloaded(pair: Pair): KeyIndex {
+  const pieces = [...pair.real.save()].map(
+    ({ buffer, byteOffset, byteLength }) => buffer.slice(byteOffset, byteOffset + byteLength) as ArrayBuffer,
+  );
+  const index = new KeyIndex();
+  index.load(new Pieces(pieces));
+  return index;
+}
+
+describe.each([
+  ["restored from records", restored],
+  ["kept in pieces", reloaded],
+])("%s", (_, make) => {
   test.each([
     [0, 0],
     [1, 1],
@@ -278,7 +293,7 @@ describe("restored from records", () => {
     const keys = someKeys(random, howMany);
     const pair = new Pair();
     for (let n = 0; n < changes; n++) pair.change(random, keys);
-    const again = Object.assign(new Pair(), { real: restored(pair), naive: pair.naive, main: pair.main });
+    const again = Object.assign(new Pair(), { real: make(pair), naive: pair.naive, main: pair.main });
     for (let round = 0; round < 4; round++) {
       again.checkContents();
       for (let n = 0; n < 10; n++) {
@@ -298,11 +313,23 @@ describe("restored from records", () => {
     for (const key of [utf8("first"), ...colliding, utf8("last"), ...colliding])
       pair.put(key, ++pair.main, 0);
     pair.tombstone(colliding[399], ++pair.main, 0);
-    const again = Object.assign(new Pair(), { real: restored(pair), naive: pair.naive, main: pair.main });
+    const again = Object.assign(new Pair(), { real: make(pair), naive: pair.naive, main: pair.main });
     again.checkContents();
     again.checkRange(EMPTY_BYTES, undefined, again.main);
     again.checkRange(EMPTY_BYTES, undefined, 100);
   });
+});
+
+test("what is kept in pieces has the layout of its number: a change of this sum raises LAYOUT in restore.ts", () => {
+  const pair = new Pair();
+  for (const key of ["a", "b", "a", "c"]) pair.put(utf8(key), ++pair.main, 0);
+  pair.tombstone(utf8("b"), ++pair.main, 0);
+  let sum = 0;
+  for (const { buffer, byteOffset, byteLength } of pair.real.save()) {
+    // The sum of nothing is 0, whatever was summed before.
+    if (byteLength > 0) sum = crc32(new Uint8Array(buffer, byteOffset, byteLength), sum);
+  }
+  expect(sum).toBe(1038785977);
 });
 
 describe("walks that pause", () => {

@@ -17,6 +17,7 @@ import { hashBytes, KeyTable, UNSETTLED } from "./hash.js";
 import { KeyHistory, KeyRevision } from "./history.js";
 import { LeaseSlots } from "./lease-slots.js";
 import { OrderedKeys } from "./order.js";
+import type { Pieces } from "./pieces.js";
 
 export class KeyIndex {
   readonly entries = new KeyEntries();
@@ -159,6 +160,18 @@ export class KeyIndex {
     this.arrivals = undefined;
   }
 
+  /** Its memory, for `load`. Valid until the index changes. */
+  *save(): Generator<ArrayBufferView> {
+    yield Float64Array.of(this.keys, this.liveKeys);
+    for (const part of this.parts) yield* part.save();
+  }
+
+  /** Takes over what `save` has shown; to be called on an empty index. */
+  load(pieces: Pieces): void {
+    [this.keys, this.liveKeys] = pieces.numbers();
+    for (const part of this.parts) part.load(pieces);
+  }
+
   /**
    * Drops the revisions of a key that no read can reach at `revision` or later. Sets `keptOlder`.
    * @returns true if nothing remains and the caller has to remove the key
@@ -203,6 +216,12 @@ export class KeyIndex {
     }
   }
 
+  /** Most of the memory belongs to keys that are gone. An index that is made again takes less. */
+  get isSparse(): boolean {
+    const { bytesUsed, bytesReserved } = this.entries.memory;
+    return bytesUsed < bytesReserved / 2;
+  }
+
   /** All revisions of a key, oldest first, as `main.sub` with a `t` for tombstones; for tests and debugging. */
   describeKey(ref: number): string {
     let text = "";
@@ -213,6 +232,10 @@ export class KeyIndex {
     this.entries.read(ref, revision);
     const { main, sub, tombstone } = revision;
     return `${text}${main}.${sub}${tombstone ? "t" : ""}`;
+  }
+
+  private get parts() {
+    return [this.entries.memory, this.table, this.order, this.leases];
   }
 
   private add(key: Uint8Array, main: number, sub: number, lease: LeaseId): number {

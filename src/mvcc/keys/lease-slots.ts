@@ -2,11 +2,12 @@
 // are kept once per lease, with a count of the keys that use the slot.
 
 import { type LeaseId, NO_LEASE } from "#proto";
+import type { Pieces } from "./pieces.js";
 
 export class LeaseSlots {
   private readonly slotOf = new Map<LeaseId, number>();
-  private readonly ids: LeaseId[] = [NO_LEASE];
-  private readonly users: number[] = [0];
+  private ids: LeaseId[] = [NO_LEASE];
+  private users: number[] = [0];
   private readonly free: number[] = [];
 
   /** No key has a lease. */
@@ -31,6 +32,20 @@ export class LeaseSlots {
     }
     this.users[slot]++;
     return slot;
+  }
+
+  *save(): Generator<ArrayBufferView> {
+    yield BigInt64Array.from(this.ids);
+    yield Uint32Array.from(this.users);
+  }
+
+  load(pieces: Pieces): void {
+    this.ids = [...new BigInt64Array(pieces.memory())];
+    this.users = [...pieces.words()];
+    for (let slot = 1; slot < this.ids.length; slot++) {
+      if (this.users[slot] > 0) this.slotOf.set(this.ids[slot], slot);
+      else this.free.push(slot);
+    }
   }
 
   /** One user less; the last one frees the slot. */

@@ -21,6 +21,7 @@
 
 import { fourBytesOf, LeafDirectory } from "./directory.js";
 import type { KeyEntries } from "./entry.js";
+import type { Pieces } from "./pieces.js";
 import { sortRefs } from "./sort.js";
 
 const LEAF_BITS = 8;
@@ -44,7 +45,7 @@ export class OrderedKeys {
   private readonly chunks: Uint32Array[] = [];
   private liveOf = new Uint32Array(16); // by leaf, not by position
   private changedOf = new Float64Array(16); // by leaf
-  private readonly freeLeaves: number[] = [];
+  private freeLeaves: number[] = [];
   private leavesMade = 0;
   private readonly directory: LeafDirectory;
   /** Result of `locate`: bytes that the key shares with the first one of the leaf. */
@@ -174,6 +175,25 @@ export class OrderedKeys {
     this.changedOf[leaf] = Math.max(this.changedOf[leaf], this.changedOf[rightLeaf]);
     this.removeLeaf(position + 1);
     return true;
+  }
+
+  *save(): Generator<ArrayBufferView> {
+    yield Float64Array.of(this.leavesMade, this.chunks.length);
+    yield Uint32Array.from(this.freeLeaves);
+    yield this.liveOf;
+    yield this.changedOf;
+    yield* this.chunks;
+    yield* this.directory.save();
+  }
+
+  load(pieces: Pieces): void {
+    const [leavesMade, chunks] = pieces.numbers();
+    this.leavesMade = leavesMade;
+    this.freeLeaves = [...pieces.words()];
+    this.liveOf = pieces.words();
+    this.changedOf = pieces.numbers();
+    for (let chunk = 0; chunk < chunks; chunk++) this.chunks.push(pieces.words());
+    this.directory.load(pieces);
   }
 
   /** Inserts the key that was just located into its leaf, which is not full. */

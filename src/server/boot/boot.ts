@@ -5,7 +5,15 @@ import type { Member } from "#cluster";
 import { dataDirOf, type Environment } from "#config";
 import type { MemberId } from "#proto";
 import { type Origin, ReplicaStatistics } from "#replica";
-import { KeptHeads, openDataDir, Snapshotter, type StorageBackend } from "#storage";
+import {
+  databasePaths,
+  KeptFile,
+  KeptHeads,
+  KeptIndex,
+  openDataDir,
+  Snapshotter,
+  type StorageBackend,
+} from "#storage";
 import { KeptTokens } from "../kept-tokens.js";
 import { type BootQuestions, closeAll, type OpenFiles } from "./open-files.js";
 import { type ClusterSources, start } from "./plan.js";
@@ -28,6 +36,7 @@ export interface Booted {
   readonly learned: readonly Member[];
   readonly origin: Origin;
   readonly files: OpenFiles;
+  readonly keptIndex: KeptIndex;
   readonly keptHeads: KeptHeads;
   readonly keptTokens: KeptTokens;
 }
@@ -69,12 +78,13 @@ async function open(options: BootOptions, files: OpenFiles): Promise<Booted> {
   const found = await start(parts, options);
   const { clusterId, localId, learned } = found;
   const origin = { ...found, disk, backend, snapshotter, statistics };
-  const { memberDirectory } = dataDir;
-  // Earlier releases kept their key index there.
-  await disk.remove(`${memberDirectory}/keys.index`);
+  const { memberDirectory, snapDirectory } = dataDir;
+  const { bbolt } = databasePaths(snapDirectory);
+  const keptIndex = new KeptIndex(disk, `${memberDirectory}/keys.index`, bbolt, logger);
   const keptHeads = new KeptHeads(disk, `${memberDirectory}/keys.heads`, logger);
-  const keptTokens = new KeptTokens(disk, `${memberDirectory}/tokens.json`, clock, logger);
-  return { clusterId, localId, learned, files, origin, keptHeads, keptTokens };
+  const tokensFile = new KeptFile(disk, `${memberDirectory}/tokens.json`, logger);
+  const keptTokens = new KeptTokens(tokensFile, clock, logger);
+  return { clusterId, localId, learned, files, origin, keptIndex, keptHeads, keptTokens };
 }
 
 /** --bootstrap-defrag-threshold-megabytes. */

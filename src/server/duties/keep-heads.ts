@@ -1,4 +1,4 @@
-// Keeps what a start needs of a large database in a file. A thread brings the file up to date once the member
+// Keeps what a start needs of a large database in a file, for the start after a crash. A thread brings the file up to date once the member
 // runs, as it may be old, and then each time that so much was written that a start would take a second longer.
 
 import type { Environment } from "#config";

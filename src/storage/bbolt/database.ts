@@ -14,7 +14,7 @@ import {
   viewOf,
   writeUint64LE,
 } from "./format.js";
-import { type Meta, metaPage, readMetas } from "./meta.js";
+import { META_SECTOR, type Meta, metaPage, readMetas } from "./meta.js";
 import { PageTable } from "./page-table.js";
 import { tableOfTree } from "./tree-check.js";
 import { TreeReader } from "./tree-reader.js";
@@ -159,6 +159,15 @@ function isOverwritten(first: number, count: number, readHeader: (page: number) 
     }
   }
   return false;
+}
+
+/**
+ * What a database has in common with no other one, nor with itself after a change: its current meta page, which has the sum of the page table,
+ * which has those of all pages. Undefined when etcd has written the last transaction.
+ */
+export async function contentId(file: DiskFile): Promise<Uint8Array | undefined> {
+  const [meta] = readMetas(readerOf(file, await file.size()));
+  return meta?.table === undefined ? undefined : metaPage(meta).subarray(0, META_SECTOR);
 }
 
 function readerOf(file: DiskFile, size: number): (position: number, length: number) => Uint8Array {

@@ -28,7 +28,7 @@ const TABLE_MAGIC = 0x4c425450;
 const TABLE_PLACE = 128;
 const TABLE_SUM = 148;
 /** What has to be read of a meta page. */
-const META_SECTOR = 512;
+export const META_SECTOR = 512;
 const NO_FREE_LIST = 0xffffffffffffffffn;
 
 /** Where the page table lies. */

@@ -1,0 +1,140 @@
+// A member that stops keeps its key index, and the next start takes it, if it is of the database that is there.
+
+import { beforeEach, expect, test, vi } from "vitest";
+import { utf8 } from "#base";
+import { MessageType, messageBytes, Operation, RaftMessage, rpcpb, Snapshot } from "#proto";
+import { readConfState } from "#replica";
+import { BboltBackend } from "#storage";
+import { until } from "#testing";
+import { FaultyDisk } from "../sim/disk/faulty-disk.js";
+import { anotherLife, Life } from "./testkit.js";
+
+vi.mock("./limits.js", async (original) => ({
+  ...(await original<typeof import("./limits.js")>()),
+  KEPT_INDEX_KEYS_MIN: 1,
+}));
+
+const FILE = "/d/member/keys.index";
+/** Called by a start that reads all revisions. */
+const walk = vi.spyOn(BboltBackend.prototype, "walkRevisions");
+
+let disk: FaultyDisk;
+
+/** Long enough for 250 of them to need most of the memory that an index begins with. */
+const keyOf = (i: number): string => `k${i}`.padEnd(56, ".");
+
+beforeEach(async () => {
+  disk = new FaultyDisk();
+  const life = await Life.begin(disk);
+  for (let i = 0; i < 300; i++) await life.put(keyOf(i % 250));
+  const body = messageBytes(rpcpb.CompactionRequestSchema, { revision: 200n });
+  await life.propose(Operation.Compaction, body);
+  await life.server.stop();
+  walk.mockClear();
+});
+
+async function expectWhole(life: Life): Promise<void> {
+  for (let i = 0; i < 250; i++) expect(life.has(keyOf(i)), `key ${i}`).toBe(true);
+  expect(life.server.state.store.currentRevision).toBe(301);
+  await life.put("later");
+  expect(life.has("later")).toBe(true);
+  expect(life.fatal).toEqual([]);
+  await life.server.stop();
+}
+
+test("a start takes the index and removes the file", async () => {
+  const life = await Life.begin(disk);
+  expect(walk).not.toHaveBeenCalled();
+  expect(await disk.stat(FILE)).toBeUndefined();
+  await expectWhole(life);
+  const again = await Life.begin(disk);
+  expect(again.has("later")).toBe(true);
+  await again.server.stop();
+});
+
+test("an index of another database, a damaged one and half of one are made again", async () => {
+  const kept = disk.clone();
+  const changed = await BboltBackend.open({ disk, path: "/d/member/snap/db", inProcess: true });
+  changed.put("meta", new Uint8Array([1]), new Uint8Array([1]));
+  await changed.commit();
+  await changed.close();
+  await expectWhole(await Life.begin(disk));
+  expect(walk).toHaveBeenCalledTimes(1);
+
+  const size = (await kept.stat(FILE))!.size;
+  for (const position of [3, 20, 530, 540, 545, 600, size - 1]) {
+    const damaged = kept.clone();
+    damaged.corrupt(FILE, position, 4);
+    await expectWhole(await Life.begin(damaged));
+  }
+  expect(walk).toHaveBeenCalledTimes(8);
+
+  const file = await kept.open(FILE, "r+");
+  await file.truncate(size - 100);
+  await file.close();
+  await expectWhole(await Life.begin(kept));
+  expect(walk).toHaveBeenCalledTimes(9);
+});
+
+test.each(["open", "read"])("an index that the disk refuses to %s is made again", async (call) => {
+  disk.plan = ({ kind, path }) => (kind === call && path === FILE ? { fail: "EIO" } : {});
+  await expectWhole(await Life.begin(disk));
+  expect(walk).toHaveBeenCalledTimes(1);
+});
+
+test("a full disk keeps no index and does not hold up the stop", async () => {
+  const life = await Life.begin(disk);
+  disk.plan = ({ kind, path }) => (kind === "write" && path === FILE ? { fail: "ENOSPC" } : {});
+  await life.server.stop();
+  expect(await disk.stat(FILE)).toBeUndefined();
+});
+
+test("an index with the memory of many deleted keys is made again", async () => {
+  const life = await Life.begin(disk);
+  for (let i = 5; i < 250; i++)
+    await life.propose(Operation.DeleteRange, Operation.DeleteRange.encode({ key: utf8(keyOf(i)) }));
+  const revision = life.server.state.store.currentRevision;
+  await life.propose(
+    Operation.Compaction,
+    messageBytes(rpcpb.CompactionRequestSchema, { revision: BigInt(revision) }),
+  );
+  await life.put("later");
+  await expect.poll(() => life.server.state.store.isIndexSparse).toBe(true);
+  await life.server.stop();
+  expect(await disk.stat(FILE)).toBeUndefined();
+});
+
+test("a stop waits for a database image that is being installed, and keeps the index of the image", async () => {
+  const ahead = disk.clone();
+  const source = await Life.begin(ahead);
+  for (let i = 0; i < 20; i++) await source.put(`ahead${i}`);
+  const { replica } = source.server;
+  const message = new RaftMessage(MessageType.Snap);
+  message.from = 2n;
+  message.to = replica.localId;
+  message.term = replica.term + 9;
+  await source.server.stop();
+  const backend = await BboltBackend.open({ disk: ahead, path: "/d/member/snap/db", inProcess: true });
+  message.snapshot = new Snapshot(replica.appliedIndex, replica.term, readConfState(backend), utf8("{}"));
+  const view = await backend.openView();
+
+  const life = await Life.begin(disk);
+  const { chunks } = await view.exportImage();
+  // The image is in place then, and older ones are looked for.
+  const held: (() => void)[] = [];
+  disk.plan = ({ kind }) => (kind === "list" ? { delay: (complete) => held.push(complete) } : {});
+  await life.server.replica.receiveImage(message, chunks);
+  await until(() => held.length > 0);
+  disk.plan = () => ({});
+  const order: string[] = [];
+  const stopping = life.server.stop().then(() => order.push("stopped"));
+  await anotherLife();
+  order.push("installed");
+  for (const complete of held) complete();
+  await stopping;
+  expect(order).toEqual(["installed", "stopped"]);
+  const again = await Life.begin(disk);
+  for (let i = 0; i < 20; i++) expect(again.has(`ahead${i}`), `key ${i}`).toBe(true);
+  expect(life.fatal).toEqual([]);
+  await again.server.stop();
+});

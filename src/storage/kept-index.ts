@@ -1,0 +1,112 @@
+// What a member that stops has in memory and would have to make again from its whole database: its key index. It is kept in a file of its
+// own, which counts only for the very content that it was made of: it names the meta page, and through the sum of the page table every
+// page of the database. A start takes it and removes it.
+//
+//   offset size
+//   0      8    magic "etcdkeys"
+//   8      8    pieces
+//   16     512  the current meta page, as far as it has content
+//   528    4    CRC-32 of the bytes before
+//   536         pieces, one after the other: length (8), CRC-32 (4), zeros (4), content
+//
+// The head is written last. Neither is synced: what a power cut takes away is noticed, and the index is made again.
+
+import { crc32 } from "node:zlib";
+import type { Disk, DiskFile, Logger } from "#base";
+import { contentId } from "./bbolt/database.js";
+import { readUint64LE, viewOf, writeUint64LE } from "./bbolt/format.js";
+import { KeptFile } from "./kept-file.js";
+
+const MAGIC = 0x7379656b64637465n;
+const SUM_AT = 528;
+const HEAD_BYTES = 536;
+const PIECE_HEAD_BYTES = 16;
+
+export class KeptIndex {
+  private readonly file: KeptFile;
+
+  constructor(
+    private readonly disk: Disk,
+    path: string,
+    private readonly databasePath: string,
+    private readonly logger: Logger,
+  ) {
+    this.file = new KeptFile(disk, path, logger);
+  }
+
+  /** Writes the pieces, for the database as it is in the file. Nothing may change them, or the database, until this resolves. */
+  save(pieces: Iterable<ArrayBufferView>): Promise<void> {
+    return this.file.save("cannot keep the key index; the next start reads all revisions", async (file) => {
+      let position = HEAD_BYTES;
+      let count = 0;
+      for (const { buffer, byteOffset, byteLength } of pieces) {
+        const content = new Uint8Array(buffer, byteOffset, byteLength);
+        await file.write(position, pieceHead(content));
+        await file.write(position + PIECE_HEAD_BYTES, content);
+        position += PIECE_HEAD_BYTES + byteLength;
+        count++;
+      }
+      const id = await this.databaseId();
+      if (id !== undefined) await file.write(0, head(count, id));
+    });
+  }
+
+  /** The pieces, if there are any for the database as it is in the file. They can be taken once. */
+  take(): Promise<readonly ArrayBuffer[] | undefined> {
+    return this.file.take(async (file) => {
+      const pieces = await this.read(file);
+      if (pieces === undefined)
+        this.logger.info("the kept key index is not of this database; making it again");
+      return pieces;
+    });
+  }
+
+  private async read(file: DiskFile): Promise<readonly ArrayBuffer[] | undefined> {
+    const found = await file.read(0, HEAD_BYTES);
+    if (found.length < HEAD_BYTES) return undefined;
+    const count = readUint64LE(viewOf(found), 8);
+    const id = await this.databaseId();
+    if (id === undefined || Buffer.compare(found, head(count, id)) !== 0) return undefined;
+    const pieces: ArrayBuffer[] = [];
+    for (let position = HEAD_BYTES; pieces.length < count; ) {
+      const start = await file.read(position, PIECE_HEAD_BYTES);
+      if (start.length < PIECE_HEAD_BYTES) return undefined;
+      const length = readUint64LE(viewOf(start), 0);
+      if (position + length > (await file.size())) return undefined;
+      const memory = new ArrayBuffer(length);
+      const content = new Uint8Array(memory);
+      await file.read(position + PIECE_HEAD_BYTES, length, content);
+      if (Buffer.compare(start, pieceHead(content)) !== 0) return undefined;
+      pieces.push(memory);
+      position += PIECE_HEAD_BYTES + length;
+    }
+    return pieces;
+  }
+
+  private async databaseId(): Promise<Uint8Array | undefined> {
+    const file = await this.disk.open(this.databasePath, "r");
+    try {
+      return await contentId(file);
+    } finally {
+      await file.close();
+    }
+  }
+}
+
+function head(count: number, databaseId: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(HEAD_BYTES);
+  const view = viewOf(bytes);
+  view.setBigUint64(0, MAGIC, true);
+  writeUint64LE(view, 8, count);
+  bytes.set(databaseId, 16);
+  view.setUint32(SUM_AT, crc32(bytes.subarray(0, SUM_AT)), true);
+  return bytes;
+}
+
+function pieceHead(content: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(PIECE_HEAD_BYTES);
+  const view = viewOf(bytes);
+  writeUint64LE(view, 0, content.length);
+  view.setUint32(8, crc32(content), true);
+  return bytes;
+}
