@@ -3,8 +3,7 @@
 // sum of long input with one that uses the processor's own instruction (`sumLongInputBy`).
 
 const POLYNOMIAL = 0x82f63b78;
-const TABLES = buildTables();
-const [T0, T1, T2, T3, T4, T5, T6, T7] = TABLES;
+const [T0, T1, T2, T3, T4, T5, T6, T7] = buildTables();
 /** Below this a call into native code costs more than it saves. */
 const LONG_MIN = 2048;
 
@@ -18,20 +17,20 @@ export function sumLongInputBy(sum: LongSum | undefined): void {
   sumLong = sum;
 }
 
+/**
+ * Table t has the sums of one byte that t zeros follow. The sum of a byte is the exclusive or of those of its bits, and each bit is one step of the
+ * division from the one before. Every start pays for this loop, and the usual longer one makes V8 optimize it, which costs more still.
+ */
 function buildTables(): Int32Array[] {
-  const tables = Array.from({ length: 8 }, () => new Int32Array(256));
-  for (let n = 0; n < 256; n++) {
-    let c = n;
-    for (let bit = 0; bit < 8; bit++) c = c & 1 ? (c >>> 1) ^ POLYNOMIAL : c >>> 1;
-    tables[0][n] = c;
-  }
-  for (let n = 0; n < 256; n++) {
-    for (let t = 1; t < tables.length; t++) {
-      const previous = tables[t - 1][n];
-      tables[t][n] = (previous >>> 8) ^ tables[0][previous & 0xff];
+  let sum = 1;
+  return Array.from({ length: 8 }, () => {
+    const table = new Int32Array(256);
+    for (let bit = 128; bit > 0; bit >>= 1) {
+      sum = sum & 1 ? (sum >>> 1) ^ POLYNOMIAL : sum >>> 1;
+      for (let n = 0; n < 256; n += 2 * bit) table[n + bit] = table[n] ^ sum;
     }
-  }
-  return tables;
+    return table;
+  });
 }
 
 /**

@@ -55,9 +55,9 @@ export class Ring<T> {
   }
 }
 
-/** An array of `count` times `value`. Pushed one by one: `new Array(n)` makes an array with holes, which is slower to read. */
+/** An array of `count` times `value`. It is doubled until it has them: `new Array(n)` makes an array with holes, which is slower to read. */
 export function slotsOf<T>(count: number, value: T): T[] {
-  const slots: T[] = [];
-  for (let i = 0; i < count; i++) slots.push(value);
+  let slots = count === 0 ? [] : [value];
+  while (slots.length < count) slots = slots.concat(slots.slice(0, count - slots.length));
   return slots;
 }

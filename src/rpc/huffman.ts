@@ -32,6 +32,7 @@ export const CODE_LENGTHS =
 
 const END_OF_STRING = 256;
 const SYMBOLS = 257;
+const LENGTH_MAX = 30;
 
 const lengths = new Uint8Array(SYMBOLS);
 const codes = new Uint32Array(SYMBOLS);
@@ -47,19 +48,25 @@ let tree: readonly (readonly [number, number])[] | undefined;
 
 function assignCodes(): void {
   assert(CODE_LENGTHS.length === SYMBOLS, "a code length for every symbol");
+  /** By length: first how many codes have it, then the next of them. */
+  const next = new Uint32Array(LENGTH_MAX + 1);
   for (let symbol = 0; symbol < SYMBOLS; symbol++) {
     lengths[symbol] = Number.parseInt(CODE_LENGTHS[symbol], 36);
+    next[lengths[symbol]]++;
   }
   let code = 0;
-  for (let length = 5; length <= 30; length++) {
-    for (let symbol = 0; symbol < SYMBOLS; symbol++) if (lengths[symbol] === length) codes[symbol] = code++;
-    if (length < 30) code *= 2;
+  for (let length = 1; length <= LENGTH_MAX; length++) {
+    const count = next[length];
+    next[length] = 2 * code;
+    code = 2 * code + count;
   }
-  assert(code === 2 ** 30, "the Huffman code is complete");
+  assert(code === 2 ** LENGTH_MAX, "the Huffman code is complete");
+  for (let symbol = 0; symbol < SYMBOLS; symbol++) codes[symbol] = next[lengths[symbol]]++;
 }
 
 /** Children of inner nodes: a positive number is an inner node, a negative one the symbol ~n. */
 function buildTree(): [number, number][] {
+  assignCodes();
   const nodes: [number, number][] = [[0, 0]];
   for (let symbol = 0; symbol < SYMBOLS; symbol++) {
     let node = 0;
@@ -99,8 +106,6 @@ function findTransition(index: number): number {
   }
   return emitted | node;
 }
-
-assignCodes();
 
 /** Longest decoded form of `count` coded bytes: no code is shorter than five bits. */
 export function huffmanDecodedMax(count: number): number {

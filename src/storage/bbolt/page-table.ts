@@ -122,8 +122,10 @@ export class PageTable {
   /** The entries as readers need them, and as the file has them. */
   copy(): Uint32Array {
     const entries = this.entries.slice();
-    // `map` takes ten times as long, and a large database has millions of pages.
-    for (let page = 0; page < entries.length; page++) entries[page] = stored(entries[page]);
+    // They are few among millions, and `indexOf` is many times as fast as a loop.
+    for (const mark of [TABLE, HELD])
+      for (let page = entries.indexOf(mark); page >= 0; page = entries.indexOf(mark, page))
+        entries[page] = FREE;
     return entries;
   }
 
