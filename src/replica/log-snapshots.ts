@@ -119,8 +119,9 @@ export class LogSnapshots {
   /** Makes the image that came with an announced snapshot the member's state. After a crash in between, the next start finishes
    *  the installation (server/boot). */
   async install(snapshot: Snapshot, onReplaced: () => void): Promise<void> {
-    const { snapshotter, backend } = this.origin;
-    await installImage(snapshotter, backend, snapshot.index, onReplaced);
+    const { snapshotter, backend, keptHeads } = this.origin;
+    const install = (): Promise<void> => installImage(snapshotter, backend, snapshot.index, onReplaced);
+    await keptHeads.useForImage(backend, snapshotter.databasePath(snapshot.index), install);
     this.lastIndex = snapshot.index;
     this.bytesSince = 0;
     this.environment.logger.info("applied snapshot", { "snapshot-index": snapshot.index });

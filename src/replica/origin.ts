@@ -4,7 +4,7 @@ import type { Disk } from "#base";
 import type { Environment } from "#config";
 import { type ConfState, HardState, type MemberId, type Snapshot } from "#proto";
 import { type BootstrapPeer, type LogStorage, MemoryLogStorage, RawNode } from "#raft";
-import type { Snapshotter, StorageBackend, Wal, WalContents } from "#storage";
+import type { KeptHeads, Snapshotter, StorageBackend, Wal, WalContents } from "#storage";
 import { INFLIGHT_BYTES_MAX } from "./limits.js";
 import type { StateMachine } from "./ports.js";
 import type { ReplicaStatistics } from "./statistics.js";
@@ -15,6 +15,7 @@ export interface Origin {
   readonly localId: MemberId;
   readonly disk: Disk;
   readonly backend: StorageBackend;
+  readonly keptHeads: KeptHeads;
   readonly snapshotter: Snapshotter;
   readonly wal: Wal;
   /** The log as it was read; undefined for a log that has just been created. */

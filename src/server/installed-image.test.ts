@@ -93,39 +93,60 @@ test("an image that is arriving leaves nothing behind the stop: then another sta
   await outcome;
 });
 
-test("a stop waits for an image that is being installed", async () => {
+/** A member, and the image of 40 large values that a leader sends it. */
+async function behindLargeImage(): Promise<{ disk: FaultyDisk; life: Life; install: () => Promise<void> }> {
   const disk = new FaultyDisk();
   const first = await Life.begin(disk);
   await first.put("k");
   await first.server.stop();
   const ahead = disk.clone();
   const source = await Life.begin(ahead);
-  for (let i = 0; i < 20; i++) await source.put(`ahead${i}`);
+  for (let i = 0; i < 40; i++) {
+    const put = { key: utf8(`ahead${i}`), value: new Uint8Array(20_000) };
+    await source.propose(Operation.Put, messageBytes(rpcpb.PutRequestSchema, put));
+  }
   const { replica } = source.server;
   const message = new RaftMessage(MessageType.Snap, replica.localId, 2n);
   message.term = replica.term + 9;
   await source.server.stop();
   const backend = await BboltBackend.open({ disk: ahead, path: "/d/member/snap/db", inProcess: true });
   message.snapshot = new Snapshot(replica.appliedIndex, replica.term, readConfState(backend), utf8("{}"));
-  const view = await backend.openView();
+  const { chunks } = await (await backend.openView()).exportImage();
+  const life = await Life.begin(disk, { keptHeadsBytes: 100_000 });
+  const install = async (): Promise<void> => {
+    await life.server.replica.receiveImage(message, chunks);
+    await until(() => life.server.replica.appliedIndex === replica.appliedIndex, "the installation");
+    for (let i = 0; i < 40; i++) expect(life.has(`ahead${i}`), `key ${i}`).toBe(true);
+    expect(life.fatal).toEqual([]);
+  };
+  return { disk, life, install };
+}
 
-  const life = await Life.begin(disk);
-  const { chunks } = await view.exportImage();
-  // The image is in place then, and older ones are looked for.
-  const held: (() => void)[] = [];
-  disk.plan = ({ kind }) => (kind === "list" ? { delay: (complete) => held.push(complete) } : {});
-  await life.server.replica.receiveImage(message, chunks);
-  await until(() => held.length > 0);
-  disk.plan = () => ({});
-  const order: string[] = [];
-  const stopping = life.server.stop().then(() => order.push("stopped"));
-  await anotherLife();
-  order.push("installed");
-  for (const complete of held) complete();
-  await stopping;
-  expect(order).toEqual(["installed", "stopped"]);
-  const again = await Life.begin(disk);
-  for (let i = 0; i < 20; i++) expect(again.has(`ahead${i}`), `key ${i}`).toBe(true);
-  expect(life.fatal).toEqual([]);
-  await again.server.stop();
+test("the member does not read the values of a large image itself, as it answers nothing meanwhile", async () => {
+  const { life, install } = await behindLargeImage();
+  const { backend } = life;
+  const walk = backend.walkRevisions.bind(backend);
+  const lengths: number[] = [];
+  backend.walkRevisions = (visit) =>
+    walk((main, sub, tombstone, bytes, start, end, length) => {
+      lengths.push(end - start);
+      visit(main, sub, tombstone, bytes, start, end, length);
+    });
+  await install();
+  expect(lengths.length).toBe(41);
+  expect(Math.max(...lengths)).toBeLessThan(100);
+  await life.server.stop();
+});
+
+test("a large image is installed also if the disk refuses the file without its values", async () => {
+  const { disk, life, install } = await behindLargeImage();
+  let refused = 0;
+  disk.plan = ({ kind, path }) => {
+    if (kind !== "write" || !path.endsWith("keys.heads.new")) return {};
+    refused++;
+    return { fail: "ENOSPC" };
+  };
+  await install();
+  expect(refused).toBeGreaterThan(0);
+  await life.server.stop();
 });

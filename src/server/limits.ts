@@ -27,8 +27,6 @@ export const WHOLE_ANSWER_BYTES = 8 * 1024 * 1024;
 export const RANGE_PIECE_BYTES = 256 * 1024;
 /** A member with at least this many keys saves their index when it stops. A start rebuilds a smaller one in a few tenths of a second. */
 export const KEPT_INDEX_KEYS_MIN = 200_000;
-/** A member with a database of at least this size keeps what a start needs of it, again each time this much was written. */
-export const KEPT_HEADS_BYTES = 1024 * 1024 * 1024;
 /** Records hashed for HashKV in one turn of the event loop. */
 export const HASH_SLICE_RECORDS = 2000;
 /** Passes over the whole database for Maintenance.Hash at once. Each has a thread; calls that come meanwhile share the next. */

@@ -150,7 +150,7 @@ export async function openServer(
   try {
     const keptIndex = await booted.keptIndex.take();
     const make = () => new Server(booted, others, authentication, environment, keptIndex);
-    const server = await booted.keptHeads.use(booted.origin.backend, make);
+    const server = await booted.origin.keptHeads.use(booted.origin.backend, make);
     await booted.keptTokens.take(server.state.auth);
     return server;
   } catch (error) {

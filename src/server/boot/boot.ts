@@ -37,7 +37,6 @@ export interface Booted {
   readonly origin: Origin;
   readonly files: OpenFiles;
   readonly keptIndex: KeptIndex;
-  readonly keptHeads: KeptHeads;
   readonly keptTokens: KeptTokens;
 }
 
@@ -77,14 +76,19 @@ async function open(options: BootOptions, files: OpenFiles): Promise<Booted> {
   const parts = { config, disk, files, dataDir, snapshotter, backend, walOptions, logger, ask };
   const found = await start(parts, options);
   const { clusterId, localId, learned } = found;
-  const origin = { ...found, disk, backend, snapshotter, statistics };
   const { memberDirectory, snapDirectory } = dataDir;
   const { bbolt } = databasePaths(snapDirectory);
   const keptIndex = new KeptIndex(disk, `${memberDirectory}/keys.index`, bbolt, logger);
-  const keptHeads = new KeptHeads(disk, `${memberDirectory}/keys.heads`, logger);
+  const keptHeads = new KeptHeads(
+    disk,
+    `${memberDirectory}/keys.heads`,
+    logger,
+    options.bounds?.keptHeadsBytes,
+  );
+  const origin = { ...found, disk, backend, keptHeads, snapshotter, statistics };
   const tokensFile = new KeptFile(disk, `${memberDirectory}/tokens.json`, logger);
   const keptTokens = new KeptTokens(tokensFile, clock, logger);
-  return { clusterId, localId, learned, files, origin, keptIndex, keptHeads, keptTokens };
+  return { clusterId, localId, learned, files, origin, keptIndex, keptTokens };
 }
 
 /** --bootstrap-defrag-threshold-megabytes. */

@@ -34,7 +34,7 @@ export function createDuties(
   environment: Environment,
 ) {
   const { auth, leases, members, store } = state;
-  const { backend, wal } = booted.origin;
+  const { backend, keptHeads, wal } = booted.origin;
   const statistics = new MaintenanceStatistics();
   const hashKv = hasherOf(store, environment.clock);
   const compact = new Compact(store, environment);
@@ -55,7 +55,7 @@ export function createDuties(
     compact,
     autoCompact(store, replica, environment),
     defragment,
-    new KeepHeads(booted.keptHeads, backend, environment),
+    new KeepHeads(keptHeads, backend),
     noSpace,
     transferLeadership,
     corruptionCheck,

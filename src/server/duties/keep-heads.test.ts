@@ -14,7 +14,7 @@ test("a large database once after the start, and then after each gigabyte, or af
     return fileBytes;
   };
   const backend = { sizeInUse: () => size, bytesWritten: () => written, openView: () => Promise.reject() };
-  const duty = new KeepHeads({ save }, backend, {});
+  const duty = new KeepHeads({ save, bytesMin: 1024 * MEBIBYTE }, backend);
   const write = async (mebibytes: number): Promise<void> => {
     for (const end = written + mebibytes * MEBIBYTE; written < end; written += 50 * MEBIBYTE) {
       duty.onTick();

@@ -1,9 +1,7 @@
 // Keeps what a start needs of a large database in a file, for the start after a crash. A thread brings the file up to date once the member
 // runs, as it may be old, and then each time that so much was written that a start would take a second longer.
 
-import type { Environment } from "#config";
 import type { KeptHeads, StorageBackend } from "#storage";
-import { KEPT_HEADS_BYTES } from "../limits.js";
 import type { Duty } from "./duties.js";
 
 /** The file is written whole each time. So it must also be a small part of what was written since. */
@@ -15,14 +13,13 @@ export class KeepHeads implements Duty {
   private dueAt = 0;
 
   constructor(
-    private readonly heads: Pick<KeptHeads, "save">,
+    private readonly heads: Pick<KeptHeads, "bytesMin" | "save">,
     private readonly backend: Pick<StorageBackend, "bytesWritten" | "openView" | "sizeInUse">,
-    private readonly environment: Pick<Environment, "bounds">,
   ) {}
 
   onTick(): void {
     const { backend } = this;
-    const bytesMin = this.environment.bounds?.keptHeadsBytes ?? KEPT_HEADS_BYTES;
+    const { bytesMin } = this.heads;
     const written = backend.bytesWritten();
     if (written < this.dueAt || backend.sizeInUse() < bytesMin) return;
     this.dueAt = Number.POSITIVE_INFINITY;

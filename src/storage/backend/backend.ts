@@ -81,7 +81,7 @@ export interface BackendView {
   /** etcd's Hash: CRC-32C over every bucket name, key and value, without the meta keys that members may differ in. */
   hash(): Promise<number>;
   /** Writes a file for `keptHeads`, or brings it up to date. @param signal ends it, with an error */
-  saveHeads(disk: Disk, path: string, signal: AbortSignal): Promise<void>;
+  saveHeads(disk: Disk, path: string, signal?: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 

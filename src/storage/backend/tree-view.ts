@@ -33,7 +33,7 @@ export class TreeView implements BackendView {
     return (await readInThread("hash", path, request)) as number;
   }
 
-  async saveHeads(disk: Disk, path: string, signal: AbortSignal): Promise<void> {
+  async saveHeads(disk: Disk, path: string, signal?: AbortSignal): Promise<void> {
     const { source } = this;
     const { state } = this.pin;
     const { descriptor } = source;
