@@ -58,9 +58,10 @@ export const COMMIT_INTERVALS_MAX = 10;
  *  processor, so it ends only after so many bytes. */
 export const BACKEND_REST_MS = 4000;
 export const BACKEND_REST_BYTES = 4 * 1024 * 1024;
-/** Operations that may await their commit to the backend, and their bytes, before a leader lets proposals wait. */
+/** Operations that may await their commit to the backend, and their bytes, before a leader lets proposals wait. A commit has about half of the bytes, and
+ *  the log's syncs wait for the disk to take them. */
 export const BACKEND_BACKLOG_MAX = 200_000;
-export const BACKEND_BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
+export const BACKEND_BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
 
 assert(PROPOSAL_BACKLOG_BYTES_MAX < PROPOSED_BYTES_MAX, "what is not proposed yet waits for its entry too");
 assert(
