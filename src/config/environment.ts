@@ -25,6 +25,8 @@ export interface Bounds {
   readonly leaseCheckpointIntervalMs?: number;
   /** Bytes of a database from which on the member keeps what a start needs of it. */
   readonly keptHeadsBytes?: number;
+  /** Keys from which on a member that stops keeps their index. */
+  readonly keptIndexKeys?: number;
   /** Bytes of a database from which on a leader keeps entries in a file for members that lag. */
   readonly spillFromBytes?: number;
   /** Of raft's configuration: sizes of what it sends and of what it lets wait. */

@@ -131,17 +131,24 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     this.stop();
   }
 
-  /** Commits what is applied and waits for background work; after `stop` and the end of peers' connections, before the files are closed. */
-  async settle(): Promise<void> {
+  /**
+   * Commits what is applied and waits for background work; after `stop` and the end of peers' connections, before the files are closed.
+   * @returns whether the database has all that was applied. If not, the next start applies the rest again
+   */
+  async settle(): Promise<boolean> {
     // An image that is being installed replaces the database first and the state in memory after that.
     await this.driver.settle();
     await this.snapshots.settle();
     await this.images.settle();
-    if (this.abandoned) return;
-    await this.committer.commit().catch((error: unknown) => {
+    if (this.abandoned) return false;
+    try {
+      await this.committer.commit();
+      return true;
+    } catch (error) {
       // The log has what there is no room for.
-      if (!isFullDisk(error)) throw error;
-    });
+      if (isFullDisk(error)) return false;
+      throw error;
+    }
   }
 
   /** Why the database does not take what is applied, if its disk is full. */

@@ -89,6 +89,20 @@ test("a full disk keeps no index and does not hold up the stop", async () => {
   expect(await disk.stat(FILE)).toBeUndefined();
 });
 
+test("no index is kept of writes that the database had no room for: the next start applies them again", async () => {
+  const life = await Life.begin(disk);
+  disk.plan = ({ kind, path }) =>
+    kind === "write" && path === "/d/member/snap/db" ? { fail: "ENOSPC" } : {};
+  await life.put("later");
+  await life.server.stop();
+  disk.plan = () => ({});
+  const again = await Life.begin(disk);
+  expect(again.server.state.store.currentRevision).toBe(302);
+  expect(again.has("later")).toBe(true);
+  expect(again.fatal).toEqual([]);
+  await again.server.stop();
+});
+
 test("an index with the memory of many deleted keys is made again", async () => {
   const life = await Life.begin(disk);
   for (let i = 5; i < 250; i++)

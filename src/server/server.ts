@@ -84,12 +84,14 @@ export class Server {
   }
 
   private async settle(): Promise<void> {
-    await this.replica.settle();
-    // What is kept is that of the database only if everything was committed.
+    const isCommitted = await this.replica.settle();
     if (this.isAbandoned) return;
     const { auth, store } = this.state;
     await this.booted.keptTokens.save(auth);
-    if (store.keyCount < KEPT_INDEX_KEYS_MIN || store.isIndexSparse) return;
+    // An index that is ahead of the database would get the same writes twice.
+    if (!isCommitted) return;
+    const keysMin = this.environment.bounds?.keptIndexKeys ?? KEPT_INDEX_KEYS_MIN;
+    if (store.keyCount < keysMin || store.isIndexSparse) return;
     await this.booted.keptIndex.save(store.saveIndex());
   }
 

@@ -127,6 +127,7 @@ export class Host {
         watchFragmentBytes: plan.watchFragmentBytes,
         leaseCheckpointIntervalMs: plan.leaseCheckpointIntervalMs,
         keptHeadsBytes: KEPT_HEADS_BYTES,
+        keptIndexKeys: 1,
         // In the other runs every member that lags needs an image.
         ...(plan.seed % 2 === 1 ? { spillFromBytes: 0 } : {}),
         raft: {
