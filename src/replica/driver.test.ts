@@ -70,6 +70,15 @@ describe("RaftDriver", () => {
     expect(member.applied).toEqual([]);
   });
 
+  test("a new member does not warn of its leader's answers, though it knows no members before its image has come", () => {
+    const member = new PlayedReplica([]);
+    member.driver.receive(message(MessageType.Heartbeat));
+    member.driver.receive(message(MessageType.ReadIndexResp));
+    expect(member.refusals).toEqual([]);
+    member.driver.receive(Object.assign(message(MessageType.ReadIndexResp), { from: 3n }));
+    expect(member.refusals).toMatchObject([{ "remote-peer-id": "3" }]);
+  });
+
   test("does not propose what has timed out while there was no leader", async () => {
     const member = new PlayedReplica([1n]);
     await member.propose("old");

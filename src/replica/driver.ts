@@ -182,6 +182,8 @@ export class RaftDriver {
     const result = this.node.step(message);
     if (message.type === MessageType.Prop) this.notices.onProposed(message.from, this.node.last.index);
     if (result === StepResult.Ok) return;
+    // A new member knows no members until it has their entries, or an image that may take minutes to come.
+    if (result === StepResult.PeerNotFound && message.from === this.node.leader) return;
     this.refusals.warn("failed to process Raft message", () => ({
       "remote-peer-id": message.from.toString(16),
       "message-type": `Msg${MESSAGE_TYPE_NAMES[message.type]}`,
