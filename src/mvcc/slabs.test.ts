@@ -24,7 +24,7 @@ test("blocks never overlap and are reused", () => {
   }
   for (const { ref, units } of blocks) memory.release(ref, units);
   expect(memory.bytesUsed).toBe(0);
-  expect(memory.bytesReserved).toBeLessThan(200 * 1024 * 1024);
+  expect(memory.slabs.reduce((sum, { units }) => sum + units * 8, 0)).toBeLessThan(200 * 1024 * 1024);
 });
 
 test("every size gets a block that is large enough, with an eighth to spare at most", () => {

@@ -3,10 +3,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { crc32 } from "node:zlib";
 import { toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { type Disk, SeededRandom, SILENT, utf8 } from "#base";
+import { crc32c, type Disk, SeededRandom, SILENT, utf8 } from "#base";
 import { Store } from "#mvcc";
 import {
   decodeDeleteRangeRequest,
@@ -166,7 +165,7 @@ test("a damaged file, half of one, and one of another database are no danger", a
   const forged = disk.clone();
   const bytes = await (await forged.open("/heads", "r")).read(0, size);
   bytes[63]++; // the revision of the first record
-  new DataView(bytes.buffer, bytes.byteOffset).setUint32(8, crc32(bytes.subarray(12)), true);
+  new DataView(bytes.buffer, bytes.byteOffset).setUint32(8, crc32c(0, bytes, 12), true);
   await (await forged.open("/heads", "r+")).write(0, bytes);
   await expectWhole(forged, "a leaf that begins with another record");
   const elsewhere = new FaultyDisk();
@@ -195,7 +194,8 @@ test("a thread writes the file, and a member that stops does not wait for it", a
   const heads = new KeptHeads(disk, join(directory, "heads"), SILENT);
   const stopping = new AbortController();
   const saving = heads.save(backend, stopping.signal);
-  await until(() => backend.viewCount() > 0);
+  // `until` might look again only when the thread is done.
+  while (backend.viewCount() === 0) await new Promise(setImmediate);
   stopping.abort();
   expect(await saving).toBe(0);
   expect(backend.viewCount()).toBe(0);

@@ -18,7 +18,7 @@ const SEGMENT_SLOTS_MAX = 1 << 14;
 /** Together with the 14 bits of the slot this uses all 32 bits of the hash. */
 const DEPTH_MAX = 18;
 const PROBES_MAX = 128;
-/** Nine keys in ten are found within so many steps. */
+/** Most keys are found within so many steps. */
 const TOUCHED_PROBES = 4;
 
 /** The lookup found nothing, and the key may still exist: ask the ordered keys. */
