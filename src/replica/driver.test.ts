@@ -166,6 +166,19 @@ describe("RaftDriver", () => {
     expect(member.applied).toHaveLength(count / 2);
   });
 
+  test("answers the first append of a round at once, and syncs the others together", async () => {
+    const log = new HeldLog();
+    const { driver, sent } = new PlayedReplica([1n, 2n, 3n], log);
+    for (let index = 0; index < 4; index++) {
+      const entries = [new Entry(2, index + 1, EntryType.Normal, requestOf("a"))];
+      const logTerm = index === 0 ? 0 : 2;
+      driver.receive(Object.assign(message(MessageType.App), { index, logTerm, commit: index, entries }));
+    }
+    expect(sent.map(({ index }) => index)).toEqual([1]);
+    await turn();
+    expect(log.savedHere).toEqual([1, 3]);
+  });
+
   test("applies nothing of a batch whose sync never ends", async () => {
     const { driver, log, member, propose } = await leader();
     await propose(LARGE, "a");

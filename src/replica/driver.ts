@@ -97,7 +97,7 @@ export class RaftDriver {
     private readonly environment: Pick<Environment, "bounds" | "clock" | "config" | "failure" | "logger">,
   ) {
     this.refusals = new LimitedLog(environment.logger, environment.clock);
-    this.notices = new Notices(host.links, environment.clock);
+    this.notices = new Notices(node, host.links, environment.clock);
     this.syncPolicy = new SyncPolicy(environment.bounds?.mainThreadSync !== false);
   }
 
@@ -134,7 +134,18 @@ export class RaftDriver {
       this.held.push({ message, since: this.environment.clock.now() });
       return;
     }
-    this.report(() => this.step(message));
+    try {
+      this.step(message);
+    } catch (error) {
+      return this.fail(error);
+    }
+    // While one write at a time is under way there is nothing to gather, so it does not wait for the end of this round of the event loop.
+    const { node } = this;
+    if (this.scheduled || !isOfWrite(message) || node.last.index - node.commitIndex > 1)
+      return this.schedule();
+    this.turn();
+    // Further entries of this round do: a member that is behind must not sync them one by one.
+    if (message.entries.length > 0) this.schedule();
   }
 
   /** Tells raft what is not a message: whether one was delivered, or what an operator asks for. */
@@ -181,6 +192,8 @@ export class RaftDriver {
   private step(message: RaftMessage): void {
     const result = this.node.step(message);
     if (message.type === MessageType.Prop) this.notices.onProposed(message.from, this.node.last.index);
+    else if (message.type === MessageType.AppResp && !message.reject)
+      this.notices.onAcknowledged(message.from, message.index);
     if (result === StepResult.Ok) return;
     // A new member knows no members until it has their entries, or an image that may take minutes to come.
     if (result === StepResult.PeerNotFound && message.from === this.node.leader) return;
@@ -298,6 +311,10 @@ export class RaftDriver {
     this.stop();
     this.environment.failure.report(error);
   }
+}
+
+function isOfWrite({ type }: RaftMessage): boolean {
+  return type === MessageType.App || type === MessageType.AppResp || type === MessageType.Prop;
 }
 
 function isSnapshot(message: RaftMessage): boolean {

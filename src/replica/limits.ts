@@ -44,8 +44,13 @@ export const QUICK_SYNC_MS = 1;
 export const SYNC_BESIDE_ENTRIES = 128;
 /** Committed entries that are applied before what they answer leaves: clients go on while the rest is applied. */
 export const ANSWERED_TOGETHER = 128;
-/** How long a message without news waits for one that takes its place (notices.ts). */
+/** How long a message waits for one that takes its place (notices.ts). */
 export const NOTICE_WAIT_MS = 5;
+/** Entries that may wait for a follower that the majority does not need, and the size of each (thrift.ts). */
+export const THRIFT_ENTRIES_MAX = 16;
+export const THRIFT_ENTRY_BYTES_MAX = 32 * 1024;
+/** The followers that get a write at once may take so many times as long to answer as one that is spared. */
+export const THRIFT_SLOWER_MAX = 1.5;
 /** Interval for timeouts, expired leases and progress notices. */
 export const TICK_MS = 100;
 /** Time between two commits of the backend, unless configured. */

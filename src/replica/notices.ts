@@ -1,16 +1,21 @@
-// Spares members the messages without news while writes follow one another. A write takes two rounds: the entry and its acknowledgement, then an
-// append without entries, for the commit index, and the same acknowledgement again. The next write's messages say all that the second round does. So
-// such a notice waits `NOTICE_WAIT_MS` for them, and is dropped when they come. Raft allows for any message to be late or lost.
+// Spares members messages while writes follow one another. Such a message waits up to `NOTICE_WAIT_MS` for the next write's, which says all that it
+// does. Raft allows for any message to be late or lost. There are two kinds:
 //
-// A notice leaves at once when a client waits for it, as the member has forwarded a proposal; and when the last ones were not soon followed by a
-// write. Any other message to the member, such as the answer to its read, takes the waiting notice along.
+//   - A write takes two rounds: the entry and its acknowledgement, then an append without entries, for the commit index, and the same acknowledgement
+//     again. Such a notice is dropped when the next write comes.
+//   - The append for a follower that the majority does not need (thrift.ts) becomes one with the next append.
+//
+// Neither waits when a client waits for it, as the member has forwarded a proposal; nor when the last ones were not soon followed by a
+// write. Any other message to the member, such as the answer to its read, takes the waiting one along.
 
 import type { Clock, Timer } from "#base";
 import { type MemberId, MessageType, type RaftMessage } from "#proto";
-import { NOTICE_WAIT_MS } from "./limits.js";
+import type { RawNode } from "#raft";
+import { NOTICE_WAIT_MS, THRIFT_ENTRIES_MAX, THRIFT_ENTRY_BYTES_MAX } from "./limits.js";
 import type { Links } from "./ports.js";
+import { type Candidate, Claim, isSpared, RoundTrip } from "./thrift.js";
 
-/** Notices wait once this many were soon followed by news. One that has waited in vain takes as many away, so a client that waits for the event of
+/** Messages wait once this many were soon followed by news. One that has waited in vain takes as many away, so a client that waits for the event of
  *  each write, on another member, is rarely delayed. */
 const CREDIT_NEEDED = 8;
 const CREDIT_MAX = 4 * CREDIT_NEEDED;
@@ -23,9 +28,14 @@ class Told {
   /** Clients of the member wait until it knows that this entry is committed. */
   awaited = 0;
   waiting: RaftMessage | undefined = undefined;
+  /** Since when the member would lack what `waiting` says. */
+  waitingSince = 0;
   /** When the first notice since `news` was made. */
   noticedAt: number | undefined = undefined;
   credit = 0;
+  /** The write that is being sent can do without the member. */
+  isSpared = false;
+  readonly roundTrip = new RoundTrip();
 }
 
 export class Notices {
@@ -33,6 +43,7 @@ export class Notices {
   private timer: Timer | undefined;
 
   constructor(
+    private readonly node: Pick<RawNode, "configuration">,
     private readonly links: Pick<Links, "send">,
     private readonly clock: Clock,
   ) {}
@@ -43,8 +54,13 @@ export class Notices {
     if (told !== undefined) told.awaited = lastIndex;
   }
 
+  onAcknowledged(from: MemberId, index: number): void {
+    this.members.get(from)?.roundTrip.onAcknowledged(index, this.clock.now());
+  }
+
   send(messages: readonly RaftMessage[]): void {
     const now = this.clock.now();
+    if (messages.length > 1 && isLoneWrite(messages[0])) this.chooseSpared(messages, now);
     const leaving: RaftMessage[] = [];
     for (const message of messages) {
       let told = this.members.get(message.to);
@@ -52,12 +68,12 @@ export class Notices {
         told = new Told();
         this.members.set(message.to, told);
       }
-      if (!this.holdsBack(message, told, now, leaving)) leaving.push(message);
+      this.take(message, told, now, leaving);
     }
     if (leaving.length > 0) this.links.send(leaving);
   }
 
-  /** Sends the notices that wait, and forgets the members: they may be others from now on. */
+  /** Sends what waits, and forgets the members: they may be others from now on. */
   release(): void {
     this.sendWaiting(Number.POSITIVE_INFINITY);
     this.members.clear();
@@ -67,36 +83,58 @@ export class Notices {
     this.clock.clearTimer(this.timer);
   }
 
-  /** @param leaving gets a waiting notice that has to leave ahead of the message */
-  private holdsBack(message: RaftMessage, told: Told, now: number, leaving: RaftMessage[]): boolean {
-    const { type, term, index } = message;
-    const { news, waiting } = told;
+  /** @param messages begin with the appends of one write */
+  private chooseSpared(messages: readonly RaftMessage[], now: number): void {
+    const { isJoint, incoming } = this.node.configuration.voters;
+    if (isJoint) return;
+    const { index } = messages[0];
+    const followers: Told[] = [];
+    const candidates: Candidate[] = [];
+    for (const message of messages) {
+      const told = this.members.get(message.to);
+      if (told === undefined || !isLoneWrite(message) || message.index !== index) return;
+      if (!incoming.has(message.to)) continue;
+      const claim =
+        told.awaited > index ? Claim.Awaits : hasEntries(told.waiting) ? Claim.None : Claim.IsCurrent;
+      followers.push(told);
+      candidates.push({ claim, roundTripMs: told.roundTrip.ms(now) });
+    }
+    for (let i = 0; i < followers.length; i++)
+      followers[i].isSpared = isSpared(candidates, i, incoming.size >> 1);
+  }
+
+  /** Lets the message wait, or adds it to `leaving`. */
+  private take(message: RaftMessage, told: Told, now: number, leaving: RaftMessage[]): void {
+    const { type } = message;
+    const { news, waiting, isSpared } = told;
     const isAppend = type === MessageType.App;
     told.waiting = undefined;
+    told.isSpared = false;
     if (!isAppend && (type !== MessageType.AppResp || message.reject)) {
-      if (waiting !== undefined) leaving.push(waiting);
-      return false;
+      if (waiting !== undefined) leave(waiting, told, now, leaving);
+      // If it is about a read, that waits for the member's sync now.
+      if (hasEntries(waiting)) told.credit -= CREDIT_NEEDED;
+      leaving.push(message);
+      return;
     }
-    const isNotice =
-      news?.type === type &&
-      news.term === term &&
-      message.entries.length === 0 &&
-      index === news.index + news.entries.length;
-    if (!isNotice) {
+    const isNotice = message.entries.length === 0 && news !== undefined && follows(message, news);
+    if (isNotice) told.noticedAt ??= now;
+    else {
       const isSoon = told.noticedAt !== undefined && now - told.noticedAt <= NOTICE_WAIT_MS;
       if (isSoon && told.credit < CREDIT_MAX) told.credit++;
       told.news = message;
       told.noticedAt = undefined;
-    } else {
-      told.noticedAt ??= now;
-      if (told.credit >= CREDIT_NEEDED && (!isAppend || told.commit >= told.awaited)) {
-        told.waiting = message;
-        this.timer ??= this.clock.setTimer(NOTICE_WAIT_MS, this.onTimer);
-        return true;
-      }
     }
-    told.commit = message.commit;
-    return false;
+    if (waiting !== undefined && hasEntries(waiting)) {
+      if (follows(message, waiting)) putInFront(waiting, message);
+      else leave(waiting, told, now, leaving);
+    }
+    const mayWait = isNotice ? !isAppend || told.commit >= told.awaited : isSpared;
+    if (!mayWait || told.credit < CREDIT_NEEDED || message.entries.length >= THRIFT_ENTRIES_MAX)
+      return leave(message, told, now, leaving);
+    told.waiting = message;
+    if (waiting === undefined) told.waitingSince = now;
+    this.timer ??= this.clock.setTimer(NOTICE_WAIT_MS, this.onTimer);
   }
 
   private readonly onTimer = (): void => {
@@ -107,21 +145,49 @@ export class Notices {
       this.timer = this.clock.setTimer(Math.max(1, oldest + NOTICE_WAIT_MS - now), this.onTimer);
   };
 
-  /** Sends the notices that have waited since `before`. @returns since when the oldest of the others waits */
+  /** Sends what has waited since `before`. @returns since when the oldest of the others waits */
   private sendWaiting(before: number): number | undefined {
     const leaving: RaftMessage[] = [];
     let oldest: number | undefined;
     for (const told of this.members.values()) {
-      const { waiting, noticedAt = before } = told;
+      const { waiting, waitingSince } = told;
       if (waiting === undefined) continue;
-      if (noticedAt > before) oldest = Math.min(oldest ?? noticedAt, noticedAt);
+      if (waitingSince > before) oldest = Math.min(oldest ?? waitingSince, waitingSince);
       else {
-        leaving.push(waiting);
+        leave(waiting, told, this.clock.now(), leaving);
         told.waiting = undefined;
-        told.credit -= CREDIT_NEEDED;
+        if (waiting.entries.length < 2) told.credit -= CREDIT_NEEDED;
       }
     }
     if (leaving.length > 0) this.links.send(leaving);
     return oldest;
   }
+}
+
+function leave(message: RaftMessage, told: Told, now: number, leaving: RaftMessage[]): void {
+  told.commit = message.commit;
+  if (message.entries.length > 0) told.roundTrip.onSent(message.index + message.entries.length, now);
+  leaving.push(message);
+}
+
+/** Whether this is the append of one short entry, and all before it are committed. Writes that overlap are gathered anyway. */
+function isLoneWrite({ type, entries, index, commit }: RaftMessage): boolean {
+  const isLone = type === MessageType.App && entries.length === 1 && commit === index;
+  return isLone && entries[0].data.length <= THRIFT_ENTRY_BYTES_MAX;
+}
+
+function hasEntries(message: RaftMessage | undefined): boolean {
+  return message !== undefined && message.entries.length > 0;
+}
+
+/** Whether the message goes on where the earlier one ends. */
+function follows({ type, term, index }: RaftMessage, earlier: RaftMessage): boolean {
+  return type === earlier.type && term === earlier.term && index === earlier.index + earlier.entries.length;
+}
+
+/** Makes `append` the one that raft would have made had it not made `earlier`. */
+function putInFront(earlier: RaftMessage, append: RaftMessage): void {
+  append.index = earlier.index;
+  append.logTerm = earlier.logTerm;
+  append.entries = earlier.entries.concat(append.entries);
 }
