@@ -16,7 +16,7 @@ const NAME_CHARS = 19;
 
 /** Modules, and files of the bundle, that most runs never need, or not at once. They are loaded when something in them is. */
 const SELDOM =
-  /^(?:node:(?:child_process|crypto|dns|dns\/promises|fs\/promises|https|inspector\/promises|readline\/promises|tls|worker_threads|zlib)|ws|\.\/etcd-later-.*)$/;
+  /^(?:node:(?:child_process|crypto|dns|\w+\/promises|https|module|tls|worker_threads|zlib)|ws|\.\/etcd-later-.*)$/;
 /** A thread is ended without notice, so it keeps its code after this time, when it has done everything once. */
 const THREAD_KEEPS_AFTER_MS = 2000;
 
@@ -111,9 +111,22 @@ function useFlagsOfStart() {
 function compile(source, filename, name) {
   useFlagsOfStart();
   const cachedData = compiledBefore(name);
-  const script = new Script(source, { filename, cachedData });
+  const script = withSparkplug(() => new Script(source, { filename, cachedData }));
   if (cachedData === undefined || script.cachedDataRejected || isRehearsal) uncompiled.set(name, script);
   return script;
+}
+
+/**
+ * A rehearsal runs without Sparkplug, V8's first compiler for machine code, except where the flags have to be those of a start. V8 would note the
+ * functions that it has compiled, and compile all of them at each start, which then costs a twelfth more.
+ */
+function withSparkplug(work) {
+  if (!isRehearsal) return work();
+  const { setFlagsFromString } = require("node:v8");
+  setFlagsFromString("--sparkplug");
+  const result = work();
+  setFlagsFromString("--no-sparkplug");
+  return result;
 }
 
 /** Where compiled code may be, the best place first. */
@@ -154,7 +167,7 @@ function keepCompiled() {
   // An executable that contains the package takes what is written to it, and has forgotten it the next time.
   const places = require("node:sea").isSea() ? folders().slice(1) : folders();
   for (const [name, script] of uncompiled) {
-    const data = script.createCachedData();
+    const data = withSparkplug(() => script.createCachedData());
     places.some((folder) => write(folder, name, data));
   }
 }

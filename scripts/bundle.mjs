@@ -16,9 +16,7 @@ const folder = join(root, "dist/bundle");
 
 /** What reads and writes of keys need is in one file: each more is two to open. */
 const ONE_FILE = {
-  groups: [
-    { name: "kv", test: /dist.cli.(?:etcdctl.(?:commands.(?:get|put|del)|open-caller)|print.simple)\.js$/ },
-  ],
+  groups: [{ name: "kv", test: /dist.cli.(?:etcdctl.(?:commands.(?:get|put|del)|main)|print.simple)\.js$/ }],
 };
 
 /** What a start does not need: bin/launch.js loads each of these files when something in it is used. */
@@ -34,6 +32,9 @@ const LATER = {
     },
     { name: "later-json", test: /dist.(?:proxy.json\b|client.caller)/ },
     { name: "later-client", test: /dist.(?:client|proxy)\b/ },
+    // The rest of a member is one file: each use of a name from another one calls a getter. Only main.js stays out, as it may load one of the
+    // files above, which need the member's file to have run to its end.
+    { name: "member", tags: ["$initial"], test: (path) => !/cli.etcd.main\.js$/.test(path) },
   ],
 };
 
@@ -44,8 +45,8 @@ async function bundle(program, options, output, input = { [program]: `dist/cli/$
     platform: "node",
     plugins: [ownUrl(folder, "__url"), DESCRIPTORS],
     preserveEntrySignatures: false,
-    // It warns that the commands which load #embed late load a few files more than they could.
-    checks: { ineffectiveChunkOptimization: false },
+    // It warns that the commands which load #embed late load a few files more than they could, and that those of ONE_FILE are not loaded late.
+    checks: { ineffectiveChunkOptimization: false, ineffectiveDynamicImport: false },
     ...options,
   });
   const names = { entryFileNames: "[name].js", chunkFileNames: `${program}-[name]-[hash].js` };

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Runs the bundled programs once, so that bin/launch.js keeps the code that V8 compiles for them: a cluster of two members that lead
-// in turn, and each kind of call.
+// in turn, each kind of call, and a member that starts again.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -27,7 +27,9 @@ const members = [0, 1].map((i) => {
   };
 });
 const signal = AbortSignal.timeout(TIMEOUT_MS);
-const processes = members.map(start);
+/** With it bin/launch.js adds to the code of the runs before. */
+const env = { ...process.env, ETCD_TS_REHEARSAL: "" };
+let processes = members.map((member) => start(member, members));
 
 try {
   for (const { client } of members) await healthy(client);
@@ -37,10 +39,13 @@ try {
   const backup = join(folder, "backup.db");
   run("etcdctl", "--endpoints", members[0].client, "snapshot", "save", backup);
   run("etcdutl", "snapshot", "status", backup, "-w", "table");
-  // Each keeps its code when it ends; the last one has seen the most.
-  for (const member of processes) {
-    member.kill();
-    if (member.exitCode === null) await once(member, "exit");
+  await stop();
+  const alone = { ...members[0], name: "alone" };
+  for (let starts = 0; starts < 2; starts++) {
+    processes = [start(alone, [alone])];
+    await healthy(alone.client);
+    await grpc({ endpoints: [alone.client] });
+    await stop();
   }
 } catch (error) {
   console.error(`rehearse: ${error.message}`);
@@ -50,7 +55,15 @@ try {
   rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
 }
 
-function start({ name, client, listen, peer }) {
+/** Each member keeps its code when it ends; the last one has seen the most. */
+async function stop() {
+  for (const member of processes) {
+    member.kill();
+    if (member.exitCode === null) await once(member, "exit");
+  }
+}
+
+function start({ name, client, listen, peer }, cluster) {
   const flags = {
     name,
     "data-dir": join(folder, name),
@@ -58,12 +71,12 @@ function start({ name, client, listen, peer }) {
     "advertise-client-urls": client,
     "listen-peer-urls": peer,
     "initial-advertise-peer-urls": peer,
-    "initial-cluster": members.map((member) => `${member.name}=${member.peer}`).join(),
+    "initial-cluster": cluster.map((member) => `${member.name}=${member.peer}`).join(),
     "log-level": "error",
   };
   const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
   args.push("--auto-tls", "--peer-auto-tls");
-  return spawn(process.execPath, [join(bin, "etcd"), ...args], { stdio: "inherit" });
+  return spawn(process.execPath, [join(bin, "etcd"), ...args], { stdio: "inherit", env });
 }
 
 /** All ports are held until the last one is known, so that none is given twice. */
@@ -165,7 +178,6 @@ async function json(url) {
 }
 
 function run(program, ...args) {
-  const env = { ...process.env, ETCD_TS_REHEARSAL: "" };
   const options = { stdio: ["ignore", "ignore", "inherit"], timeout: TIMEOUT_MS, env };
   execFileSync(process.execPath, [join(bin, program), ...args], options);
 }

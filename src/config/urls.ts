@@ -31,7 +31,7 @@ export interface MemberUrl {
  * What Go does not read as a part of a host: its members end when they are told of one with it. A percent sign may begin a byte of
  * another alphabet, or the zone of an IPv6 address.
  */
-const INVALID_IN_HOST = /[\p{Cc} \\^`{|}]|(?<!:.*)%(?![89a-f][0-9a-f])/iu;
+const INVALID_IN_HOST = /[^!-~\xa0-\uffff]|[\\^`{|}]|(?<!:.*)%(?![89a-fA-F][0-9a-fA-F])/;
 
 /** @throws ConfigError */
 export function parseMemberUrl(input: string): MemberUrl {

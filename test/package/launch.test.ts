@@ -129,7 +129,8 @@ test("a package that was moved after its code was compiled logs as before", () =
   expect(callers(linesOf(after))).toEqual(expected);
 });
 
-test("a start loads no schema, client or gateway before it needs one", () => {
+/** The files of the bundle that a program loads, apart from the bundler's helpers. */
+function loadedBy(program: string, ...args: string[]): string[] {
   const root = resolve(import.meta.dirname, "../..");
   const folder = mkdtempSync(join(tmpdir(), "etcd-loads-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -139,10 +140,17 @@ test("a start loads no schema, client or gateway before it needs one", () => {
     `const fs = require("node:fs"), read = fs.readFileSync;
     fs.readFileSync = (path, ...more) => (console.log(String(path)), read(path, ...more));`,
   );
-  const args = ["--require", recorder, join(root, "bin/etcd"), "--version"];
-  const stdout = execFileSync(process.execPath, args, { encoding: "utf8" });
-  const files = stdout.split("\n").filter((path) => /bundle.[\w-]+\.js$/.test(path));
-  expect(files.length).toBeGreaterThan(1);
-  // The top level of a module uses what this names. Use it in a function.
-  expect(files.filter((path) => path.includes("-later-"))).toEqual([]);
+  const all = ["--require", recorder, join(root, "bin", program), ...args];
+  const { stdout } = spawnSync(process.execPath, all, { encoding: "utf8", cwd: folder });
+  return stdout.match(/(?<=bundle.)(?!.*-runtime-)[\w-]+\.js$/gm) ?? [];
+}
+
+test("a start loads the member as one file, and no schema, client or gateway before it needs one", () => {
+  // If a file with "later" in its name is loaded, the top level of a module uses something in it. Use that in a function.
+  expect(loadedBy("etcd", "--version")).toEqual(["etcd.js", expect.stringMatching(/^etcd-member-/)]);
+});
+
+test.each(["get k", "put k v", "del k"])("etcdctl %s is one file", (command) => {
+  const flags = ["--endpoints=unix://absent", "--dial-timeout=10ms", "--command-timeout=10ms"];
+  expect(loadedBy("etcdctl", ...flags, ...command.split(" "))).toEqual(["etcdctl.js"]);
 });
