@@ -56,7 +56,7 @@ export interface FileStat {
 
 /** A long file is synced each time that so much of it is written. Left to itself the system writes gigabytes at once, and the log's syncs wait behind
  *  them. */
-export const UNSYNCED_BYTES_MAX = 8 << 20;
+export const UNSYNCED_BYTES_MAX = 2 << 20;
 
 /** An open file. Positions are bytes from the start. Every failure is a `DiskError`. */
 export interface DiskFile {
