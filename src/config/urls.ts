@@ -29,7 +29,7 @@ export interface MemberUrl {
 
 /**
  * What Go does not read as a part of a host: its members end when they are told of one with it. A percent sign may begin a byte of
- * another alphabet, or the zone of an IPv6 address.
+ * another alphabet, or the zone of an IPv6 address. The first class is control characters and the space: by its Unicode name it slows each start.
  */
 const INVALID_IN_HOST = /[^!-~\xa0-\uffff]|[\\^`{|}]|(?<!:.*)%(?![89a-fA-F][0-9a-fA-F])/;
 

@@ -83,7 +83,7 @@ export class Notices {
     this.clock.clearTimer(this.timer);
   }
 
-  /** @param messages begin with the appends of one write */
+  /** Marks the followers that can be spared, if the messages are the appends of one write and nothing else. */
   private chooseSpared(messages: readonly RaftMessage[], now: number): void {
     const { isJoint, incoming } = this.node.configuration.voters;
     if (isJoint) return;
