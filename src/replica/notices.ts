@@ -106,7 +106,7 @@ export class Notices {
   /** Lets the message wait, or adds it to `leaving`. */
   private take(message: RaftMessage, told: Told, now: number, leaving: RaftMessage[]): void {
     const { type } = message;
-    const { news, waiting, isSpared } = told;
+    const { news, waiting, isSpared: canBeSpared } = told;
     const isAppend = type === MessageType.App;
     told.waiting = undefined;
     told.isSpared = false;
@@ -129,7 +129,7 @@ export class Notices {
       if (follows(message, waiting)) putInFront(waiting, message);
       else leave(waiting, told, now, leaving);
     }
-    const mayWait = isNotice ? !isAppend || told.commit >= told.awaited : isSpared;
+    const mayWait = isNotice ? !isAppend || told.commit >= told.awaited : canBeSpared;
     if (!mayWait || told.credit < CREDIT_NEEDED || message.entries.length >= THRIFT_ENTRIES_MAX)
       return leave(message, told, now, leaving);
     told.waiting = message;
