@@ -134,11 +134,7 @@ export class RaftDriver {
       this.held.push({ message, since: this.environment.clock.now() });
       return;
     }
-    try {
-      this.step(message);
-    } catch (error) {
-      return this.fail(error);
-    }
+    this.callRaft(() => this.step(message));
     // While one write at a time is under way there is nothing to gather, so it does not wait for the end of this round of the event loop.
     const { node } = this;
     if (this.scheduled || !isOfWrite(message) || node.last.index - node.commitIndex > 1)
@@ -151,12 +147,17 @@ export class RaftDriver {
   /** Tells raft what is not a message: whether one was delivered, or what an operator asks for. */
   report(tell: (node: RawNode) => void): void {
     if (this.stopped) return;
+    this.callRaft(tell);
+    this.schedule();
+  }
+
+  /** An error of raft stops the driver. `turn` and `schedule` do nothing after that. */
+  private callRaft(tell: (node: RawNode) => void): void {
     try {
       tell(this.node);
     } catch (error) {
       this.fail(error);
     }
-    this.schedule();
   }
 
   /** Makes sure that a turn follows in this round of the event loop. */

@@ -28,13 +28,11 @@ class Told {
   /** Clients of the member wait until it knows that this entry is committed. */
   awaited = 0;
   waiting: RaftMessage | undefined = undefined;
-  /** Since when the member would lack what `waiting` says. */
+  /** When `waiting`, or the first message that it has replaced, began to wait. */
   waitingSince = 0;
   /** When the first notice since `news` was made. */
   noticedAt: number | undefined = undefined;
   credit = 0;
-  /** The write that is being sent can do without the member. */
-  isSpared = false;
   readonly roundTrip = new RoundTrip();
 }
 
@@ -60,7 +58,7 @@ export class Notices {
 
   send(messages: readonly RaftMessage[]): void {
     const now = this.clock.now();
-    if (messages.length > 1 && isLoneWrite(messages[0])) this.chooseSpared(messages, now);
+    const spared = this.sparedOf(messages, now);
     const leaving: RaftMessage[] = [];
     for (const message of messages) {
       let told = this.members.get(message.to);
@@ -68,7 +66,7 @@ export class Notices {
         told = new Told();
         this.members.set(message.to, told);
       }
-      this.take(message, told, now, leaving);
+      this.take(message, told, spared?.includes(told) === true, now, leaving);
     }
     if (leaving.length > 0) this.links.send(leaving);
   }
@@ -83,33 +81,38 @@ export class Notices {
     this.clock.clearTimer(this.timer);
   }
 
-  /** Marks the followers that can be spared, if the messages are the appends of one write and nothing else. */
-  private chooseSpared(messages: readonly RaftMessage[], now: number): void {
+  /** The followers that a write can do without. Undefined unless the messages are the appends of one lone write, and nothing else. */
+  private sparedOf(messages: readonly RaftMessage[], now: number): Told[] | undefined {
+    if (messages.length < 2 || !isLoneWrite(messages[0])) return undefined;
     const { isJoint, incoming } = this.node.configuration.voters;
-    if (isJoint) return;
+    if (isJoint) return undefined;
     const { index } = messages[0];
     const followers: Told[] = [];
     const candidates: Candidate[] = [];
     for (const message of messages) {
       const told = this.members.get(message.to);
-      if (told === undefined || !isLoneWrite(message) || message.index !== index) return;
+      if (told === undefined || !isLoneWrite(message) || message.index !== index) return undefined;
       if (!incoming.has(message.to)) continue;
       const claim =
         told.awaited > index ? Claim.Awaits : hasEntries(told.waiting) ? Claim.None : Claim.IsCurrent;
       followers.push(told);
       candidates.push({ claim, roundTripMs: told.roundTrip.ms(now) });
     }
-    for (let i = 0; i < followers.length; i++)
-      followers[i].isSpared = isSpared(candidates, i, incoming.size >> 1);
+    return followers.filter((_, i) => isSpared(candidates, i, incoming.size >> 1));
   }
 
   /** Lets the message wait, or adds it to `leaving`. */
-  private take(message: RaftMessage, told: Told, now: number, leaving: RaftMessage[]): void {
+  private take(
+    message: RaftMessage,
+    told: Told,
+    canBeSpared: boolean,
+    now: number,
+    leaving: RaftMessage[],
+  ): void {
     const { type } = message;
-    const { news, waiting, isSpared: canBeSpared } = told;
+    const { news, waiting } = told;
     const isAppend = type === MessageType.App;
     told.waiting = undefined;
-    told.isSpared = false;
     if (!isAppend && (type !== MessageType.AppResp || message.reject)) {
       if (waiting !== undefined) leave(waiting, told, now, leaving);
       // If it is about a read, that waits for the member's sync now.
