@@ -130,7 +130,7 @@ test("a package that was moved after its code was compiled logs as before", () =
 });
 
 /** The files of the bundle that a program loads, apart from the bundler's helpers. */
-function loadedBy(program: string, ...args: string[]): string[] {
+function loadedBy(program: string, args: string[], exitCode: number): string[] {
   const root = resolve(import.meta.dirname, "../..");
   const folder = mkdtempSync(join(tmpdir(), "etcd-loads-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -141,16 +141,17 @@ function loadedBy(program: string, ...args: string[]): string[] {
     fs.readFileSync = (path, ...more) => (console.log(String(path)), read(path, ...more));`,
   );
   const all = ["--require", recorder, join(root, "bin", program), ...args];
-  const { stdout } = spawnSync(process.execPath, all, { encoding: "utf8", cwd: folder });
+  const { status, stdout, stderr } = spawnSync(process.execPath, all, { encoding: "utf8", cwd: folder });
+  expect(status, stderr).toBe(exitCode);
   return stdout.match(/(?<=bundle.)(?!.*-runtime-)[\w-]+\.js$/gm) ?? [];
 }
 
 test("a start loads the member as one file, and no schema, client or gateway before it needs one", () => {
   // If a file with "later" in its name is loaded, the top level of a module uses something in it. Use that in a function.
-  expect(loadedBy("etcd", "--version")).toEqual(["etcd.js", expect.stringMatching(/^etcd-member-/)]);
+  expect(loadedBy("etcd", ["--version"], 0)).toEqual(["etcd.js", expect.stringMatching(/^etcd-member-/)]);
 });
 
 test.each(["get k", "put k v", "del k"])("etcdctl %s is one file", (command) => {
   const flags = ["--endpoints=unix://absent", "--dial-timeout=10ms", "--command-timeout=10ms"];
-  expect(loadedBy("etcdctl", ...flags, ...command.split(" "))).toEqual(["etcdctl.js"]);
+  expect(loadedBy("etcdctl", [...flags, ...command.split(" ")], 1)).toEqual(["etcdctl.js"]);
 });
