@@ -5,6 +5,8 @@
 import { copyInto, EMPTY_BYTES } from "./bytes.js";
 
 const TWO_32 = 0x100000000;
+/** Takes a bigint apart and puts it together: arithmetic would make a new one at each step. */
+const HALVES = new DataView(new ArrayBuffer(8));
 
 /** Thrown for bytes that are not the protobuf message they should be. */
 export class WireError extends Error {
@@ -99,15 +101,17 @@ export class WireReader {
   /** int64 in full. */
   bigInt64(): bigint {
     this.varint64();
-    const low = BigInt(this.low >>> 0);
-    return this.high === 0 ? low : (BigInt(this.high) << 32n) | low;
+    HALVES.setInt32(0, this.high);
+    HALVES.setInt32(4, this.low);
+    return HALVES.getBigInt64(0);
   }
 
   /** uint64 in full. */
   bigUint64(): bigint {
     this.varint64();
-    const low = BigInt(this.low >>> 0);
-    return this.high === 0 ? low : (BigInt(this.high >>> 0) << 32n) | low;
+    HALVES.setInt32(0, this.high);
+    HALVES.setInt32(4, this.low);
+    return HALVES.getBigUint64(0);
   }
 
   /** The end offset of a length-delimited field whose content starts at `pos` afterwards. */
@@ -285,10 +289,9 @@ export class WireWriter {
 
   /** Any 64-bit integer, signed or unsigned. */
   bigint(value: bigint): void {
-    if (value >= 0n && value <= 0x7fffffffn) return this.varint(Number(value));
-    const bits = BigInt.asUintN(64, value);
-    let low = Number(bits & 0xffffffffn);
-    let high = Number(bits >> 32n);
+    HALVES.setBigUint64(0, value);
+    let high = HALVES.getUint32(0);
+    let low = HALVES.getUint32(4);
     this.reserve(10);
     const buf = this.buf;
     let at = this.length;

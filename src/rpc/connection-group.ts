@@ -82,6 +82,7 @@ export class ConnectionGroup {
   /** Writes the gathered output of all connections. Call it after answering many calls at once. */
   readonly flush = (): void => {
     const dirty = this.dirty;
+    if (dirty.length === 0) return;
     // A flush may ask for another one, which belongs to the next turn.
     this.dirty = this.flushing;
     for (let i = 0; i < dirty.length; i++) dirty[i].flush();
