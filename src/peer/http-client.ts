@@ -12,6 +12,7 @@ import {
   type IncomingMessage,
 } from "node:http";
 import { request as httpsRequest } from "node:https";
+import { connect, isIP, type NetConnectOpts, type OnReadOpts, Socket } from "node:net";
 import { EMPTY_BYTES, errorCode, errorText, splitUrl } from "#base";
 import { ADDRESSES, type DialOptions, explainTlsError } from "#rpc";
 import { BODY_BYTES_MAX, IDLE_CONNECTION_MS } from "./limits.js";
@@ -35,6 +36,11 @@ export interface Answer {
   readonly body: Uint8Array;
   readonly text: string;
 }
+
+export const FELL_SILENT = "the connection fell silent";
+
+/** What `getRaw` reads into. Each read is used up before the next one. */
+const READ_BUFFER = Buffer.allocUnsafeSlow(64 * 1024);
 
 const AGENT_OPTIONS = {
   keepAlive: true,
@@ -69,8 +75,31 @@ export class PeerHttpClient {
     } catch (error) {
       request = httpRequest({ ...options, createConnection: () => fail(error) });
     }
-    request.on("timeout", () => request.destroy(new Error("the connection fell silent")));
+    request.on("timeout", () => request.destroy(new Error(FELL_SILENT)));
     return request;
+  }
+
+  /**
+   * Sends a GET on a connection of its own. The caller listens for `error` and `close`, and destroys the connection.
+   * @param onRead gets the answer as it comes, with its head. It may change the bytes, which are valid during the call.
+   */
+  getRaw(
+    baseUrl: string,
+    { path, headers, silenceMs }: Omit<PeerRequest, "method">,
+    onRead: (bytes: Uint8Array, length: number) => void,
+  ): Socket {
+    const target = targetOf(baseUrl);
+    const callback = (length: number): boolean => {
+      onRead(READ_BUFFER, length);
+      return true;
+    };
+    const socket = this.connect(target, { buffer: READ_BUFFER, callback });
+    // Other runtimes than Node may not know `onread`.
+    socket.on("data", (chunk: Buffer) => onRead(chunk, chunk.length));
+    socket.setTimeout(silenceMs, () => socket.destroy(new Error(FELL_SILENT)));
+    const fields = Object.entries({ Host: authorityOf(target), ...headers });
+    socket.write(`GET ${path} HTTP/1.1\r\n${fields.map((field) => `${field.join(": ")}\r\n`).join("")}\r\n`);
+    return socket;
   }
 
   /** Sends `body` and waits for the whole answer. Never rejects. */
@@ -86,6 +115,17 @@ export class PeerHttpClient {
   close(): void {
     this.plain.destroy();
     this.secure?.destroy();
+  }
+
+  private connect({ isSecure, host, port, socketPath }: Target, onread: OnReadOpts): Socket {
+    const address = { host, port: port || (isSecure ? 443 : 80), path: socketPath };
+    const options = { ...address, localAddress: this.localAddress, onread } as NetConnectOpts;
+    try {
+      if (!isSecure) return connect({ ...options, ...ADDRESSES.socketOptions });
+      return this.secureAgent().createConnection({ ...options, servername: isIP(host) === 0 ? host : "" });
+    } catch (error) {
+      return new Socket().destroy(error as Error);
+    }
   }
 
   private secureAgent(): TlsAgent {
@@ -109,6 +149,10 @@ function targetOf(baseUrl: string): Target {
   const { scheme, host, port, path } = url;
   if (scheme === "http" || scheme === "https") return { isSecure: scheme === "https", host, port };
   return { isSecure: scheme === "unixs", socketPath: path, host: path.replace(/[/:].*/s, "") || "localhost" };
+}
+
+function authorityOf({ host, port }: Target): string {
+  return `${host.includes(":") ? `[${host}]` : host}${port ? `:${port}` : ""}`;
 }
 
 function fail(error: unknown): never {

@@ -15,6 +15,8 @@ export const FRAME_ENTRIES_MAX = 1 << 20;
 
 /** Bytes of a request or answer that is neither a raft message nor an image. */
 export const BODY_BYTES_MAX = 16 * MIB;
+/** Bytes of the status line and the headers of a stream. */
+export const ANSWER_HEAD_BYTES_MAX = 16 * KIB;
 /** Bytes of a lease request. */
 export const LEASE_BODY_BYTES_MAX = 64 * KIB;
 

@@ -1,20 +1,23 @@
 // Members on loopback: streams, posts and images between them, and what happens when one is gone, removed or hostile.
 
 import { once } from "node:events";
-import { type ClientRequest, createServer, type ServerResponse } from "node:http";
-import { type AddressInfo, connect, type Socket } from "node:net";
-import { afterEach, describe, expect, test } from "vitest";
+import { createServer, type ServerResponse } from "node:http";
+import { type AddressInfo, connect } from "node:net";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { EMPTY_BYTES, SILENT } from "#base";
 import { Entry, ErrLeaseNotFound, ErrMemberNotLearner, ErrTimeout, MessageType, RaftMessage } from "#proto";
-import { until } from "#testing";
+import { NODE_CLOCK } from "#rpc";
+import { ManualClock, until } from "#testing";
 import { Ask } from "./ask.js";
 import { PeerHttpClient } from "./http-client.js";
+import { LINK_HEARTBEAT_MS } from "./limits.js";
 import { Peers } from "./peers.js";
-import { CLUSTER_ID, connected, imageOf, startMembers, TestMember } from "./testkit.js";
+import { CLUSTER_ID, connected, imageOf, startMembers, TestHost, TestMember } from "./testkit.js";
 
 let running: TestMember[] = [];
 
 afterEach(async () => {
+  vi.restoreAllMocks();
   for (const member of running) await member.stop();
   running = [];
 });
@@ -24,14 +27,16 @@ async function start(count: number, options = {}): Promise<TestMember[]> {
   return running;
 }
 
-function message(type: MessageType, from: TestMember, to: TestMember, index = 0): RaftMessage {
+type Member = Pick<TestMember, "id">;
+
+function message(type: MessageType, from: Member, to: Member, index = 0): RaftMessage {
   const m = new RaftMessage(type);
   [m.from, m.to, m.term, m.index] = [from.id, to.id, 2, index];
   return m;
 }
 
 /** An append of one entry behind `index`. */
-function append(from: TestMember, to: TestMember, index: number, data = new Uint8Array([1, 2])): RaftMessage {
+function append(from: Member, to: Member, index: number, data = new Uint8Array([1, 2])): RaftMessage {
   const m = message(MessageType.App, from, to, index);
   m.logTerm = 2;
   m.entries = [new Entry(2, index + 1, 0, data)];
@@ -355,38 +360,60 @@ test("a stream that falls silent is broken and dialled again", async () => {
   expect(one.peers.statistics().get(2n)?.receivedFailures).toBeGreaterThan(0);
 });
 
-test("streams may fall silent for as long as the configuration says, and for 5 s at least", async () => {
-  const dialled: Socket[] = [];
-  class NotingClient extends PeerHttpClient {
-    override begin(...how: Parameters<PeerHttpClient["begin"]>): ClientRequest {
-      return super.begin(...how).on("socket", (socket: Socket) => dialled.push(socket));
-    }
-  }
-  const [other] = await start(1);
+test.each([
+  [9000, 9000],
+  [10, 5000],
+])("with a timeout of %i ms streams may fall silent for %i ms", async (configured, effective) => {
+  const clock = new ManualClock();
+  for (const name of ["now", "setTimer", "clearTimer"] as const)
+    vi.spyOn(NODE_CLOCK, name).mockImplementation(clock[name].bind(clock));
+  const answers: ServerResponse[] = [];
+  const other = createServer((request, response) => {
+    if (request.url?.startsWith("/raft/stream/message")) answers.push(response);
+    response.flushHeaders();
+  });
+  await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
+  const host = new TestHost();
+  host.addresses = [{ id: 1n, peerUrls: [`http://127.0.0.1:${(other.address() as AddressInfo).port}`] }];
   const identity = { id: 2n, clusterId: CLUSTER_ID, version: "3.7.1", peerUrls: [] };
-  for (const [configured, effective] of [
-    [9000, 9000],
-    [10, 5000],
-  ]) {
-    const accepted: Socket[] = [];
-    const peers = new Peers({
-      identity,
-      client: new NotingClient(),
-      logger: SILENT,
-      readTimeoutMs: configured,
-      writeTimeoutMs: configured + 1000,
-    });
-    const http = peers.serve(other.host).on("connection", (socket: Socket) => accepted.push(socket));
-    await new Promise<void>((resolve) => http.listen(0, "127.0.0.1", resolve));
-    const { port } = http.address() as AddressInfo;
-    other.host.addresses = [other.address, { id: 2n, peerUrls: [`http://127.0.0.1:${port}`] }];
-    other.peers.updateMembers();
-    await until(() => peers.statistics().get(1n)?.openStreams === 4);
-    expect(dialled.splice(0).map(({ timeout }) => timeout)).toContain(effective);
-    expect(accepted.map(({ timeout }) => timeout)).toContain(Math.max(configured + 1000, 5000));
-    peers.close();
-    http.close();
-  }
+  const timeouts = { readTimeoutMs: configured, writeTimeoutMs: configured + 1000 };
+  const peers = new Peers({ identity, client: new PeerHttpClient(), logger: SILENT, ...timeouts });
+  const http = peers.serve(host);
+  const counters = peers.statistics().get(1n)!;
+  await until(() => counters.openStreams === 2);
+
+  // One stream brings a byte, the other one never does.
+  clock.advance(1000);
+  answers[0].write("\0");
+  await until(() => counters.receivedBytes === 1);
+  clock.advance(effective - 1001);
+  expect(counters.receivedFailures).toBe(0);
+  clock.advance(1);
+  expect(counters.receivedFailures).toBe(1);
+  clock.advance(999);
+  expect(counters.receivedFailures).toBe(1);
+  clock.advance(1);
+  expect(counters.receivedFailures).toBe(2);
+
+  await new Promise<void>((resolve) => http.listen(0, "127.0.0.1", resolve));
+  const deaf = connect((http.address() as AddressInfo).port, "127.0.0.1");
+  const head = `X-Server-From: 1\r\nX-Server-Version: 3.7.1\r\nX-Raft-To: 2\r\nX-Etcd-Cluster-ID: ${CLUSTER_ID.toString(16)}`;
+  deaf.write(`GET /raft/stream/msgapp/1 HTTP/1.1\r\nHost: x\r\n${head}\r\n\r\n`);
+  const [[written]] = await Promise.all([once(http, "connection"), once(deaf, "readable")]);
+  await until(() => {
+    clock.advance(LINK_HEARTBEAT_MS);
+    return counters.sentBytes > 0;
+  });
+  expect(written.timeout).toBe(0);
+  peers.send([append({ id: 2n }, { id: 1n }, 0, new Uint8Array(32 * 1024 * 1024))]);
+  clock.advance(LINK_HEARTBEAT_MS);
+  expect(written.timeout).toBe(Math.max(configured + 1000, 5000));
+  written.emit("timeout");
+  expect(written.destroyed).toBe(true);
+  peers.close();
+  deaf.destroy();
+  other.closeAllConnections();
+  other.close();
 });
 
 test("connections come from the local address that is asked for", async () => {
@@ -403,9 +430,11 @@ test("connections come from the local address that is asked for", async () => {
     const url = `http://127.0.0.1:${port}`;
     expect((await client.exchange(url, request, EMPTY_BYTES)).status).toBe(200);
     await once(client.begin(url, request).end(), "response");
+    const raw = client.getRaw(url, request, () => raw.destroy());
+    await once(raw, "close");
     client.close();
   }
-  expect(sources).toEqual(["127.0.0.1", "127.0.0.1", "127.0.0.9", "127.0.0.9"]);
+  expect(sources).toEqual([...Array(3).fill("127.0.0.1"), ...Array(3).fill("127.0.0.9")]);
   server.close();
 });
 

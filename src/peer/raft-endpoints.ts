@@ -5,7 +5,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { Panic } from "#base";
 import { decodeMessage, LOCAL_MESSAGES, type MemberId, MessageType, type RaftMessage } from "#proto";
 import { decoded } from "./answers.js";
-import { readBody, reasonOf } from "./http-client.js";
+import { FELL_SILENT, readBody, reasonOf } from "./http-client.js";
 import { parseMemberId, textOf } from "./identity.js";
 import { type ReceivedImage, readImage } from "./image-receiver.js";
 import { IMAGE_SILENCE_MS, IMAGES_RECEIVED_MAX, MESSAGE_BYTES_MAX } from "./limits.js";
@@ -175,7 +175,7 @@ function limitSilence(request: IncomingMessage): void {
   request.setTimeout(IMAGE_SILENCE_MS, () => {
     // What has arrived waits for this member's disk.
     if (request.readableLength > 0) request.setTimeout(IMAGE_SILENCE_MS);
-    else request.destroy(new Error("the connection fell silent"));
+    else request.destroy(new Error(FELL_SILENT));
   });
   request.once("end", () => request.setTimeout(0));
 }

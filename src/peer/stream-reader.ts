@@ -1,14 +1,15 @@
 // The end of a stream from which this member receives. It dials the other member, reads messages until the stream breaks,
 // and dials again, for as long as the other one is a member.
 
-import type { ClientRequest } from "node:http";
+import type { Socket } from "node:net";
 import { copyBytes, errorCode, type Timer, utf8Text } from "#base";
 import type { MemberId, RaftMessage } from "#proto";
-import { reasonOf } from "./http-client.js";
+import { FELL_SILENT, reasonOf } from "./http-client.js";
 import { DIAL_MS_MAX, REDIAL_MS_MAX, REDIAL_MS_MIN } from "./limits.js";
 import type { MessageReader } from "./message-stream.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerUrls } from "./peer-urls.js";
+import { StreamAnswer } from "./stream-answer.js";
 import type { StreamKind } from "./streams.js";
 
 /** What is kept of the answer of a member that refuses: enough for a log line. */
@@ -27,8 +28,9 @@ export interface StreamListener {
 }
 
 export class StreamReader {
-  /** A GET whose answer does not end. */
-  private request: ClientRequest | undefined;
+  /** Of a GET whose answer does not end. */
+  private socket: Socket | undefined;
+  private answer = new StreamAnswer();
   /** The URL that was dialled last. */
   private url = "";
   /** Undefined until the other member has agreed to send. */
@@ -36,6 +38,9 @@ export class StreamReader {
   /** Why the other member does not send. */
   private refusal = "";
   private isClosed = false;
+  /** When the stream brought its last byte. */
+  private heardMs = 0;
+  /** Until the next dial, or while a stream is open until it would have been silent for too long. */
   private timer: Timer | undefined;
   private pauseMs = REDIAL_MS_MIN;
 
@@ -52,34 +57,58 @@ export class StreamReader {
   /** Dials again after the shortest pause: there is a sign that the other member is up. */
   hasten(): void {
     this.pauseMs = REDIAL_MS_MIN;
-    if (this.timer === undefined) return;
+    if (this.socket !== undefined || this.isClosed) return;
     this.parts.clock.clearTimer(this.timer);
     this.dialLater();
   }
 
   close(): void {
     this.isClosed = true;
-    this.parts.clock.clearTimer(this.timer);
-    this.timer = undefined;
     this.endRequest();
   }
 
   /** Breaks the present connection, if there is one, and dials anew. */
   reset(): void {
-    if (this.request !== undefined) this.onEnd(new Error("the member has other URLs"));
+    if (this.socket !== undefined) this.onEnd(new Error("the member has other URLs"));
     this.hasten();
+  }
+
+  /** @param bytes valid during the call */
+  private onRead(bytes: Uint8Array, length: number): void {
+    const { answer, socket } = this;
+    const hadStatus = answer.status !== 0;
+    let count: number;
+    try {
+      count = answer.take(bytes, length);
+    } catch (error) {
+      return this.onEnd(error as Error);
+    }
+    this.heardMs = this.parts.clock.now();
+    if (!hadStatus && answer.status !== 0) this.onStatus(answer.status);
+    // Raft keeps entries for a long time, so they get memory of their own.
+    if (count > 0 && this.socket === socket) this.onBody(copyBytes(bytes.subarray(0, count)));
+    if (answer.hasEnded && this.socket === socket) this.onEnd(undefined);
   }
 
   private onStatus(status: number): void {
     if (status === 200) {
       this.pauseMs = REDIAL_MS_MIN;
       this.reader = this.kind.newReader(this.from, this.parts.identity.id);
-      this.request?.setTimeout(this.parts.silence.readMs);
+      // The socket would move its timer at each read.
+      this.socket?.setTimeout(0);
+      this.watchSilence();
       this.listener.onStreamOpen(this.kind);
     } else {
       this.refusal = `${status} `;
       if (status === 410) this.listener.onRemoved();
     }
+  }
+
+  private watchSilence(): void {
+    const { clock, silence } = this.parts;
+    const leftMs = this.heardMs + silence.readMs - clock.now();
+    if (leftMs > 0) this.timer = clock.setTimer(leftMs, () => this.watchSilence());
+    else this.onEnd(new Error(FELL_SILENT));
   }
 
   private onBody(bytes: Uint8Array): void {
@@ -120,42 +149,32 @@ export class StreamReader {
     if (url === undefined) return this.dialLater();
     this.url = url;
     const { client, identity } = this.parts;
-    const request = client.begin(url, {
-      method: "GET",
+    const request = {
       path: `/raft/stream/${this.kind.name}/${identity.id.toString(16)}`,
       headers: { ...identity.headers, "X-Raft-To": this.from.toString(16) },
       silenceMs: DIAL_MS_MAX,
-    });
-    this.request = request;
-    // What still comes of a request that is over does not count.
-    const end = (error?: Error): void => {
-      if (this.request === request) this.onEnd(error);
     };
-    request.on("error", end);
-    request.on("response", (response) => {
-      if (this.request === request) this.onStatus(response.statusCode ?? 0);
-      response.on("data", (chunk: Buffer) => {
-        // Raft keeps entries for a long time, and a short chunk may keep all 64 KiB that the socket has read into.
-        const isShort = 2 * chunk.length < chunk.buffer.byteLength;
-        if (this.request === request) this.onBody(isShort ? copyBytes(chunk) : chunk);
-      });
-      response.on("end", end);
-      response.on("error", end);
+    // What still comes of a request that is over does not count.
+    const socket: Socket = client.getRaw(url, request, (bytes, length) => {
+      if (this.socket === socket) this.onRead(bytes, length);
     });
-    request.end();
+    const end = (error: Error): void => {
+      if (this.socket === socket) this.onEnd(error);
+    };
+    socket.on("error", end).on("close", () => end(new Error("unexpected EOF")));
+    this.socket = socket;
+    this.answer = new StreamAnswer();
   }
 
   private endRequest(): void {
-    const { request } = this;
-    this.request = undefined;
-    request?.destroy();
+    const { socket } = this;
+    this.parts.clock.clearTimer(this.timer);
+    this.socket = undefined;
+    socket?.destroy();
   }
 
   private dialLater(): void {
-    this.timer = this.parts.clock.setTimer(this.pauseMs, () => {
-      this.timer = undefined;
-      this.dial();
-    });
+    this.timer = this.parts.clock.setTimer(this.pauseMs, () => this.dial());
     this.pauseMs = Math.min(REDIAL_MS_MAX, this.pauseMs * 2);
   }
 

@@ -6,13 +6,15 @@
 // The write happens within `flush`, not at the end of the turn: a leader's entries travel while it syncs its own log.
 
 import type { Socket } from "node:net";
-import { WireWriter } from "#base";
+import { utf8, WireWriter } from "#base";
 import type { RaftMessage } from "#proto";
 import { STREAM_BACKLOG_BYTES_MAX, STREAM_BUFFER_BYTES_KEPT } from "./limits.js";
 import type { MessageFramer } from "./message-stream.js";
 import type { PeerStatistics } from "./statistics.js";
 
-const CHUNK_HEAD_BYTES = 10;
+const SIZE_DIGITS = 8;
+const CHUNK_HEAD_BYTES = SIZE_DIGITS + 2;
+const HEX_DIGITS = utf8("0123456789abcdef");
 const BUFFER_BYTES = 4096;
 const CR = 13;
 const LF = 10;
@@ -30,11 +32,10 @@ export class StreamWriter {
     private readonly socket: Socket,
     private readonly framer: MessageFramer,
     private readonly statistics: PeerStatistics,
-    silenceMs: number,
+    private readonly silenceMs: number,
   ) {
     socket.setNoDelay(true);
-    // Heartbeats keep a healthy connection busy, so silence means that the other side takes nothing.
-    socket.setTimeout(silenceMs, () => socket.destroy());
+    socket.on("timeout", () => socket.destroy());
   }
 
   /** Adds a message to the next write. @returns false if it was dropped because the other side is too far behind */
@@ -45,6 +46,10 @@ export class StreamWriter {
   }
 
   writeLinkHeartbeat(): void {
+    // A socket moves its timer twice for each write, so it only has one while bytes wait in it.
+    const { socket } = this;
+    const timeout = socket.writableLength > 0 ? this.silenceMs : 0;
+    if (timeout !== socket.timeout) socket.setTimeout(timeout);
     this.framer.writeLinkHeartbeat(this.out);
   }
 
@@ -52,7 +57,8 @@ export class StreamWriter {
     const { out, socket } = this;
     const size = out.length - CHUNK_HEAD_BYTES;
     if (size === 0) return;
-    out.buf.write(`${size.toString(16).padStart(8, "0")}\r\n`, 0, "latin1");
+    for (let i = 0; i < SIZE_DIGITS; i++)
+      out.buf[i] = HEX_DIGITS[(size >>> (4 * (SIZE_DIGITS - 1 - i))) & 15];
     out.byte(CR);
     out.byte(LF);
     this.statistics.sentBytes += size;
@@ -67,12 +73,16 @@ export class StreamWriter {
 
   /** Ends the answer, which the other member takes for a clean end of the stream. */
   end(): void {
+    // No heartbeat looks after it any more.
+    this.socket.setTimeout(this.silenceMs);
     this.socket.end("0\r\n\r\n");
   }
 }
 
 function emptyChunk(): WireWriter {
   const chunk = new WireWriter(BUFFER_BYTES);
-  chunk.length = CHUNK_HEAD_BYTES;
+  chunk.length = SIZE_DIGITS;
+  chunk.byte(CR);
+  chunk.byte(LF);
   return chunk;
 }

@@ -13,10 +13,12 @@ export class TlsAgent extends HttpsAgent {
     super(options);
   }
 
-  override createConnection(options: ConnectionOptions & Pick<TcpSocketConnectOpts, "localAddress">): Socket {
-    const { host, port, path, servername, timeout, localAddress } = options;
+  override createConnection(
+    options: ConnectionOptions & Pick<TcpSocketConnectOpts, "localAddress" | "onread">,
+  ): Socket {
+    const { host, port, path, servername, timeout, localAddress, onread } = options;
     const address = { host, port, path, ...ADDRESSES.socketOptions };
-    const all = { ...address, servername, timeout, localAddress, ...this.tls() };
+    const all = { ...address, servername, timeout, localAddress, onread, ...this.tls() };
     return dialTls(all).setNoDelay(true);
   }
 }

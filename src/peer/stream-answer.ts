@@ -1,0 +1,98 @@
+// The answer to the GET of a stream, from the bytes of its connection (RFC 9112): a head, then a body in chunks, of a given length, or until the
+// connection ends. Node's HTTP client would pass each raft message through two readable streams and a call into its parser.
+
+import { latin1Text, WireError } from "#base";
+import { ANSWER_HEAD_BYTES_MAX, MESSAGE_BYTES_MAX } from "./limits.js";
+
+const CR = 13;
+const LF = 10;
+const STATUS_LINE = /^HTTP\/1\.[01] (\d{3})/;
+const CHUNKED = /\ntransfer-encoding:[^\n]*chunked/i;
+const LENGTH = /\ncontent-length:[ \t]*(\d+)/i;
+/** A chunk may have many messages. This only keeps its size an exact number. */
+const CHUNK_BYTES_MAX = 1024 * MESSAGE_BYTES_MAX;
+
+const Part = { Head: 0, Size: 1, RestOfSize: 2, Chunk: 3, RestOfChunk: 4, Body: 5, End: 6 } as const;
+type Part = (typeof Part)[keyof typeof Part];
+
+export class StreamAnswer {
+  /** 0 until the head is whole. */
+  status = 0;
+  private part: Part = Part.Head;
+  private head = "";
+  /** Bytes of the chunk or body that have not come yet; -1 before the first digit of a size. */
+  private left = -1;
+
+  /** Whether the body has come to the end that its form names. */
+  get hasEnded(): boolean {
+    return this.part === Part.End;
+  }
+
+  /**
+   * Takes what the connection has brought in `bytes[0, end)`, and moves the bytes of the body among them to the front.
+   * @returns how many those are @throws WireError for anything but such an answer
+   */
+  take(bytes: Uint8Array, end: number): number {
+    let kept = 0;
+    let at = this.part === Part.Head ? this.takeHead(bytes, end) : 0;
+    while (at < end && this.part !== Part.End) {
+      if (this.part !== Part.Chunk && this.part !== Part.Body) {
+        this.takeFraming(bytes[at++]);
+        continue;
+      }
+      const count = Math.min(this.left, end - at);
+      if (at > kept) bytes.copyWithin(kept, at, at + count);
+      kept += count;
+      at += count;
+      this.left -= count;
+      if (this.left === 0) this.part = this.part === Part.Chunk ? Part.RestOfChunk : Part.End;
+    }
+    return kept;
+  }
+
+  /** @returns where the body begins in these bytes, or `end` */
+  private takeHead(bytes: Uint8Array, end: number): number {
+    const before = this.head.length;
+    this.head += latin1Text(bytes.subarray(0, Math.min(end, ANSWER_HEAD_BYTES_MAX - before)));
+    const length = this.head.indexOf("\r\n\r\n") + 4;
+    if (length < 4) {
+      if (this.head.length === ANSWER_HEAD_BYTES_MAX)
+        throw new WireError("the head of the answer does not end");
+      if (!"HTTP/".startsWith(this.head.slice(0, 5))) throw new WireError("malformed HTTP response");
+      return end;
+    }
+    const head = this.head.slice(0, length);
+    this.head = "";
+    this.status = Number(STATUS_LINE.exec(head)?.[1] ?? 0);
+    if (this.status === 0) throw new WireError("malformed HTTP response");
+    if (CHUNKED.test(head)) this.part = Part.Size;
+    else {
+      this.left = Number(LENGTH.exec(head)?.[1] ?? Number.POSITIVE_INFINITY);
+      this.part = this.left > 0 ? Part.Body : Part.End;
+    }
+    return length - before;
+  }
+
+  /** A byte of the line before a chunk, or of the line end behind it. */
+  private takeFraming(byte: number): void {
+    if (this.part === Part.Size) {
+      const digit = hexDigit(byte);
+      if (digit >= 0) this.left = Math.max(this.left, 0) * 16 + digit;
+      else this.part = Part.RestOfSize;
+      if (this.left < 0 || this.left > CHUNK_BYTES_MAX) throw new WireError("invalid byte in chunk length");
+    } else if (this.part === Part.RestOfChunk && byte !== CR && byte !== LF)
+      throw new WireError("malformed chunked encoding");
+    if (byte !== LF) return;
+    if (this.part === Part.RestOfSize) this.part = this.left > 0 ? Part.Chunk : Part.End;
+    else {
+      this.part = Part.Size;
+      this.left = -1;
+    }
+  }
+}
+
+function hexDigit(byte: number): number {
+  if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
+  const letter = byte | 0x20;
+  return letter >= 0x61 && letter <= 0x66 ? letter - 0x57 : -1;
+}
