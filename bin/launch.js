@@ -41,6 +41,7 @@ const CHANGED_FLAGS = {
   "retain-maps-for-n-gc": "--retain-maps-for-n-gc=2",
 };
 let mayChangeFlags = false;
+let isThread = false;
 
 /** Of the process. */
 let flags = process.execArgv;
@@ -48,10 +49,11 @@ let flags = process.execArgv;
 /** @param flagsOfProcess given in a worker thread, which does not know them */
 module.exports = function launch(program, flagsOfProcess) {
   flags = flagsOfProcess ?? flags;
-  mayChangeFlags = program === "etcd" || flagsOfProcess !== undefined;
-  if (flagsOfProcess === undefined) becomeProgram(program);
+  isThread = flagsOfProcess !== undefined;
+  mayChangeFlags = program === "etcd" || isThread;
+  if (!isThread) becomeProgram(program);
   // A run that prints its version or help compiles too little to be remembered.
-  if (flagsOfProcess !== undefined) setTimeout(keepCompiled, THREAD_KEEPS_AFTER_MS).unref();
+  if (isThread) setTimeout(keepCompiled, THREAD_KEEPS_AFTER_MS).unref();
   else if (!process.argv.some((arg) => /^--?(?:version|help|h)$/.test(arg)))
     process.once("exit", keepCompiled);
   load(`./${program}.js`);
@@ -92,8 +94,8 @@ function requireFrom(id) {
   if (!SELDOM.test(id)) return requireNow(id);
   let module;
   const get = (_, name) => {
-    // Node's own modules come with compiled code too.
-    if (module === undefined) useFlagsOfStart();
+    // Node's own modules come with compiled code too. A thread does without it: the member would not know that its flags are gone.
+    if (module === undefined && !isThread) useFlagsOfStart();
     // A certificate that is taken apart before node:tls has loaded leaves that without `createSecureContext`, in all versions of Node.
     if (name === "X509Certificate") require("node:tls");
     module ??= requireNow(id);
@@ -163,6 +165,7 @@ function readOwn(path) {
 }
 
 function keepCompiled() {
+  if (uncompiled.size === 0) return;
   useFlagsOfStart();
   // An executable that contains the package takes what is written to it, and has forgotten it the next time.
   const places = require("node:sea").isSea() ? folders().slice(1) : folders();

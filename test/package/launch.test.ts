@@ -75,6 +75,26 @@ describe("a launched program", () => {
     expect(inodes()).toEqual(before);
   });
 
+  test("keeps the member's flags of V8 when a thread that has begun needs one of Node's modules", () => {
+    copyFileSync(resolve(import.meta.dirname, "../../bin/worker.js"), join(root, "bin/worker.js"));
+    const thread = `const { parentPort } = require("node:worker_threads");
+      parentPort.once("message", () => parentPort.postMessage(typeof require("node:zlib").gzip));
+      parentPort.postMessage("begun");`;
+    writeFileSync(join(root, "dist/bundle/thread.js"), `// ${NAME}\n(function (_, require) { ${thread} })`);
+    // The tag is made of the version of V8 and its flags.
+    const member = `const { cachedDataVersionTag, setFlagsFromString } = require("node:v8");
+      const worker = new (require("node:worker_threads").Worker)(__dirname + "/worker.js", { argv: ["thread"] });
+      worker.once("message", () => {
+        const first = cachedDataVersionTag();
+        setFlagsFromString("--heap-growing-percent=50");
+        const own = cachedDataVersionTag();
+        worker.once("message", (type) => console.log(type, own !== first, own === cachedDataVersionTag()));
+        worker.postMessage("go on");
+      });`;
+    writeFileSync(join(root, "bin/greet"), member);
+    expect(run()).toBe("function true true\n");
+  });
+
   test("leaves it in the user's cache when the package cannot be written to", () => {
     writeFileSync(join(root, "dist/bundle/compiled"), "in the way");
     expect(run()).toBe("hello\n");
