@@ -23,7 +23,7 @@ const CREDIT_MAX = 4 * CREDIT_NEEDED;
 /** What was sent to one member. */
 class Told {
   /** The last append with entries, or the last acknowledgement that was no repetition. */
-  news: RaftMessage | undefined = undefined;
+  private news: RaftMessage | undefined = undefined;
   commit = 0;
   /** Clients of the member wait until it knows that this entry is committed. */
   awaited = 0;
@@ -31,9 +31,28 @@ class Told {
   /** When `waiting`, or the first message that it has replaced, began to wait. */
   waitingSince = 0;
   /** When the first notice since `news` was made. */
-  noticedAt: number | undefined = undefined;
+  private noticedAt: number | undefined = undefined;
   credit = 0;
   readonly roundTrip = new RoundTrip();
+
+  /** Tells what an append or acknowledgement is. News that soon follow a notice earn credit. */
+  note(message: RaftMessage, now: number): "notice" | "news" {
+    const { news, noticedAt } = this;
+    if (message.entries.length === 0 && news !== undefined && follows(message, news)) {
+      this.noticedAt ??= now;
+      return "notice";
+    }
+    const isSoon = noticedAt !== undefined && now - noticedAt <= NOTICE_WAIT_MS;
+    if (isSoon && this.credit < CREDIT_MAX) this.credit++;
+    this.news = message;
+    this.noticedAt = undefined;
+    return "news";
+  }
+
+  /** Whether a client of the member waits for the commit index that this notice brings. */
+  awaitsCommit({ type }: RaftMessage): boolean {
+    return type === MessageType.App && this.commit < this.awaited;
+  }
 }
 
 export class Notices {
@@ -109,31 +128,22 @@ export class Notices {
     now: number,
     leaving: RaftMessage[],
   ): void {
-    const { type } = message;
-    const { news, waiting } = told;
-    const isAppend = type === MessageType.App;
+    const { waiting } = told;
     told.waiting = undefined;
-    if (!isAppend && (type !== MessageType.AppResp || message.reject)) {
+    if (!isOfRound(message)) {
       if (waiting !== undefined) leave(waiting, told, now, leaving);
       // If it is about a read, that waits for the member's sync now.
       if (hasEntries(waiting)) told.credit -= CREDIT_NEEDED;
       leaving.push(message);
       return;
     }
-    const isNotice = message.entries.length === 0 && news !== undefined && follows(message, news);
-    if (isNotice) told.noticedAt ??= now;
-    else {
-      const isSoon = told.noticedAt !== undefined && now - told.noticedAt <= NOTICE_WAIT_MS;
-      if (isSoon && told.credit < CREDIT_MAX) told.credit++;
-      told.news = message;
-      told.noticedAt = undefined;
-    }
+    const isNeeded = told.note(message, now) === "notice" ? told.awaitsCommit(message) : !canBeSpared;
+    // A notice that waits is dropped.
     if (waiting !== undefined && hasEntries(waiting)) {
       if (follows(message, waiting)) putInFront(waiting, message);
       else leave(waiting, told, now, leaving);
     }
-    const mayWait = isNotice ? !isAppend || told.commit >= told.awaited : canBeSpared;
-    if (!mayWait || told.credit < CREDIT_NEEDED || message.entries.length >= THRIFT_ENTRIES_MAX)
+    if (isNeeded || told.credit < CREDIT_NEEDED || message.entries.length >= THRIFT_ENTRIES_MAX)
       return leave(message, told, now, leaving);
     told.waiting = message;
     if (waiting === undefined) told.waitingSince = now;
@@ -177,6 +187,11 @@ function leave(message: RaftMessage, told: Told, now: number, leaving: RaftMessa
 function isLoneWrite({ type, entries, index, commit }: RaftMessage): boolean {
   const isLone = type === MessageType.App && entries.length === 1 && commit === index;
   return isLone && entries[0].data.length <= THRIFT_ENTRY_BYTES_MAX;
+}
+
+/** Whether this is one of the messages that a write takes when all goes well. */
+function isOfRound({ type, reject }: RaftMessage): boolean {
+  return type === MessageType.App || (type === MessageType.AppResp && !reject);
 }
 
 function hasEntries(message: RaftMessage | undefined): boolean {
