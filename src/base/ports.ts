@@ -91,8 +91,8 @@ export interface DiskLock {
 /** Files and directories. Every failure is a `DiskError`; `stat` alone answers undefined for what is not there. */
 export interface Disk {
   open(path: string, mode: OpenMode, permissions?: number): Promise<DiskFile>;
-  /** Opens a file for a log: writes pass the system's cache by, where it allows that, and still need their sync. Each write may put zeros into the
-   *  4 KiB behind its end. One at a time. */
+  /** Opens a file for a log: writes pass the system's cache by, where it allows that, and still need their sync. Each write may put zeros
+   *  anywhere behind its end, and make the file up to 4 KiB longer than that. One at a time. */
   openDirect?(path: string): Promise<DiskFile>;
   /** Creates the directory and its missing parents; existing ones are left as they are. */
   makeDirectory(path: string, permissions?: number): Promise<void>;

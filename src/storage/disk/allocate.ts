@@ -19,7 +19,12 @@ let shell: Shell | undefined;
 export function allocate(path: string, bytes: number): Promise<boolean> {
   const absolute = resolve(path);
   if (absolute.includes("\n")) return Promise.resolve(false);
-  if (shell === undefined || shell.isOver) shell = new Shell();
+  try {
+    if (shell === undefined || shell.isOver) shell = new Shell();
+  } catch {
+    // Node throws where a process may start no other, or has no memory for it.
+    return Promise.resolve(false);
+  }
   return shell.ask(`${bytes}\n${absolute}\n`);
 }
 

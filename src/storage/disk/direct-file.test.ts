@@ -16,6 +16,7 @@ const LENGTHS = [1, 8, 4095, 4096, 4097, 8192, 100_000];
 /** Takes whole blocks only, as O_DIRECT does, and refuses the write with this number. */
 class Strict extends NodeFile {
   writes = 0;
+  readonly lengths: number[] = [];
 
   constructor(
     path: string,
@@ -32,6 +33,7 @@ class Strict extends NodeFile {
   override writeSync(position: number, bytes: Uint8Array): void {
     expect([position % 4096, bytes.length % 4096, bytes.byteOffset]).toEqual([0, 0, 0]);
     if (this.writes++ === this.refused) throw new DiskError(this.code, "write", this.path);
+    this.lengths.push(bytes.length);
     super.writeSync(position, bytes);
   }
 }
@@ -79,6 +81,33 @@ test.each([0, 1, 2, 3, 31])(
     expect(file.isDirect).toBe(false);
   },
 );
+
+test("short writes take zeros along now and then, long ones never", async () => {
+  const path = join(directory, "ahead");
+  const size = 3_000_001;
+  fs.writeFileSync(path, "");
+  fs.truncateSync(path, size);
+  const direct = new Strict(path, -1, "");
+  const file = new DirectFile(path, fs.openSync(path, "r+"), direct);
+  let end = 0;
+  /** @returns how many of the writes were longer than their blocks */
+  const append = (count: number, length: number): number => {
+    for (let i = 0; i < count; i++, end += length) file.writeSync(end, SOURCE.subarray(end, end + length));
+    return direct.lengths.splice(0).filter((written) => written >= length + 2 * 4096).length;
+  };
+  expect(append(10, 1000)).toBe(0);
+  expect(append(990, 1000)).toBe(4);
+  // The average takes some writes to follow.
+  expect(append(30, 15_000)).toBe(1);
+  expect(append(70, 15_000)).toBe(0);
+  // The second one gets what is left of the file.
+  expect(append(500, 1000)).toBe(2);
+  await file.close();
+  const found = fs.readFileSync(path);
+  expect(found.subarray(0, end).equals(SOURCE.subarray(0, end))).toBe(true);
+  expect(found.length).toBe(Math.ceil(size / 4096) * 4096);
+  expect(found.subarray(end).every((byte) => byte === 0)).toBe(true);
+});
 
 test("any other failure is that of the write", async () => {
   const path = join(directory, "failing");

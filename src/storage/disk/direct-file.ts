@@ -3,13 +3,26 @@
 //
 // Such a write has to be whole blocks, from memory that begins at a page. So it begins with what its first block has already, which is kept from the
 // write before, and ends in zeros. The disk gets the same blocks as from the cache.
+//
+// A sync into space that was never written changes metadata too, which takes as long again as a short write. So while writes are short, one
+// of them now and then goes on with zeros, into which the next ones go. Long writes would gain little, and the disk would write everything twice.
 
-import { copyInto, DiskError } from "#base";
+import { assert, copyInto, DiskError } from "#base";
 import { NodeFile } from "./node-file.js";
 
 const BLOCK_BYTES = 4096;
 /** Written at a time. Memory that short writes never touch costs nothing. */
 const MEMORY_BYTES = 4 << 20;
+/** Writes are short below this average, in which the newest one has this weight. */
+const SHORT_BYTES = 8 * 1024;
+const GAIN = 1 / 32;
+/** The write that takes them along is about a millisecond late. */
+const ZEROS_AHEAD_BYTES = 256 * 1024;
+
+assert(
+  SHORT_BYTES / GAIN + ZEROS_AHEAD_BYTES < MEMORY_BYTES / 2,
+  "a write that gets zeros has room for them",
+);
 
 /** Of a file that was closed, for the next one: fresh memory costs a page fault for each block. */
 let spare: Uint8Array | undefined;
@@ -20,6 +33,10 @@ export class DirectFile extends NodeFile {
   private memory: Uint8Array | undefined;
   /** Where the last write ended. The memory begins with the bytes before that in its block. */
   private end = 0;
+  /** Where the last zeros end that were written ahead. */
+  private zerosEnd = 0;
+  /** At first above the limit: the few writes of a start get no zeros. */
+  private averageBytes = 2 * SHORT_BYTES;
 
   /** @param direct the same file, opened with O_DIRECT */
   constructor(
@@ -38,7 +55,7 @@ export class DirectFile extends NodeFile {
       await this.direct
         .write(at - (at % BLOCK_BYTES), blocks)
         .catch((error: unknown) => this.onRefused(error, at));
-      this.keepLastBlock(blocks);
+      this.keepLastBlock(blocks, at);
     }
   }
 
@@ -52,7 +69,7 @@ export class DirectFile extends NodeFile {
       } catch (error) {
         this.onRefused(error, at);
       }
-      this.keepLastBlock(blocks);
+      this.keepLastBlock(blocks, at);
     }
   }
 
@@ -74,15 +91,27 @@ export class DirectFile extends NodeFile {
     const before = position % BLOCK_BYTES;
     if (position !== this.end) memory.fill(0, this.readSync(position - before, memory, 0, before), before);
     const count = Math.min(bytes.length - start, MEMORY_BYTES - before);
-    const length = Math.ceil((before + count) / BLOCK_BYTES) * BLOCK_BYTES;
+    const whole = Math.ceil((before + count) / BLOCK_BYTES) * BLOCK_BYTES;
+    const length = whole + this.zerosAhead(position - before + whole, count);
     copyInto(memory, before, bytes, start, start + count);
     memory.fill(0, before + count, length);
     this.end = position + count;
     return new Uint8Array(memory.buffer, 0, length);
   }
 
-  private keepLastBlock(blocks: Uint8Array): void {
-    if (blocks.length > BLOCK_BYTES) blocks.copyWithin(0, blocks.length - BLOCK_BYTES);
+  /** How many zeros go behind a write of `count` bytes whose last block ends at `end`. They never make the file longer. */
+  private zerosAhead(end: number, count: number): number {
+    this.averageBytes += (count - this.averageBytes) * GAIN;
+    if (end <= this.zerosEnd || this.averageBytes >= SHORT_BYTES) return 0;
+    const size = this.sizeSync();
+    this.zerosEnd = Math.max(end, Math.min(end + ZEROS_AHEAD_BYTES, size - (size % BLOCK_BYTES)));
+    return this.zerosEnd - end;
+  }
+
+  /** Moves the block in which the write from `position` has ended to the front. */
+  private keepLastBlock(blocks: Uint8Array, position: number): void {
+    const last = (Math.floor(this.end / BLOCK_BYTES) - Math.floor(position / BLOCK_BYTES)) * BLOCK_BYTES;
+    if (last > 0) blocks.copyWithin(0, last, last + BLOCK_BYTES);
   }
 
   /** Has the write at `position` repeated through the cache if the file system takes no direct ones. Throws any other error. */

@@ -1,5 +1,5 @@
-// Keeps one empty, filled segment file ready, so that changing over to the next segment costs a rename and not 64 MB of
-// writing. The file is `0.tmp` or `1.tmp` in turn: the one just renamed must not be touched any more. A `.tmp` left by
+// Keeps one empty segment file ready that has its space, so that changing over to the next segment costs a rename and
+// nothing more. The file is `0.tmp` or `1.tmp` in turn: the one just renamed must not be touched any more. A `.tmp` left by
 // a crash, or by an etcd, means nothing and is removed when the log is opened.
 //
 // Failing to prepare one is not yet a failure of the log, whose current segment has its space: `problem` tells the
@@ -26,7 +26,6 @@ export class NextSegment {
   private round = 0;
   private isBusy = false;
   private preparing: Promise<DiskFile | undefined> | undefined;
-  private isForLongWrites = false;
 
   constructor(
     private readonly disk: Disk,
@@ -35,9 +34,8 @@ export class NextSegment {
     private readonly sync: boolean,
   ) {}
 
-  /** Begins to prepare a file in the background, unless one is ready or under way. @param isForLongWrites see `createFilled` */
-  prepare(isForLongWrites = this.isForLongWrites): void {
-    this.isForLongWrites = isForLongWrites;
+  /** Begins to prepare a file in the background, unless one is ready or under way. */
+  prepare(): void {
     this.preparing ??= this.create(false);
   }
 
@@ -74,8 +72,7 @@ export class NextSegment {
       if (needsReserve && free < 2 * this.segmentBytes) return undefined;
       // To fill the disk and give the space back would end the member: the database cannot be written in between.
       if (free < (1 + ROOM_BESIDE) * this.segmentBytes) throw new DiskError("ENOSPC", "write", this.path());
-      const { disk, segmentBytes, sync, isForLongWrites } = this;
-      const file = await createFilled(disk, this.path(), segmentBytes, sync, isForLongWrites);
+      const file = await createFilled(this.disk, this.path(), this.segmentBytes, this.sync, true);
       this.problem = undefined;
       return file;
     } catch (error) {

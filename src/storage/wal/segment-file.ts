@@ -1,6 +1,5 @@
-// Making and mending the files of segments. A new segment is filled with real zeros before it takes records: an
-// fdatasync into written space needs no change of metadata, so it takes a fraction of the time of one that allocates. Where writes are long that
-// gains little, and the disk would write everything twice: such a segment only gets its space.
+// Making and mending the files of segments. A new segment has its space before it takes records. Where the disk cannot give that
+// without a write, it is filled with real zeros.
 
 import { type Disk, DiskError, type DiskFile, type Logger } from "#base";
 import type { HardState } from "#proto";
@@ -13,19 +12,19 @@ export function openSegment(disk: Disk, path: string, sync: boolean): Promise<Di
 
 /**
  * Creates (or empties) the file at `path` and fills it with `bytes` zeros, durably if `sync`. Never blocks for long.
- * @param isForLongWrites the space is enough, if the disk can give it without a write
+ * @param mayAllocate the disk is asked for the space first, which takes longer than to write a few megabytes
  */
 export async function createFilled(
   disk: Disk,
   path: string,
   bytes: number,
   sync: boolean,
-  isForLongWrites = false,
+  mayAllocate = false,
 ): Promise<DiskFile> {
   await (await disk.open(path, "w+")).close();
   const file = await openSegment(disk, path, sync);
   try {
-    const hasSpace = isForLongWrites && (await disk.allocate?.(path, bytes)) === true;
+    const hasSpace = mayAllocate && (await disk.allocate?.(path, bytes)) === true;
     if (!hasSpace) await fillZeros(file, 0, bytes, sync);
     if (sync) await file.sync();
     return file;

@@ -260,10 +260,10 @@ describe("segments", () => {
     expect((await reopen(disk)).entries.length).toBe(index);
   });
 
-  test("one for long writes gets its space without being written, if the disk can do that", async () => {
-    for (const [bytes, expected] of [
-      [15_000, 0],
-      [1000, 1 << 20],
+  test("the next one gets its space without being written, if the disk can do that", async () => {
+    for (const [canAllocate, expected] of [
+      [true, 0],
+      [false, 1 << 20],
     ]) {
       const disk = new FaultyDisk();
       let filled = 0;
@@ -272,6 +272,7 @@ describe("segments", () => {
         return {};
       };
       const allocate = async (path: string, size: number): Promise<boolean> => {
+        if (!canAllocate) return false;
         const file = await disk.open(path, "r+");
         await file.truncate(size);
         await file.close();
@@ -279,10 +280,10 @@ describe("segments", () => {
       };
       const options = { segmentBytes: 1 << 20 };
       const wal = await Wal.create(Object.assign(disk, { allocate }), DIRECTORY, METADATA, options);
-      const count = Math.ceil(500_000 / bytes);
-      for (let index = 1; index <= count; index++) await wal.save(undefined, [entry(index, 1, bytes)]);
+      const count = 500;
+      for (let index = 1; index <= count; index++) await wal.save(undefined, [entry(index, 1, 1000)]);
       await wal.close();
-      expect(filled, `after writes of ${bytes} bytes`).toBe(expected);
+      expect(filled).toBe(expected);
       expect((await reopen(disk)).entries).toHaveLength(count);
     }
   });

@@ -51,12 +51,9 @@ const SLOW_SYNC_MS = 1000;
 /** Copying more than this into the page cache takes longer than a change of threads. */
 const WRITE_HERE_BYTES_MAX = 256 * 1024;
 
-/** How full a segment is when the next one is prepared: filling 64 MB with zeros slows the syncs of the log next door, so that a member
- *  that has just started, whose first writes are waited for, does not do it. */
+/** How full a segment is when the next one is prepared. That starts a program or writes 64 MB of zeros, so a member that has just started, whose
+ *  first writes are waited for, does not do it. */
 const PREPARE_NEXT_AT = 1 / 4;
-
-/** Writes that are this long on average gain too little from a segment full of zeros: the disk would write each byte once more. */
-const LONG_WRITE_BYTES = 8 * 1024;
 
 /** Frame, sum, numbers and padding: all that a record of an entry or a state has beside the entry's data. */
 const RECORD_OVERHEAD_MAX = 64;
@@ -93,9 +90,6 @@ export class Wal {
   private offset: number;
   /** Where the last segment ends: the first one is shorter than `segmentBytes`. */
   private fullAt: number;
-  /** Writes to the last segment, and their bytes, since the log was opened. */
-  private writes = 0;
-  private writtenHere = 0;
   /** The last state that was saved, and whether its record still has to be written. */
   private state: HardState;
   private stateIsUnwritten = false;
@@ -392,10 +386,7 @@ export class Wal {
     const { length } = this.encoder.out;
     this.offset += length;
     this.bytesWritten += length;
-    this.writes++;
-    this.writtenHere += length;
-    if (this.offset < this.fullAt * PREPARE_NEXT_AT) return;
-    this.next.prepare(this.writtenHere >= this.writes * LONG_WRITE_BYTES);
+    if (this.offset >= this.fullAt * PREPARE_NEXT_AT) this.next.prepare();
   }
 
   private async sync(): Promise<void> {
@@ -434,8 +425,6 @@ export class Wal {
     const old = this.file;
     this.file = file;
     this.offset = 0;
-    this.writes = 0;
-    this.writtenHere = 0;
     this.fullAt = this.segmentBytes;
     this.encoder.out.reset();
     this.encoder.carryCrc();
