@@ -11,22 +11,16 @@ function message(type: MessageType, fields: Partial<RaftMessage> = {}): RaftMess
   return Object.assign(new RaftMessage(type, OTHER), { term: 1 }, fields);
 }
 
-const nodeOf = (state: ConfState) => ({ configuration: Configuration.fromConfState(state) });
+const nodeOf = (state: ConfState) => ({ commitIndex: 0, configuration: Configuration.fromConfState(state) });
 
-/** The two messages of the write with this index, as the leader and as a follower sends them. */
-const ROLES = {
-  leader: (index: number) => [
-    message(MessageType.App, { index: index - 1, commit: index - 1, entries: [new Entry()] }),
-    message(MessageType.App, { index, commit: index }),
-  ],
-  follower: (index: number) => [
-    message(MessageType.AppResp, { index }),
-    message(MessageType.AppResp, { index }),
-  ],
-};
+/** The two messages that the leader sends for the write with this index. */
+const messagesOf = (index: number) => [
+  message(MessageType.App, { index: index - 1, commit: index - 1, entries: [new Entry()] }),
+  message(MessageType.App, { index, commit: index }),
+];
 
-/** A member after 20 writes that were `gapMs` apart. */
-function afterWrites(role: keyof typeof ROLES, gapMs = 1) {
+/** A leader after 20 writes that were `gapMs` apart. */
+function afterWrites(gapMs = 1) {
   const clock = new ManualClock();
   const sent: RaftMessage[] = [];
   const notices = new Notices(
@@ -38,7 +32,7 @@ function afterWrites(role: keyof typeof ROLES, gapMs = 1) {
   const write = (gap = gapMs) => {
     clock.advance(gap);
     sent.length = 0;
-    const [news, notice] = ROLES[role](++index);
+    const [news, notice] = messagesOf(++index);
     notices.send([news]);
     notices.send([notice]);
     return { news, notice };
@@ -47,27 +41,42 @@ function afterWrites(role: keyof typeof ROLES, gapMs = 1) {
   return { clock, sent, notices, write };
 }
 
-test.each(["leader", "follower"] as const)(
-  "of writes that follow one another a %s sends the last notice only",
-  (role) => {
-    const { clock, sent, write } = afterWrites(role);
-    const { news, notice } = write();
-    clock.advance(NOTICE_WAIT_MS - 1);
-    expect(sent).toEqual([news]);
-    clock.advance(1);
-    expect(sent).toEqual([news, notice]);
-    expect(clock.pending).toBe(0);
-  },
-);
+test("of writes that follow one another a leader sends the last notice only", () => {
+  const { clock, sent, write } = afterWrites();
+  const { news, notice } = write();
+  clock.advance(NOTICE_WAIT_MS - 1);
+  expect(sent).toEqual([news]);
+  clock.advance(1);
+  expect(sent).toEqual([news, notice]);
+  expect(clock.pending).toBe(0);
+});
+
+test("a follower does not answer a notice, but a leader that asks again", () => {
+  const node = nodeOf(new ConfState([1n, OTHER]));
+  const sent: RaftMessage[] = [];
+  const notices = new Notices(node, { send: (messages) => sent.push(...messages) }, new ManualClock());
+  const isSent = (commitIndex: number, fields: Partial<RaftMessage>): boolean => {
+    node.commitIndex = commitIndex;
+    notices.send([message(MessageType.AppResp, fields)]);
+    return sent.splice(0).length > 0;
+  };
+  expect(isSent(4, { index: 5 })).toBe(true);
+  expect(isSent(5, { index: 5 }), "for the notice").toBe(false);
+  expect(isSent(5, { index: 5 }), "asked again").toBe(true);
+  expect(isSent(6, { index: 9 }), "for new entries").toBe(true);
+  expect(isSent(7, { index: 9, term: 2 }), "to the next leader").toBe(true);
+  expect(isSent(8, { index: 9, term: 2, reject: true }), "a rejection").toBe(true);
+  expect(isSent(9, { index: 9, term: 2 }), "after a rejection").toBe(true);
+});
 
 test("notices of writes with pauses leave at once", () => {
-  const { sent, write } = afterWrites("leader", NOTICE_WAIT_MS + 1);
+  const { sent, write } = afterWrites(NOTICE_WAIT_MS + 1);
   const { news, notice } = write();
   expect(sent).toEqual([news, notice]);
 });
 
 test("a member that has forwarded the write learns of its commit at once, and of the next one's later", () => {
-  const { sent, notices, write } = afterWrites("leader");
+  const { sent, notices, write } = afterWrites();
   notices.onProposed(OTHER, 21);
   const { news, notice } = write();
   expect(sent).toEqual([news, notice]);
@@ -79,28 +88,28 @@ test.each([
   ["the answer to a read", message(MessageType.ReadIndexResp)],
   ["a rejection", message(MessageType.AppResp, { index: 21, reject: true })],
 ])("%s takes the notice along", (_, other) => {
-  const { sent, notices, write } = afterWrites("leader");
+  const { sent, notices, write } = afterWrites();
   const { news, notice } = write();
   notices.send([other]);
   expect(sent).toEqual([news, notice, other]);
 });
 
 test("the first append of another term does not wait", () => {
-  const { sent, notices } = afterWrites("leader");
+  const { sent, notices } = afterWrites();
   const probe = message(MessageType.App, { term: 2, index: 20 });
   notices.send([probe]);
   expect(sent.at(-1)).toBe(probe);
 });
 
 test("a change of the members waits for no notice", () => {
-  const { sent, notices, write } = afterWrites("leader");
+  const { sent, notices, write } = afterWrites();
   const { news, notice } = write();
   notices.release();
   expect(sent).toEqual([news, notice]);
 });
 
 test("a client that waits for each notice is seldom delayed", () => {
-  const { sent, write } = afterWrites("leader");
+  const { sent, write } = afterWrites();
   let delayed = 0;
   for (let i = 0; i < 90; i++) {
     const waits = sent.length === 1;

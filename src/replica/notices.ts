@@ -1,8 +1,9 @@
-// Spares members messages while writes follow one another. Such a message waits up to `NOTICE_WAIT_MS` for the next write's, which says all that it
-// does. Raft allows for any message to be late or lost. There are two kinds:
+// Spares members messages; Raft allows for any of them to be late or lost. A write takes two rounds: the entry and its acknowledgement, then a
+// notice, which is an append without entries for the commit index, and the same acknowledgement again. That one is never sent.
 //
-//   - A write takes two rounds: the entry and its acknowledgement, then an append without entries, for the commit index, and the same acknowledgement
-//     again. Such a notice is dropped when the next write comes.
+// While writes follow one another, two kinds of append wait up to `NOTICE_WAIT_MS` for the next write's, which says all that they do:
+//
+//   - A notice is dropped when the next write comes.
 //   - The append for a follower that the majority does not need (thrift.ts) becomes one with the next append.
 //
 // Neither waits when a client waits for it, as the member has forwarded a proposal; nor when the last ones were not soon followed by a
@@ -22,7 +23,7 @@ const CREDIT_MAX = 4 * CREDIT_NEEDED;
 
 /** What was sent to one member. */
 class Told {
-  /** The last append with entries, or the last acknowledgement that was no repetition. */
+  /** The last append that was no notice. */
   private news: RaftMessage | undefined = undefined;
   commit = 0;
   /** Clients of the member wait until it knows that this entry is committed. */
@@ -35,7 +36,7 @@ class Told {
   credit = 0;
   readonly roundTrip = new RoundTrip();
 
-  /** Tells what an append or acknowledgement is. News that soon follow a notice earn credit. */
+  /** Tells what an append is. News that soon follow a notice earn credit. */
   note(message: RaftMessage, now: number): "notice" | "news" {
     const { news, noticedAt } = this;
     if (message.entries.length === 0 && news !== undefined && follows(message, news)) {
@@ -48,19 +49,17 @@ class Told {
     this.noticedAt = undefined;
     return "news";
   }
-
-  /** Whether a client of the member waits for the commit index that this notice brings. */
-  awaitsCommit({ type }: RaftMessage): boolean {
-    return type === MessageType.App && this.commit < this.awaited;
-  }
 }
 
 export class Notices {
   private readonly members = new Map<MemberId, Told>();
   private timer: Timer | undefined;
+  /** This member's last acknowledgement, and its commit index at that time. */
+  private acknowledgement: RaftMessage | undefined;
+  private commitThen = 0;
 
   constructor(
-    private readonly node: Pick<RawNode, "configuration">,
+    private readonly node: Pick<RawNode, "commitIndex" | "configuration">,
     private readonly links: Pick<Links, "send">,
     private readonly clock: Clock,
   ) {}
@@ -80,6 +79,7 @@ export class Notices {
     const spared = this.sparedOf(messages, now);
     const leaving: RaftMessage[] = [];
     for (const message of messages) {
+      if (message.type === MessageType.AppResp && this.answersNotice(message)) continue;
       let told = this.members.get(message.to);
       if (told === undefined) {
         told = new Told();
@@ -98,6 +98,18 @@ export class Notices {
 
   stop(): void {
     this.clock.clearTimer(this.timer);
+  }
+
+  /**
+   * Whether an acknowledgement repeats the last one because of a new commit index. A leader that has missed the last one asks again with each
+   * heartbeat. The commit index cannot be new every time, so it gets its answer.
+   */
+  private answersNotice(message: RaftMessage): boolean {
+    const { acknowledgement: last, commitThen } = this;
+    this.acknowledgement = message.reject ? undefined : message;
+    this.commitThen = this.node.commitIndex;
+    const isRepeated = !message.reject && last?.term === message.term && last.index === message.index;
+    return isRepeated && this.commitThen > commitThen;
   }
 
   /** The followers that a write can do without. Undefined unless the messages are the appends of one lone write, and nothing else. */
@@ -130,14 +142,14 @@ export class Notices {
   ): void {
     const { waiting } = told;
     told.waiting = undefined;
-    if (!isOfRound(message)) {
+    if (message.type !== MessageType.App) {
       if (waiting !== undefined) leave(waiting, told, now, leaving);
       // If it is about a read, that waits for the member's sync now.
       if (hasEntries(waiting)) told.credit -= CREDIT_NEEDED;
       leaving.push(message);
       return;
     }
-    const isNeeded = told.note(message, now) === "notice" ? told.awaitsCommit(message) : !canBeSpared;
+    const isNeeded = told.note(message, now) === "notice" ? told.commit < told.awaited : !canBeSpared;
     // A notice that waits is dropped.
     if (waiting !== undefined && hasEntries(waiting)) {
       if (follows(message, waiting)) putInFront(waiting, message);
@@ -189,18 +201,13 @@ function isLoneWrite({ type, entries, index, commit }: RaftMessage): boolean {
   return isLone && entries[0].data.length <= THRIFT_ENTRY_BYTES_MAX;
 }
 
-/** Whether this is one of the messages that a write takes when all goes well. */
-function isOfRound({ type, reject }: RaftMessage): boolean {
-  return type === MessageType.App || (type === MessageType.AppResp && !reject);
-}
-
 function hasEntries(message: RaftMessage | undefined): boolean {
   return message !== undefined && message.entries.length > 0;
 }
 
-/** Whether the message goes on where the earlier one ends. */
-function follows({ type, term, index }: RaftMessage, earlier: RaftMessage): boolean {
-  return type === earlier.type && term === earlier.term && index === earlier.index + earlier.entries.length;
+/** Whether the append goes on where the earlier one ends. */
+function follows({ term, index }: RaftMessage, earlier: RaftMessage): boolean {
+  return term === earlier.term && index === earlier.index + earlier.entries.length;
 }
 
 /** Makes `append` the one that raft would have made had it not made `earlier`. */
