@@ -289,6 +289,7 @@ export class WireWriter {
 
   /** Any 64-bit integer, signed or unsigned. */
   bigint(value: bigint): void {
+    if (value >= 0n && value <= 0x7fffffffn) return this.varint(Number(value));
     HALVES.setBigUint64(0, value);
     let high = HALVES.getUint32(0);
     let low = HALVES.getUint32(4);

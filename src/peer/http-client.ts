@@ -89,8 +89,8 @@ export class PeerHttpClient {
     onRead: (bytes: Uint8Array, length: number) => void,
   ): Socket {
     const target = targetOf(baseUrl);
-    const callback = (length: number): boolean => {
-      onRead(READ_BUFFER, length);
+    const callback = (length: number, buffer: Uint8Array): boolean => {
+      onRead(buffer, length);
       return true;
     };
     const socket = this.connect(target, { buffer: READ_BUFFER, callback });

@@ -96,8 +96,8 @@ export class StreamReader {
       this.reader = this.kind.newReader(this.from, this.parts.identity.id);
       // The socket would move its timer at each read.
       this.socket?.setTimeout(0);
-      this.watchSilence();
       this.listener.onStreamOpen(this.kind);
+      this.watchSilence();
     } else {
       this.refusal = `${status} `;
       if (status === 410) this.listener.onRemoved();

@@ -4,7 +4,7 @@
 // Such a write has to be whole blocks, from memory that begins at a page. So it begins with what its first block has already, which is kept from the
 // write before, and ends in zeros. The disk gets the same blocks as from the cache.
 //
-// A sync into space that was never written changes metadata too, which takes as long again as a short write. So while writes are short, one
+// A sync into space that was never written changes metadata too, so a short write takes half as long again. While writes are short, one
 // of them now and then goes on with zeros, into which the next ones go. Long writes would gain little, and the disk would write everything twice.
 
 import { assert, copyInto, DiskError } from "#base";

@@ -1,0 +1,64 @@
+// The ways to a member that `getRaw` has to find without Node's HTTP client.
+
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer, type RequestListener } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TLSSocket } from "node:tls";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { ADDRESSES } from "#rpc";
+import { Authority } from "../../test/client/certificates.js";
+import { PeerHttpClient } from "./http-client.js";
+
+const REQUEST = { path: "/raft", headers: { "X-Raft-To": "2" }, silenceMs: 10_000 };
+
+const repeatRequest: RequestListener = ({ url, headers, socket }, response) => {
+  response.setHeader("Connection", "close");
+  response.end([url, headers.host, headers["x-raft-to"], (socket as TLSSocket).servername].join(" "));
+};
+
+/** The body of the answer. */
+async function get(client: PeerHttpClient, url: string): Promise<string> {
+  let text = "";
+  const socket = client.getRaw(url, REQUEST, (bytes, length) => {
+    text += Buffer.from(bytes.subarray(0, length));
+  });
+  await once(socket, "close");
+  return text.split("\r\n\r\n")[1];
+}
+
+test.each(["http", "https"])(
+  "over %s a member is found at the second address of its name",
+  async (scheme) => {
+    const found = ["127.0.0.2", "127.0.0.1"].map((address) => ({ address, family: 4 }));
+    const find = vi.spyOn(ADDRESSES, "find").mockResolvedValue(found);
+    onTestFinished(() => find.mockRestore());
+    const authority = await Authority.create();
+    const own = await authority.issue({ dns: ["one.test"] });
+    const server = scheme === "https" ? createSecureServer(own, repeatRequest) : createServer(repeatRequest);
+    onTestFinished(() => void server.close());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const { port } = server.address() as AddressInfo;
+    const client = new PeerHttpClient(() => ({ ca: authority.cert }));
+    const name = scheme === "https" ? "one.test" : "";
+    expect(await get(client, `${scheme}://one.test:${port}`)).toBe(`/raft one.test:${port} 2 ${name}`);
+    if (scheme === "https") await expect(get(client, `https://two.test:${port}`)).rejects.toThrow("two.test");
+  },
+);
+
+test("a member is found at a unix socket", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "peer-"));
+  const server = createServer(repeatRequest);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => void server.close());
+  await once(server.listen(join(folder, "one")), "listening");
+  expect(await get(new PeerHttpClient(), `unix://${folder}/one`)).toBe("/raft localhost 2 ");
+});
+
+test("a port that cannot be is an error of the connection", async () => {
+  for (const scheme of ["http", "https"])
+    await expect(get(new PeerHttpClient(), `${scheme}://127.0.0.1:99999`)).rejects.toThrow("99999");
+});
