@@ -23,7 +23,7 @@ export class SimCluster {
     private readonly world: World,
     private readonly plan: Plan,
     private readonly network: Network,
-    private readonly recorder: Recorder,
+    readonly recorder: Recorder,
   ) {
     const places = Array.from({ length: plan.members }, (_, place) => place);
     this.initialCluster = places.map((place) => `${nameOf(place)}=${urlOf(place)}`).join(",");

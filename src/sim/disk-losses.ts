@@ -46,6 +46,7 @@ export class DiskLosses {
         host.crash("crash", `all restart, m${loser.place} with a ${kind}`, random.float() * latestMs);
       if (kind === "lost disk") loser.disk.wipe();
       else loser.disk.pages = copy;
+      this.cluster.recorder.diskLost(loser);
       this.isBusy = false;
     });
     return `m${loser.place}, m${lagging.place} lags`;

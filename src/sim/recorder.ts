@@ -33,8 +33,8 @@ export class Recorder {
   private readonly scratch = Buffer.alloc(16);
   /** By term: the highest index that any member had applied, or a leader had committed, in that term. */
   private readonly committedIn = new Map<number, number>();
-  /** The candidate that each member voted for, by member and term. */
-  private readonly votes = new Map<string, MemberId>();
+  /** By term: the candidate that the member of each place voted for. */
+  private readonly votes = new Map<number, Map<number, MemberId>>();
   /** The durable log of each member, running or not. */
   private readonly logs = new Map<MemberId, DurableLog>();
   private readonly logOf = (id: MemberId): DurableLog | undefined => this.logs.get(id);
@@ -127,10 +127,20 @@ export class Recorder {
       this.voted(life, message.term, message.to);
   }
 
+  /**
+   * Records that a member that is down has lost its disk, or got an old copy. If it stood in a term in which no other has voted, nobody can remind
+   * it of its vote for itself. That does no harm: only the life that has ended counted it.
+   */
+  diskLost({ place, memberId }: Pick<Life, "place" | "memberId">): void {
+    for (const votes of this.votes.values())
+      if (votes.size === 1 && votes.get(place) === memberId) votes.clear();
+  }
+
   private voted(life: Life, term: number, candidate: MemberId): void {
-    const key = `${life.place}/${term}`;
-    const before = this.votes.get(key);
-    if (before === undefined) this.votes.set(key, candidate);
+    const votes = this.votes.get(term) ?? new Map<number, MemberId>();
+    this.votes.set(term, votes);
+    const before = votes.get(life.place);
+    if (before === undefined) votes.set(life.place, candidate);
     else if (before !== candidate)
       this.violate("raft", `m${life.place} voted for ${before} and for ${candidate} in term ${term}`);
   }
