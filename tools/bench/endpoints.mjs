@@ -194,8 +194,11 @@ export class Endpoint {
     closeSync(log);
     this.child = child;
     this.pid = child.pid;
-    child.once("exit", () => {
+    child.once("exit", (code, signal) => {
       this.child = undefined;
+      // The error that this leads to removes the log.
+      if (!child.killed)
+        console.error(`${this.name} has ended with ${signal ?? code}; its log ends\n${this.logEnd()}`);
     });
   }
 
