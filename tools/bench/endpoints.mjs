@@ -194,10 +194,11 @@ export class Endpoint {
     closeSync(log);
     this.child = child;
     this.pid = child.pid;
+    this.mayEnd = false;
     child.once("exit", (code, signal) => {
       this.child = undefined;
       // The error that this leads to removes the log.
-      if (!child.killed)
+      if (!this.mayEnd)
         console.error(`${this.name} has ended with ${signal ?? code}; its log ends\n${this.logEnd()}`);
     });
   }
@@ -233,13 +234,19 @@ export class Endpoint {
     }
   }
 
+  /** Sends a signal after which the end of the process is not reported. */
+  signal(name) {
+    this.mayEnd = true;
+    this.child?.kill(name);
+  }
+
   /** Ends the process and waits for it. */
   async stop(signal = "SIGTERM") {
     const { child } = this;
     if (child === undefined) return;
     const gone = new Promise((resolve) => child.once("exit", resolve));
     child.kill("SIGCONT");
-    child.kill(signal);
+    this.signal(signal);
     const timer = setTimeout(() => child.kill("SIGKILL"), STOP_TIMEOUT_MS);
     await gone;
     clearTimeout(timer);
@@ -256,7 +263,7 @@ export class Endpoint {
 
   /** For the last resort: the bench itself is going away. */
   kill() {
-    this.child?.kill("SIGKILL");
+    this.signal("SIGKILL");
   }
 
   removeData() {

@@ -66,7 +66,7 @@ async function measureOutages(signal, count) {
     const leader = await members.leader();
     const left = await Promise.all(members.all.filter((one) => one !== leader).map((one) => one.dial()));
     const stopped = new Promise((done) => leader.child.once("exit", done));
-    leader.child.kill(signal);
+    leader.signal(signal);
     outages.push(await firstWrite(left));
     for (const client of left) client.close();
     await stopped;
