@@ -23,6 +23,11 @@ export function splitUrl(text: string): UrlParts | undefined {
   return { scheme, host: ipv6 ?? name ?? address, port, path: rest.replace(/[?#].*/s, "") };
 }
 
+/** A host as it stands before a port: an IPv6 address in brackets. */
+export function bracketed(host: string): string {
+  return host.includes(":") ? `[${host}]` : host;
+}
+
 /**
  * The addresses, URLs or `name=URL` of a list as people and their tools write it: with commas or one a line. YAML makes a space of a line
  * end, so white space behind a port separates too.

@@ -1,6 +1,6 @@
 // Endpoints as texts: `host:port`, a URL (http, https, unix, unixs), or `unix:path`.
 
-import { splitUrl } from "#base";
+import { bracketed, splitUrl } from "#base";
 import type { Target } from "./transport.js";
 
 /**
@@ -23,5 +23,5 @@ export function parseEndpoint(endpoint: string, tls = false): Target {
 /** The address as connection errors name it. */
 export function describeTarget(target: Target): string {
   if (target.kind === "unix") return target.path;
-  return target.host.includes(":") ? `[${target.host}]:${target.port}` : `${target.host}:${target.port}`;
+  return `${bracketed(target.host)}:${target.port}`;
 }

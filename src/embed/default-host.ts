@@ -3,7 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
-import { errorCode } from "#base";
+import { bracketed, errorCode } from "#base";
 import { type EtcdConfig, parseMemberUrl } from "#config";
 
 const ROUTES = { IPv4: "/proc/net/route", IPv6: "/proc/net/ipv6_route" } as const;
@@ -30,7 +30,7 @@ export function hostUrl(listenUrl: string): string | undefined {
   if ((host !== "0.0.0.0" && host !== "::") || port === 0) return undefined;
   const address = defaultHost();
   if (address === undefined) return undefined;
-  return `${scheme}://${address.includes(":") ? `[${address}]` : address}:${port}`;
+  return `${scheme}://${bracketed(address)}:${port}`;
 }
 
 /** What a member advertises if it was not told: this host when it listens on every address, else `defaults`. */

@@ -13,7 +13,7 @@ import {
 } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { connect, isIP, type NetConnectOpts, type OnReadOpts, Socket } from "node:net";
-import { EMPTY_BYTES, errorCode, errorText, splitUrl } from "#base";
+import { bracketed, EMPTY_BYTES, errorCode, errorText, splitUrl } from "#base";
 import { ADDRESSES, type DialOptions, explainTlsError } from "#rpc";
 import { BODY_BYTES_MAX, IDLE_CONNECTION_MS } from "./limits.js";
 import { TlsAgent } from "./tls-agent.js";
@@ -152,7 +152,7 @@ function targetOf(baseUrl: string): Target {
 }
 
 function authorityOf({ host, port }: Target): string {
-  return `${host.includes(":") ? `[${host}]` : host}${port ? `:${port}` : ""}`;
+  return `${bracketed(host)}${port ? `:${port}` : ""}`;
 }
 
 function fail(error: unknown): never {

@@ -6,6 +6,7 @@
 // cannot cause an exception.
 
 import type { Socket } from "node:net";
+import { bracketed } from "#base";
 import { AbuseMeter, type CutReason } from "./abuse.js";
 import { BUDGETS } from "./budgets.js";
 import { CLOSED_BY_PEER, CLOSED_BY_US, CLOSED_ENDED, ClosedStreams } from "./closed-streams.js";
@@ -30,7 +31,7 @@ export function remoteName(socket: Socket): string {
   if (socket.remoteAddress === undefined) return "@";
   // A listener for both families sees IPv4 addresses in the form of IPv6.
   const host = socket.remoteAddress.replace(/^::ffff:(?=\d+\.)/, "");
-  return `${host.includes(":") ? `[${host}]` : host}:${socket.remotePort}`;
+  return `${bracketed(host)}:${socket.remotePort}`;
 }
 
 export abstract class Http2Connection {

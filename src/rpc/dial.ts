@@ -3,7 +3,7 @@
 import { connect as connectPlain, type Socket } from "node:net";
 import { basename } from "node:path";
 import type { TLSSocket } from "node:tls";
-import { type Clock, type Logger, listenForAbort, SILENT } from "#base";
+import { bracketed, type Clock, type Logger, listenForAbort, SILENT } from "#base";
 import { ADDRESSES } from "./addresses.js";
 import { DEFAULTS } from "./budgets.js";
 import { unavailable } from "./call-status.js";
@@ -88,5 +88,5 @@ function authorityOf(address: ServerAddress): string {
     const file = basename(address.path);
     return /^[\w.-]+(:\d+)?$/.test(file) ? file : "localhost";
   }
-  return address.host.includes(":") ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
+  return `${bracketed(address.host)}:${address.port}`;
 }
