@@ -23,7 +23,8 @@ export function watchMemory(): void {
   let before = process.cpuUsage();
   let quietLooks = 0;
   allowGarbage();
-  // A thread puts the flags back while it loads. The one that commits starts when a load does, which would have ten full collections until the next look.
+  // A thread puts the flags back while it loads. The one that commits starts when a load does, which could have ten full collections
+  // until the next look.
   process.on("worker", (worker) => worker.once("message", allowGarbage));
   setInterval(() => {
     allowGarbage();

@@ -82,7 +82,7 @@ test.each([0, 1, 2, 3, 31])(
   },
 );
 
-test("short writes take zeros along now and then, long ones never", async () => {
+test("short writes take zeros along now and then, until they are long on average", async () => {
   const path = join(directory, "ahead");
   const size = 3_000_001;
   fs.writeFileSync(path, "");
