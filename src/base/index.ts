@@ -10,6 +10,7 @@ export * from "./failure.js";
 export * from "./histogram.js";
 export * from "./limited-log.js";
 export * from "./panic.js";
+export * from "./pieces.js";
 export * from "./pool.js";
 export * from "./ports.js";
 export * from "./quote.js";

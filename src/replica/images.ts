@@ -5,10 +5,10 @@
 // A member that receives one writes the image beside its place first; only then does raft get the message, and only when raft
 // accepts it does the image replace the content of the backend (log-snapshots.ts).
 
-import { type DiskFile, UNSYNCED_BYTES_MAX } from "#base";
+import type { DiskFile } from "#base";
 import type { Environment } from "#config";
 import type { ImageTransfer, RaftMessage, Snapshot } from "#proto";
-import type { Snapshotter, StorageBackend } from "#storage";
+import { type Snapshotter, type StorageBackend, writeImage } from "#storage";
 import type { Origin } from "./origin.js";
 
 /** An image of the current state, and the message that announces it. @param snapshot index, term and configuration of what is
@@ -80,28 +80,13 @@ export class ImageReceiver {
 
   private async write(path: string, chunks: AsyncIterable<Uint8Array>): Promise<number> {
     const file = await this.files.disk.open(path, "w+");
-    let at = 0;
-    let syncedAt = 0;
-    let writing = Promise.resolve();
     try {
-      for await (const chunk of chunks) {
-        // The next chunk arrives meanwhile.
-        await writing;
-        writing = file.write(at, chunk);
-        if (at - syncedAt >= UNSYNCED_BYTES_MAX) {
-          writing = writing.then(() => file.datasync());
-          syncedAt = at;
-        }
-        writing.catch(() => {}); // awaited later: until then a failure must not count as unhandled
-        at += chunk.length;
-      }
-      await writing;
+      const bytes = await writeImage(file, chunks);
       await Promise.all([this.sync(file), this.files.backend.checkFile(path)]);
+      return bytes;
     } finally {
-      await writing.catch(() => {}); // thrown above, or behind an earlier error
       await file.close();
     }
-    return at;
   }
 
   private async sync(file: DiskFile): Promise<void> {

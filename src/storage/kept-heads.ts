@@ -50,7 +50,7 @@ export class KeptHeads {
     if (bytes < this.bytesMin) return install();
     const openView = async (): Promise<BackendView> => {
       const { reader, file } = await openReader(this.disk, imagePath);
-      return new TreeView(file, reader.pin(true), () => file.close());
+      return new TreeView(file, reader.pin(true), () => file.close(), true);
     };
     await this.turns.run(async () => {
       await this.write(bytes, openView);

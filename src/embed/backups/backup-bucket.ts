@@ -6,6 +6,7 @@
 
 import { createHash } from "node:crypto";
 import { createRequire } from "node:module";
+import { piecesOf } from "#base";
 import type { DatabaseImage } from "#proto";
 import { trustOptions } from "#rpc";
 import { type Backup, backupName, backupOf, contentOf, listBackups, STOPPING } from "./backup-files.js";
@@ -114,7 +115,7 @@ export class BackupBucket {
     const upload = { ...object, UploadId };
     try {
       const Parts: object[] = [];
-      for await (const Body of partsOf(image)) {
+      for await (const Body of piecesOf(contentOf(image), [Buffer.allocUnsafe(PART_BYTES)])) {
         if (isStopped()) throw new Error(STOPPING);
         const PartNumber = Parts.length + 1;
         const part = { ...upload, PartNumber, Body, ContentMD5: md5Of(Body) };
@@ -182,24 +183,6 @@ function md5Of(part: Uint8Array): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** The content in parts. Taking the next part overwrites the previous one. */
-async function* partsOf(image: DatabaseImage): AsyncGenerator<Uint8Array, void> {
-  const part = Buffer.allocUnsafe(PART_BYTES);
-  let filled = 0;
-  for await (const chunk of contentOf(image)) {
-    for (let at = 0; at < chunk.length; ) {
-      const taken = Math.min(chunk.length - at, PART_BYTES - filled);
-      part.set(chunk.subarray(at, at + taken), filled);
-      at += taken;
-      filled += taken;
-      if (filled < PART_BYTES) continue;
-      yield part;
-      filled = 0;
-    }
-  }
-  if (filled > 0) yield part.subarray(0, filled);
 }
 
 function loadLibrary(): S3Library {

@@ -5,11 +5,11 @@
 //   etcd-CLUSTER-MEMBER.partial      what a member is writing
 
 import { createHash } from "node:crypto";
-import { type FileHandle, open, readdir, rename, rm, stat } from "node:fs/promises";
+import { readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { errorCode, UNSYNCED_BYTES_MAX } from "#base";
+import { type DiskFile, errorCode } from "#base";
 import type { DatabaseImage, MemberId } from "#proto";
-import { NodeDisk, WorkerHost, workerFile } from "#storage";
+import { NodeDisk, openUncached, WorkerHost, workerFile, writeLong } from "#storage";
 import { type Backup, backupName, contentOf, listBackups, STOPPING } from "./backup-files.js";
 
 /** A member that has written nothing for so long has ended in the middle; with shorter intervals, for one interval. */
@@ -45,24 +45,20 @@ export class BackupFolder {
    *  @returns the name of the backup; undefined when another member is writing one */
   async write(image: DatabaseImage, madeAt: number, isStopped: () => boolean): Promise<string | undefined> {
     const partial = join(this.directory, this.partial);
-    const file = await open(partial, "w+", 0o600);
+    const disk = new NodeDisk();
+    const file = await disk.open(partial, "w+");
     try {
       if (await this.isTaken()) return undefined;
-      let unsynced = 0;
-      for await (const piece of contentOf(image)) {
-        if (isStopped()) throw new Error(STOPPING);
-        await file.appendFile(piece);
-        unsynced += piece.length;
-        if (unsynced < UNSYNCED_BYTES_MAX) continue;
-        await file.datasync();
-        unsynced = 0;
-      }
+      await file.truncate(1); // tells the others that this member goes on
+      await writeLong(file, until(isStopped, contentOf(image)), () => true);
       await file.sync();
-      await verify(file, image.size, isStopped);
+      // The cache would give back what it was given, whatever the disk has.
+      const uncached = await openUncached(file, "r");
+      await verify(uncached ?? file, image.size, isStopped).finally(() => uncached?.close());
       await this.check(partial, image.size);
       const name = backupName(this.clusterId, madeAt);
       await rename(partial, join(this.directory, name));
-      await new NodeDisk().syncDirectory(this.directory);
+      await disk.syncDirectory(this.directory);
       return name;
     } finally {
       await file.close();
@@ -90,20 +86,28 @@ export class BackupFolder {
   }
 }
 
+async function* until(
+  isStopped: () => boolean,
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) {
+    if (isStopped()) throw new Error(STOPPING);
+    yield chunk;
+  }
+}
+
 /** Reads the file back. @throws Error when it is not what was written */
-async function verify(file: FileHandle, size: number, isStopped: () => boolean): Promise<void> {
+async function verify(file: DiskFile, size: number, isStopped: () => boolean): Promise<void> {
   const sum = createHash("sha256");
-  const buffer = Buffer.allocUnsafe(READ_BYTES);
+  const memory = Buffer.allocUnsafe(READ_BYTES);
   for (let at = 0; at < size; ) {
     if (isStopped()) throw new Error(STOPPING);
-    const { bytesRead } = await file.read(buffer, 0, Math.min(READ_BYTES, size - at), at);
-    if (bytesRead === 0) throw new Error(`the backup ends after ${at} of ${size} bytes`);
-    sum.update(buffer.subarray(0, bytesRead));
-    at += bytesRead;
+    const bytes = await file.read(at, Math.min(READ_BYTES, size - at), memory);
+    if (bytes.length === 0) throw new Error(`the backup ends after ${at} of ${size} bytes`);
+    sum.update(bytes);
+    at += bytes.length;
   }
-  const expected = Buffer.alloc(32);
-  await file.read(expected, 0, 32, size);
-  if (!sum.digest().equals(expected))
+  if (!sum.digest().equals(await file.read(size, 32)))
     throw new Error("the backup that was written reads differently: check the disk");
 }
 

@@ -92,6 +92,7 @@ test("without its folder the member goes on and says so; once the folder is ther
   const folder = join(root, "later");
   const url = await start(folder);
   await expect.poll(() => lines.join()).toContain("failed to save a backup");
+  expect(lines.join()).toContain("no such file or directory");
   expect(await metric(url, "etcd_backup_failures_total")).toBeGreaterThan(0);
   mkdirSync(folder);
   await expect.poll(() => listBackups(folder)).not.toEqual([]);

@@ -1,7 +1,7 @@
 // Scheduled backups: --backup-dir or --backup-url, --backup-interval, --backup-keep. A backup is due when the newest one in the folder is older than the
 // interval, whichever member has written it. What goes wrong is a warning, and is tried again; it never stops the member.
 
-import { type Clock, errorText, type Logger, type Timer } from "#base";
+import { type Clock, errorText, type Logger, systemErrorText, type Timer } from "#base";
 import { type EtcdConfig, withDefaults } from "#config";
 import { ErrNoLeader, type MemberId } from "#proto";
 import { confirmed, type Metrics, type Server } from "#server";
@@ -124,7 +124,11 @@ export class Backups {
     } catch (error) {
       if (this.isClosed) return;
       this.figures.failures++;
-      this.logger.warn("failed to save a backup", { ...where, error: errorText(error), remedy });
+      this.logger.warn("failed to save a backup", {
+        ...where,
+        error: systemErrorText(error) ?? errorText(error),
+        remedy,
+      });
     }
   }
 

@@ -2,13 +2,14 @@
 // gives way to requests.
 
 import { parentPort } from "node:worker_threads";
-import { assert } from "#base";
+import { assert, type DiskFile } from "#base";
 import { verifyFile } from "../bbolt/image.js";
 import { saveHeads } from "../bbolt/leaf-heads.js";
 import { TreeReader } from "../bbolt/tree-reader.js";
 import { useNativeCrc32c } from "../disk/native-crc.js";
 import { NodeDisk } from "../disk/node-disk.js";
 import { NodeFile } from "../disk/node-file.js";
+import { readThrough } from "../disk/uncached-file.js";
 import { type HashRequest, type HeadsRequest, hashOf } from "./tree-hash.js";
 import { giveWay, serveRequests } from "./worker-host.js";
 
@@ -18,9 +19,11 @@ serveRequests(parentPort, (kind, body) => {
   giveWay();
   if (kind === "check") return verifyFile(new NodeDisk(), body as string);
   if (kind === "heads") {
-    const { path, descriptor, state, target } = body as HeadsRequest;
-    return saveHeads(new NodeFile(path, descriptor), state, new NodeDisk(), target);
+    const { path, descriptor, state, target, readsAll } = body as HeadsRequest;
+    const file = new NodeFile(path, descriptor);
+    const save = (database: DiskFile) => saveHeads(database, state, new NodeDisk(), target);
+    return readsAll ? readThrough(file, save) : save(file);
   }
   const { path, descriptor, pin } = body as HashRequest;
-  return hashOf(new TreeReader(new NodeFile(path, descriptor), pin));
+  return readThrough(new NodeFile(path, descriptor), (whole) => hashOf(new TreeReader(whole, pin)));
 });

@@ -19,6 +19,8 @@ export interface HashRequest {
 export interface HeadsRequest extends Pick<HashRequest, "path" | "descriptor"> {
   readonly state: TreeState;
   readonly target: string;
+  /** Otherwise most leaves are known, and the others were written lately. */
+  readonly readsAll: boolean;
 }
 
 export function hashOf(reader: TreeReader): number {

@@ -6,6 +6,7 @@ import type { DatabaseImage } from "#proto";
 import { imageOf } from "../bbolt/image.js";
 import { saveHeads } from "../bbolt/leaf-heads.js";
 import { type TreePin, TreeReader } from "../bbolt/tree-reader.js";
+import { openForPass } from "../disk/uncached-file.js";
 import type { BackendView } from "./backend.js";
 import { type HashRequest, type HeadsRequest, hashOf } from "./tree-hash.js";
 import { readInThread } from "./worker-host.js";
@@ -13,16 +14,29 @@ import { readInThread } from "./worker-host.js";
 export class TreeView implements BackendView {
   private isClosed = false;
 
-  /** @param source stays open until `release` is called, once */
+  /**
+   * @param source stays open until `release` is called, once
+   * @param isImage the file has come from another member, so that all of its leaves are new to `saveHeads`
+   */
   constructor(
     private readonly source: DiskFile,
     private readonly pin: TreePin,
     private readonly release: () => Promise<void>,
+    private readonly isImage = false,
   ) {}
 
   async exportImage(): Promise<DatabaseImage> {
     const { pages, pageSize } = this.pin.state;
-    return { size: pages * pageSize, chunks: imageOf(this.source, this.pin) };
+    return { size: pages * pageSize, chunks: this.chunks() };
+  }
+
+  private async *chunks(): AsyncGenerator<Uint8Array> {
+    const uncached = await openForPass(this.source);
+    try {
+      yield* imageOf(uncached ?? this.source, this.pin);
+    } finally {
+      await uncached?.close();
+    }
   }
 
   async hash(): Promise<number> {
@@ -38,7 +52,13 @@ export class TreeView implements BackendView {
     const { state } = this.pin;
     const { descriptor } = source;
     if (descriptor === undefined) return saveHeads(source, state, disk, path);
-    const request: HeadsRequest = { path: source.path, descriptor, state, target: path };
+    const request: HeadsRequest = {
+      path: source.path,
+      descriptor,
+      state,
+      target: path,
+      readsAll: this.isImage,
+    };
     await readInThread("heads", path, request, signal);
   }
 

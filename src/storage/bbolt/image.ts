@@ -1,11 +1,13 @@
-// The database as one file, and the check of such a file that came from elsewhere.
+// The database as one file, and the writing and the check of such a file that comes from elsewhere.
 
 import type { Disk, DiskFile } from "#base";
 import { CorruptBackendError } from "../backend/backend.js";
+import { writeLong } from "../disk/long-write.js";
+import { exceedsMemory, readThrough } from "../disk/uncached-file.js";
 import { Changes } from "./changes.js";
 import { readTable } from "./database.js";
 import { CorruptImageError } from "./format.js";
-import { metaPage } from "./meta.js";
+import { metaPage, readMetas } from "./meta.js";
 import { PageFile } from "./page-file.js";
 import { CONTINUED, endOfRun, FREE, pagesOfTable } from "./page-table.js";
 import type { TreePin } from "./tree-reader.js";
@@ -49,17 +51,28 @@ export async function* imageOf(file: DiskFile, { entries, state }: TreePin): Asy
   }
 }
 
+/** Fills a new file with an image. It is left in the system's cache if it fits there, since it is read next. @returns its length */
+export function writeImage(file: DiskFile, chunks: AsyncIterable<Uint8Array>): Promise<number> {
+  return writeLong(file, chunks, (head) => {
+    const [meta] = readMetas((position, length) => head.subarray(position, position + length));
+    return meta !== undefined && exceedsMemory(meta.pages * meta.pageSize);
+  });
+}
+
 /** Reads a whole file. Throws CorruptImageError if it is damaged. A file without a page table gets one. Afterwards the file is durable. */
 export async function verifyFile(disk: Disk, path: string): Promise<void> {
   const file = await disk.open(path, "r+");
   try {
-    const { meta, table, filePages, isStale } = readTable(file, await file.size());
+    const size = await file.size();
+    const { meta, table, filePages, isStale } = await readThrough(file, (whole) => readTable(whole, size));
     if (isStale) {
       const options = { unsafeNoFsync: false, isBlocking: false };
       await new TreeWriter(file, meta, table, filePages, options).commit(new Changes());
     } else {
       const pin = { entries: table.copy(), state: { ...meta, free: table.free } };
-      for await (const _ of imageOf(file, pin));
+      await readThrough(file, async (whole) => {
+        for await (const _ of imageOf(whole, pin));
+      });
     }
     await file.sync();
   } catch (error) {

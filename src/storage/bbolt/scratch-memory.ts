@@ -2,6 +2,7 @@
 // be garbage that the collector only finds late, and memory shared with another thread stays until the collectors of both have found it.
 
 import { EMPTY_BYTES } from "#base";
+import { mappedMemory } from "../disk/mapped-memory.js";
 
 const CHUNK_BYTES = 1 << 20;
 /** Chunks that are kept: about what is written between two commits under a load of large values. */
@@ -18,7 +19,7 @@ export class ScratchMemory {
   /** Returns where in `chunk` the piece begins. Its content is whatever was there before. */
   take(bytes: number): number {
     while (this.used + bytes > this.chunk.length) {
-      if (this.count === this.chunks.length) this.chunks.push(newChunk(Math.max(CHUNK_BYTES, bytes)));
+      if (this.count === this.chunks.length) this.chunks.push(mappedMemory(Math.max(CHUNK_BYTES, bytes)));
       this.chunk = this.chunks[this.count++];
       this.used = 0;
     }
@@ -39,13 +40,4 @@ export class ScratchMemory {
     this.count = 0;
     this.used = 0;
   }
-}
-
-/**
- * V8 maps the pages of a growable buffer itself, so that they go back to the system when it is freed. Any other comes from malloc, and with
- * glibc such buffers leave holes between long-lived small ones: a member under load that also rewrote its database grew by 90 MB in three
- * minutes instead of 35 MB.
- */
-function newChunk(bytes: number): Uint8Array {
-  return new Uint8Array(new SharedArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
 }

@@ -8,6 +8,7 @@
 // of them now and then goes on with zeros, into which the next ones go. Long writes would gain little, and the disk would write everything twice.
 
 import { assert, copyInto, DiskError } from "#base";
+import { mappedMemory } from "./mapped-memory.js";
 import { NodeFile } from "./node-file.js";
 
 const BLOCK_BYTES = 4096;
@@ -123,11 +124,8 @@ export class DirectFile extends NodeFile {
   }
 }
 
-/** V8 maps a growable buffer itself, so that it begins at a page. */
 function takeMemory(): Uint8Array {
-  const memory =
-    spare ??
-    new Uint8Array(new SharedArrayBuffer(MEMORY_BYTES, { maxByteLength: MEMORY_BYTES }), 0, MEMORY_BYTES);
+  const memory = spare ?? mappedMemory(MEMORY_BYTES);
   spare = undefined;
   return memory;
 }

@@ -1,0 +1,196 @@
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { concatBytes, DiskError, SeededRandom, UNSYNCED_BYTES_MAX } from "#base";
+import { BboltBackend } from "../backend/bbolt-backend.js";
+import { writeImage } from "../bbolt/image.js";
+import { writeLong } from "./long-write.js";
+import { MemoryDisk } from "./memory-disk.js";
+import { NodeDisk } from "./node-disk.js";
+import { NodeFile } from "./node-file.js";
+import { openUncached, UncachedFile } from "./uncached-file.js";
+
+const directory = fs.mkdtempSync(join(tmpdir(), "uncached-"));
+afterAll(() => fs.rmSync(directory, { recursive: true }));
+afterEach(() => vi.restoreAllMocks());
+
+const disk = new NodeDisk();
+const SOURCE = Buffer.alloc((9 << 20) + 32, "no block of 4096 bytes is like the next");
+const PATH = join(directory, "source");
+fs.writeFileSync(PATH, SOURCE);
+
+const hasDirect = await disk.open(PATH, "r").then(async (file) => {
+  const uncached = await openUncached(file, "r");
+  await uncached?.close();
+  await file.close();
+  return uncached !== undefined;
+});
+
+/** Takes whole blocks only, as O_DIRECT does. Fails each call if it has a code. */
+class Strict extends NodeFile {
+  bytes = 0;
+
+  constructor(private readonly code?: string) {
+    super(PATH, fs.openSync(PATH, "r"));
+  }
+
+  override async read(position: number, length: number, memory: Uint8Array): Promise<Uint8Array> {
+    return memory.subarray(0, this.readSync(position, memory, 0, length));
+  }
+
+  override readSync(position: number, target: Uint8Array, at: number, length: number): number {
+    expect([position % 4096, length % 4096, target.byteOffset + at]).toEqual([0, 0, 0]);
+    if (this.code !== undefined) throw new DiskError(this.code, "read", PATH);
+    this.bytes += length;
+    return super.readSync(position, target, at, length);
+  }
+}
+
+async function withStrict(code: string | undefined, use: (file: UncachedFile, direct: Strict) => unknown) {
+  const [fd, direct] = [fs.openSync(PATH, "r"), new Strict(code)];
+  const file = new UncachedFile(PATH, fd, direct);
+  await use(file, direct);
+  await file.close();
+  fs.closeSync(fd);
+}
+
+/** Reads in both ways: on from the last read, a little behind it, or anywhere, also at the end of the file. */
+async function readAndCompare(file: UncachedFile): Promise<void> {
+  const random = new SeededRandom(1);
+  for (let i = 0, at = 0; i < 400; i++) {
+    const length = [1, 4096, 5000, 70_000, 2_500_000][random.below(i % 20 === 0 ? 5 : 4)];
+    at = [at, at, at + 9000, random.below(SOURCE.length), SOURCE.length - 40][random.below(5)];
+    const target = new Uint8Array(7 + length);
+    const bytes =
+      random.below(2) === 0
+        ? await file.read(at, length)
+        : target.subarray(7, 7 + file.readSync(at, target, 7, length));
+    expect(SOURCE.subarray(at, at + length).equals(bytes), `${length} at ${at}`).toBe(true);
+    at += length;
+  }
+}
+
+async function* chunksOf(bytes: Uint8Array, length: number): AsyncGenerator<Uint8Array> {
+  const memory = Buffer.alloc(length);
+  for (let at = 0; at < bytes.length; at += length)
+    yield memory.subarray(0, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).copy(memory, 0, at));
+}
+
+test.skipIf(!hasDirect)("reads of any place and length give the bytes of the file", async () => {
+  const file = await disk.open(PATH, "r");
+  const uncached = (await openUncached(file, "r")) as UncachedFile;
+  await readAndCompare(uncached);
+  await uncached.close();
+  expect(await file.size()).toBe(SOURCE.length);
+  await file.close();
+});
+
+test("they are made in whole blocks, and through the cache if those are refused", async () => {
+  await withStrict(undefined, readAndCompare);
+  await withStrict("EINVAL", readAndCompare);
+});
+
+test("any other failure is that of the read", () =>
+  withStrict("EIO", async (file) => {
+    expect(() => file.readSync(0, new Uint8Array(1), 0, 1)).toThrow("EIO");
+    await expect(file.read(0, 1)).rejects.toMatchObject({ code: "EIO" });
+  }));
+
+test("a walk in order reads each block once, though it strays", () =>
+  withStrict(undefined, (file, direct) => {
+    const leaf = new Uint8Array(16_384);
+    for (let at = 0; at < 8 << 20; at += leaf.length) {
+      file.readSync(at, leaf, 0, leaf.length);
+      if (at % (10 * leaf.length) === 0) file.readSync((at + (4 << 20)) % (9 << 20), leaf, 0, 4096);
+    }
+    expect(direct.bytes).toBeGreaterThanOrEqual(8 << 20);
+    expect(direct.bytes).toBeLessThanOrEqual(9 << 20);
+  }));
+
+test("a walk with short runs reads little ahead", () =>
+  withStrict(undefined, (file, direct) => {
+    const leaf = new Uint8Array(16_384);
+    for (let run = 16; run > 0; run--)
+      for (let i = 0; i < 3; i++) file.readSync((run << 19) + i * leaf.length, leaf, 0, leaf.length);
+    expect(direct.bytes).toBe(16 * 65_536);
+  }));
+
+test("a file that another has replaced, or a file in memory, has no such way", async () => {
+  const path = join(directory, "replaced");
+  const file = await disk.open(path, "w+");
+  fs.rmSync(path);
+  expect(await openUncached(file, "r")).toBeUndefined();
+  fs.writeFileSync(path, "another");
+  expect(await openUncached(file, "r")).toBeUndefined();
+  await file.close();
+  expect(await openUncached(await new MemoryDisk().open("/file", "w+"), "r")).toBeUndefined();
+});
+
+test.each([
+  [0, 1000, true],
+  [UNSYNCED_BYTES_MAX, 65_536, true],
+  [SOURCE.length, 70_001, true],
+  [SOURCE.length, 5 << 20, false],
+])("%i bytes in chunks of %i are written whole, and synced on the way", async (size, length, passes) => {
+  const path = join(directory, "long");
+  const file = await disk.open(path, "w+");
+  const [syncs, uncached] = [vi.spyOn(file, "datasync"), vi.spyOn(UncachedFile.prototype, "write")];
+  expect(await writeLong(file, chunksOf(SOURCE.subarray(0, size), length), () => passes)).toBe(size);
+  await file.close();
+  expect(fs.readFileSync(path).equals(SOURCE.subarray(0, size))).toBe(true);
+  const pieces = Math.floor(size / UNSYNCED_BYTES_MAX);
+  expect(syncs).toHaveBeenCalledTimes(pieces);
+  expect(uncached).toHaveBeenCalledTimes(passes && hasDirect ? pieces : 0);
+});
+
+test.each([0, 4])("the failure of piece %i is that of the long write", async (failing) => {
+  const file = await new MemoryDisk().open("/long", "w+");
+  vi.spyOn(file, "write").mockImplementation(async (at) => {
+    if (at === failing * UNSYNCED_BYTES_MAX) throw new DiskError("ENOSPC", "write", file.path);
+  });
+  await expect(writeLong(file, chunksOf(SOURCE, 1 << 20), () => true)).rejects.toThrow("ENOSPC");
+});
+
+test.skipIf(!hasDirect)("a database passes the cache by only if it is larger than the memory", async () => {
+  const backend = await BboltBackend.open({ disk, path: join(directory, "db"), inProcess: true });
+  for (let main = 1; main < 400; main++)
+    backend.appendRevision(main, 0, false, SOURCE.subarray(main, main + 15_000));
+  const view = await backend.openView();
+  const [reads, writes, closes] = (["read", "write", "close"] as const).map((name) =>
+    vi.spyOn(UncachedFile.prototype, name),
+  );
+  const path = join(directory, "image");
+  const copy = async (): Promise<Buffer> => {
+    const file = await disk.open(path, "w+");
+    await writeImage(file, (await view.exportImage()).chunks);
+    await file.close();
+    return fs.readFileSync(path);
+  };
+  const image = await copy();
+  await backend.checkFile(path);
+  expect(reads.mock.calls.length + writes.mock.calls.length).toBe(0);
+
+  vi.spyOn(process, "constrainedMemory").mockReturnValue(image.length - 1);
+  expect((await copy()).equals(image)).toBe(true);
+  expect([reads.mock.calls.length > 0, writes.mock.calls.length, closes.mock.calls.length]).toEqual([
+    true,
+    3,
+    2,
+  ]);
+  reads.mockClear();
+  await backend.checkFile(path);
+  expect(reads).toHaveBeenCalled();
+  fs.writeFileSync(
+    path,
+    concatBytes([image.subarray(0, 3e6), Buffer.from("damage"), image.subarray(3e6 + 6)]),
+  );
+  await expect(backend.checkFile(path)).rejects.toThrow("checksum mismatch");
+
+  // A reader that gives up leaves no file open.
+  closes.mockClear();
+  for await (const _ of (await view.exportImage()).chunks) break;
+  expect(closes).toHaveBeenCalledOnce();
+  await view.close();
+  await backend.close();
+});
