@@ -10,6 +10,12 @@ import { type Progress, ProgressState } from "./progress.js";
 import type { Raft } from "./raft.js";
 
 /**
+ * Entries from the disk count so many times in the window of a member. One that is so far behind takes a whole window again and again, and the
+ * leader serves no client while it reads and sends that: some 100 ms for 16 MiB.
+ */
+const DISK_WEIGHT = 4;
+
+/**
  * Raises the commit index to the highest index that a quorum has on disk, if the entry there is of the current term.
  * Entries of earlier terms are committed only together with a later one (§5.4.2, Figure 8).
  * @returns true if it rose
@@ -53,7 +59,8 @@ export function maybeSendAppend(raft: Raft, member: Progress, evenIfEmpty: boole
   m.entries = entries;
   m.commit = raft.log.committed;
   raft.send(m);
-  member.sentEntries(entries.length, payloadBytes(entries));
+  const isOnDisk = previous < m.commit && raft.log.storage.isOnDisk?.(member.next) === true;
+  member.sentEntries(entries.length, payloadBytes(entries) * (isOnDisk ? DISK_WEIGHT : 1));
   member.sentCommit = raft.log.committed;
   return true;
 }

@@ -26,6 +26,8 @@ export interface LogStorage {
    * changes. Undefined when `lo` has been compacted. `hi` is at most lastIndex + 1.
    */
   entries(lo: number, hi: number, maxBytes: number): readonly Entry[] | undefined;
+  /** Whether `entries` has to read this one from a disk. Absent if all are in memory. */
+  isOnDisk?(index: number): boolean;
   /** The latest snapshot. Undefined while there is none to send; raft asks again. Its index is never 0. */
   snapshot(): Snapshot | undefined;
 }

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { SILENT } from "#base";
-import { Entry, EntryType } from "#proto";
-import { MemoryLogStorage, TERM_COMPACTED } from "#raft";
+import { SeededRandom, SILENT } from "#base";
+import { ConfState, Entry, EntryType, HardState, MessageType, RaftMessage } from "#proto";
+import { MemoryLogStorage, RawNode, TERM_COMPACTED } from "#raft";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { SpilledLog } from "./spilled-log.js";
 
@@ -48,6 +48,29 @@ test("entries that have left the memory are read from the file, with their terms
     }
     expect(read.map(brief)).toEqual(ALL.slice(10, 58).map(brief));
   }
+});
+
+test("a member gets less at a time from the file than from the memory", async () => {
+  const { log, cut } = begin();
+  await cut(0, 30);
+  log.memory.setConfState(new ConfState([1n, 2n]));
+  log.memory.setHardState(new HardState(6, 0n, 60));
+  const random = new SeededRandom(1);
+  const node = new RawNode({ id: 1n, storage: log, random, applied: 60, inflightBytesMax: 4e6 });
+  /** @returns how many entries the leader sends upon the answer */
+  const answer = (type: MessageType, index: number): number => {
+    node.step(Object.assign(new RaftMessage(type, 1n), { from: 2n, term: 7, index }));
+    const { entries, messages } = node.ready();
+    log.memory.append(entries);
+    node.advance();
+    return messages.reduce((sum, message) => sum + message.entries.length, 0);
+  };
+  node.campaign();
+  answer(MessageType.PreVoteResp, 0);
+  answer(MessageType.VoteResp, 0);
+  answer(MessageType.HeartbeatResp, 0);
+  expect(node.isLeader).toBe(true);
+  expect([answer(MessageType.AppResp, 5), answer(MessageType.AppResp, 30)]).toEqual([5, 20]);
 });
 
 test("what no member needs any more leaves the disk", async () => {

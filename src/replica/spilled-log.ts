@@ -65,6 +65,10 @@ export class SpilledLog implements LogStorage {
     return this.terms.findLast((begun) => begun.index <= index)?.term ?? TERM_COMPACTED;
   }
 
+  isOnDisk(index: number): boolean {
+    return index < this.memory.firstIndex();
+  }
+
   /** From the file, no more than what is left of a block. */
   entries(lo: number, hi: number, maxBytes: number): readonly Entry[] | undefined {
     const inMemory = this.memory.entries(lo, hi, maxBytes);
