@@ -12,6 +12,7 @@ export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
 export { giveWay, serveRequests, WorkerHost, workerFile } from "./backend/worker-host.js";
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";
 export { writeImage } from "./bbolt/image.js";
+export { mismatchOf, readBack } from "./bbolt/read-back.js";
 export * from "./datadir.js";
 export * from "./disk/index.js";
 export { KeptFile } from "./kept-file.js";

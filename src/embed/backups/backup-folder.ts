@@ -4,17 +4,15 @@
 //   etcd-CLUSTER-TIME.db             a backup (backup-files.ts)
 //   etcd-CLUSTER-MEMBER.partial      what a member is writing
 
-import { createHash } from "node:crypto";
 import { readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { type DiskFile, errorCode } from "#base";
+import { errorCode } from "#base";
 import type { DatabaseImage, MemberId } from "#proto";
-import { NodeDisk, openUncached, WorkerHost, workerFile, writeLong } from "#storage";
+import { NodeDisk, readBack, WorkerHost, workerFile, writeLong } from "#storage";
 import { type Backup, backupName, contentOf, listBackups, STOPPING } from "./backup-files.js";
 
 /** A member that has written nothing for so long has ended in the middle; with shorter intervals, for one interval. */
 const ABANDONED_MS = 600_000;
-const READ_BYTES = 1024 * 1024;
 
 type Check = (path: string, bytes: number) => Promise<void>;
 
@@ -50,11 +48,13 @@ export class BackupFolder {
     try {
       if (await this.isTaken()) return undefined;
       await file.truncate(1); // tells the others that this member goes on
-      await writeLong(file, until(isStopped, contentOf(image)), () => true);
+      const goOn = (): void => {
+        if (isStopped()) throw new Error(STOPPING);
+      };
+      await writeLong(file, asking(goOn, contentOf(image)), () => true);
       await file.sync();
-      // The cache would give back what it was given, whatever the disk has.
-      const uncached = await openUncached(file, "r");
-      await verify(uncached ?? file, image.size, isStopped).finally(() => uncached?.close());
+      if ((await readBack(file, goOn)) !== undefined)
+        throw new Error("the backup that was written reads differently: check the disk");
       await this.check(partial, image.size);
       const name = backupName(this.clusterId, madeAt);
       await rename(partial, join(this.directory, name));
@@ -86,29 +86,12 @@ export class BackupFolder {
   }
 }
 
-async function* until(
-  isStopped: () => boolean,
-  chunks: AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
+/** The same chunks. @param goOn is called before each, and may throw */
+async function* asking(goOn: () => void, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
-    if (isStopped()) throw new Error(STOPPING);
+    goOn();
     yield chunk;
   }
-}
-
-/** Reads the file back. @throws Error when it is not what was written */
-async function verify(file: DiskFile, size: number, isStopped: () => boolean): Promise<void> {
-  const sum = createHash("sha256");
-  const memory = Buffer.allocUnsafe(READ_BYTES);
-  for (let at = 0; at < size; ) {
-    if (isStopped()) throw new Error(STOPPING);
-    const bytes = await file.read(at, Math.min(READ_BYTES, size - at), memory);
-    if (bytes.length === 0) throw new Error(`the backup ends after ${at} of ${size} bytes`);
-    sum.update(bytes);
-    at += bytes.length;
-  }
-  if (!sum.digest().equals(await file.read(size, 32)))
-    throw new Error("the backup that was written reads differently: check the disk");
 }
 
 /** A larger database is not loaded: the index of its keys would take too much memory beside the member's own. */

@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { hasTrailer, TRAILER_BYTES } from "#storage";
+import { hasTrailer, mismatchOf, TRAILER_BYTES } from "#storage";
 import { OfflineError } from "./offline-error.js";
 
 const CHUNK_BYTES = 1 << 20;
@@ -23,9 +23,9 @@ export function checkSnapshotHash(path: string): boolean {
     }
     const expected = Buffer.alloc(TRAILER_BYTES);
     readSync(fd, expected, 0, TRAILER_BYTES, null);
-    const found = hash.digest();
-    if (found.equals(expected)) return true;
-    throw new OfflineError(`expected sha256 [${[...expected].join(" ")}], got [${[...found].join(" ")}]`);
+    const mismatch = mismatchOf(expected, hash.digest());
+    if (mismatch !== undefined) throw new OfflineError(mismatch);
+    return true;
   } finally {
     closeSync(fd);
   }

@@ -5,4 +5,3 @@ export { writeLong } from "./long-write.js";
 export { MemoryDisk } from "./memory-disk.js";
 export { useNativeCrc32c } from "./native-crc.js";
 export { makeDirectorySync, NodeDisk } from "./node-disk.js";
-export { openUncached } from "./uncached-file.js";

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -5,6 +6,7 @@ import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { concatBytes, DiskError, SeededRandom, UNSYNCED_BYTES_MAX } from "#base";
 import { BboltBackend } from "../backend/bbolt-backend.js";
 import { writeImage } from "../bbolt/image.js";
+import { readBack } from "../bbolt/read-back.js";
 import { writeLong } from "./long-write.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { NodeDisk } from "./node-disk.js";
@@ -150,6 +152,21 @@ test.each([0, 4])("the failure of piece %i is that of the long write", async (fa
     if (at === failing * UNSYNCED_BYTES_MAX) throw new DiskError("ENOSPC", "write", file.path);
   });
   await expect(writeLong(file, chunksOf(SOURCE, 1 << 20), () => true)).rejects.toThrow("ENOSPC");
+});
+
+test("a snapshot is read back past the cache, and any changed byte shows", async () => {
+  const pages = SOURCE.subarray(0, 3 << 20);
+  const whole = Buffer.concat([pages, createHash("sha256").update(pages).digest()]);
+  const file = await disk.open(join(directory, "snapshot"), "w+");
+  const reads = vi.spyOn(UncachedFile.prototype, "read");
+  await file.write(0, whole);
+  expect([await readBack(file), reads.mock.calls.length > 0]).toEqual([undefined, hasDirect]);
+  for (const at of [0, pages.length - 1, whole.length - 1]) {
+    await file.write(at, Uint8Array.of(whole[at] ^ 1));
+    expect(await readBack(file)).toContain("expected sha256 [");
+    await file.write(at, whole.subarray(at, at + 1));
+  }
+  await file.close();
 });
 
 test.skipIf(!hasDirect)("a database passes the cache by only if it is larger than the memory", async () => {

@@ -1,11 +1,10 @@
 // etcdctl snapshot save: a member's backend as a file. The file is written under another name and moved into place only when
 // it is complete and on the disk, so a file of the wanted name is always a whole snapshot.
 
-import { type FileHandle, open, realpath, rename, stat } from "node:fs/promises";
-import { errorCode, errorText } from "#base";
+import { realpath, rename, stat } from "node:fs/promises";
+import { type DiskFile, errorCode, errorText, systemErrorText } from "#base";
 import { type Client, EtcdError } from "#client";
-import { checkSnapshotHash, OfflineError } from "#embed";
-import { allOrNothing, hasTrailer } from "#storage";
+import { allOrNothing, hasTrailer, NodeDisk, readBack, writeLong } from "#storage";
 import { type Command, ExitCode, ExitError } from "../../command/command.js";
 import type { Context, CtlCommand } from "../context.js";
 
@@ -51,9 +50,8 @@ async function save(context: Context): Promise<undefined> {
     if (version !== "") context.streams.out(`Server version ${version}\n`);
   } catch (error) {
     if (error instanceof EtcdError) throw interrupted(error.text);
-    if (error instanceof OfflineError)
-      throw interrupted(`the snapshot was damaged on its way: ${error.message}`);
-    if (errorCode(error) !== undefined) throw interrupted(`could not open ${part} (${errorText(error)})`);
+    if (errorCode(error) !== undefined)
+      throw interrupted(`could not open ${part} (${systemErrorText(error) ?? errorText(error)})`);
     throw error;
   }
 }
@@ -74,26 +72,30 @@ async function targetOf(path: string): Promise<string> {
 /** Writes the stream to `part`, which becomes `target`. Returns the server's storage version, or "". */
 async function download(context: Context, part: string, target: string): Promise<string> {
   const client = await context.client();
-  const file = await open(part, "w", 0o600);
+  const file = await new NodeDisk().open(part, "w+");
   return allOrNothing([part], async () => {
     const version = await receive(context, client, file).finally(() => file.close());
-    checkSnapshotHash(part);
     await rename(part, target);
     return version;
   });
 }
 
-async function receive(context: Context, client: Client, file: FileHandle): Promise<string> {
+async function receive(context: Context, client: Client, file: DiskFile): Promise<string> {
   // The default of --command-timeout is for short calls, so only a given value has an effect here.
   const options = context.flags.has("command-timeout") ? context.timeout : {};
   let version = "";
-  for await (const chunk of client.maintenance.snapshot(options)) {
-    await file.appendFile(chunk.blob);
-    if (chunk.version !== "") version = chunk.version;
+  async function* blobs(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of client.maintenance.snapshot(options)) {
+      if (chunk.version !== "") version = chunk.version;
+      yield chunk.blob;
+    }
   }
-  const { size } = await file.stat();
+  // The file is often on the disk of the member's log, whose syncs would wait for gigabytes from the system's cache.
+  const size = await writeLong(file, blobs(), () => true);
   if (!hasTrailer(size)) throw interrupted(`sha256 checksum not found [bytes: ${size}]`);
   await file.datasync();
+  const mismatch = await readBack(file);
+  if (mismatch !== undefined) throw interrupted(`the snapshot was damaged on its way: ${mismatch}`);
   return version;
 }
 
