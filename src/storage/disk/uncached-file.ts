@@ -9,7 +9,7 @@ import { mappedMemory } from "./mapped-memory.js";
 import { NodeFile } from "./node-file.js";
 
 const BLOCK_BYTES = 4096;
-/** Read at a time, since the system reads nothing ahead for such a file. A walk begins with the less, and doubles it while it goes on in order. */
+/** Read at a time, since the system reads nothing ahead for such a file. A walk begins with little, and doubles that while it goes on in order. */
 const WINDOW_BYTES = 1 << 20;
 const WINDOW_BYTES_MIN = 1 << 16;
 
