@@ -8,7 +8,7 @@ import { readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { errorCode } from "#base";
 import type { DatabaseImage, MemberId } from "#proto";
-import { NodeDisk, readBack, WorkerHost, workerFile, writeLong } from "#storage";
+import { NodeDisk, readBack, TRAILER_BYTES, WorkerHost, workerFile, writeLong } from "#storage";
 import { type Backup, backupName, contentOf, listBackups, STOPPING } from "./backup-files.js";
 
 /** A member that has written nothing for so long has ended in the middle; with shorter intervals, for one interval. */
@@ -51,7 +51,8 @@ export class BackupFolder {
       const goOn = (): void => {
         if (isStopped()) throw new Error(STOPPING);
       };
-      await writeLong(file, asking(goOn, contentOf(image)), () => true);
+      const bytes = (await writeLong(file, asking(goOn, contentOf(image)), () => true)) - TRAILER_BYTES;
+      if (bytes !== image.size) throw new Error(`the backup ends after ${bytes} of ${image.size} bytes`);
       await file.sync();
       if ((await readBack(file, goOn)) !== undefined)
         throw new Error("the backup that was written reads differently: check the disk");

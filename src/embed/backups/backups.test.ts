@@ -169,6 +169,14 @@ test("a backup that no member could start on gets no name", async () => {
   expect(readdirSync(root)).toEqual([]);
 });
 
+test("a backup of an image that ends early gets no name", async () => {
+  const folder = new BackupFolder(root, 0xcn, 1n);
+  await expect(folder.write({ ...image(), size: BYTES.length + 4096 }, 0, goesOn)).rejects.toThrow(
+    "the backup ends after",
+  );
+  expect(readdirSync(root)).toEqual([]);
+});
+
 test("a member that stops does not wait until its backup was read back", async () => {
   const folder = new BackupFolder(root, 0xcn, 1n);
   let asked = 0;
