@@ -11,7 +11,8 @@ import { assert, copyInto, DiskError } from "#base";
 import { mappedMemory } from "./mapped-memory.js";
 import { NodeFile } from "./node-file.js";
 
-const BLOCK_BYTES = 4096;
+/** O_DIRECT takes whole blocks of this size. */
+export const BLOCK_BYTES = 4096;
 /** Written at a time. Memory that short writes never touch costs nothing. */
 const MEMORY_BYTES = 4 << 20;
 /** Writes are short below this average, in which the newest one has this weight. */

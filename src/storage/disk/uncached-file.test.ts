@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { concatBytes, DiskError, SeededRandom, UNSYNCED_BYTES_MAX } from "#base";
+import { concatBytes, DiskError, errorCode, SeededRandom, UNSYNCED_BYTES_MAX } from "#base";
 import { BboltBackend } from "../backend/bbolt-backend.js";
 import { writeImage } from "../bbolt/image.js";
 import { readBack } from "../bbolt/read-back.js";
@@ -22,12 +22,17 @@ const SOURCE = Buffer.alloc((9 << 20) + 32, "no block of 4096 bytes is like the 
 const PATH = join(directory, "source");
 fs.writeFileSync(PATH, SOURCE);
 
-const hasDirect = await disk.open(PATH, "r").then(async (file) => {
-  const uncached = await openUncached(file, "r");
-  await uncached?.close();
-  await file.close();
-  return uncached !== undefined;
-});
+/** Asks the system, not `openUncached`: a fault there must fail these tests, and not skip them. */
+const hasDirect = (() => {
+  if (fs.constants.O_DIRECT === undefined) return false;
+  try {
+    fs.closeSync(fs.openSync(PATH, fs.constants.O_RDONLY | fs.constants.O_DIRECT));
+    return true;
+  } catch (error) {
+    if (errorCode(error) === "EINVAL") return false;
+    throw error;
+  }
+})();
 
 /** Takes whole blocks only, as O_DIRECT does. Fails each call if it has a code. */
 class Strict extends NodeFile {

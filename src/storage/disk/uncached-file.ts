@@ -5,10 +5,10 @@ import { close, constants, fstatSync, open } from "node:fs";
 import { totalmem } from "node:os";
 import { promisify } from "node:util";
 import { copyInto, type DiskFile, EMPTY_BYTES, errorCode } from "#base";
+import { BLOCK_BYTES } from "./direct-file.js";
 import { mappedMemory } from "./mapped-memory.js";
 import { NodeFile } from "./node-file.js";
 
-const BLOCK_BYTES = 4096;
 /** Read at a time, since the system reads nothing ahead for such a file. A walk begins with little, and doubles that while it goes on in order. */
 const WINDOW_BYTES = 1 << 20;
 const WINDOW_BYTES_MIN = 1 << 16;

@@ -2,7 +2,7 @@
 // it is complete and on the disk, so a file of the wanted name is always a whole snapshot.
 
 import { realpath, rename, stat } from "node:fs/promises";
-import { type DiskFile, errorCode, errorText, systemErrorText } from "#base";
+import { type DiskFile, errorCode, errorText } from "#base";
 import { type Client, EtcdError } from "#client";
 import { allOrNothing, hasTrailer, NodeDisk, readBack, writeLong } from "#storage";
 import { type Command, ExitCode, ExitError } from "../../command/command.js";
@@ -51,7 +51,7 @@ async function save(context: Context): Promise<undefined> {
   } catch (error) {
     if (error instanceof EtcdError) throw interrupted(error.text);
     if (errorCode(error) !== undefined)
-      throw interrupted(`could not open ${part} (${systemErrorText(error) ?? errorText(error)})`);
+      throw interrupted(`could not open ${part} (${errorText(error, part)})`);
     throw error;
   }
 }
