@@ -1,5 +1,5 @@
-# Alerts on one etcd cluster, scraped as the job "etcd". Written from src/diagnosis: `etcdctl doctor` and the console show the
-# same findings under the same names. docs/operating.md says more about each.
+# Alerts on one etcd cluster, scraped as the job "etcd". This file is generated from src/diagnosis.
+# `etcdctl doctor` and the console report the same faults under the same names; docs/operating.md explains each.
 groups:
   - name: etcd
     rules:
@@ -9,9 +9,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'a majority of the members does not answer: {{ range $i, $one := query `up{job="etcd"} == 0` }}{{ if $i }}, {{ end }}{{ $one.Labels.instance }}{{ end }}'
-          risk: every write and every linearizable read is refused
-          remedy: 'start them again. Only if they are lost for good, continue with {{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, whose raft index {{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }} is the highest: copy its data directory, then start it once with --force-new-cluster'
+          summary: 'the cluster has lost quorum, because these members do not respond: {{ range $i, $one := query `up{job="etcd"} == 0` }}{{ if $i }}, {{ end }}{{ $one.Labels.instance }}{{ end }}'
+          risk: all writes and linearizable reads fail
+          remedy: 'restart the members that are down. Only if they are permanently lost, recover from {{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, which has the highest Raft index ({{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }}): copy its data directory, then start it once with --force-new-cluster'
           guide: docs/operating.md#continue-with-a-survivor
       - alert: EtcdNoLeader
         expr: |-
@@ -21,9 +21,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: the members run, but have no leader
-          risk: every write is refused
-          remedy: open the network between the members, at the ports of their --listen-peer-urls
+          summary: the members are running, but cannot elect a leader
+          risk: all writes and linearizable reads fail
+          remedy: restore network connectivity between the members, on the ports of their --listen-peer-urls
           guide: docs/operating.md#members-that-miss-each-other
       - alert: EtcdMemberDown
         expr: |-
@@ -37,10 +37,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}it does not answer"
-          risk: the cluster bears fewer losses than it should
-          remedy: start it again. Only if its disk is lost, remove it with this command, and add it again with an empty data directory
-          command: etcdctl member remove {{ or $labels.server_id `ID` }}
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member is down"
+          risk: the cluster tolerates one failure less; with three members, the next failure loses quorum
+          remedy: restart the member, and check that it is healthy. Only if its disk is lost, remove it (etcdctl member remove {{ or $labels.server_id `ID` }}) and add it again with an empty data directory
+          command: etcdctl endpoint health --cluster
           guide: docs/operating.md#replace-a-member
       - alert: EtcdMemberUnreachable
         expr: |-
@@ -50,9 +50,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}it runs, and the other members hear it, but it does not answer clients"
-          risk: clients of this member fail or go to the others
-          remedy: look at the address and the firewall between here and its client URL
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member is connected to its peers, but does not respond to clients"
+          risk: its clients fail, or fail over to other members
+          remedy: check its client URL, and any firewall between this machine and that address
           guide: docs/operating.md#members-that-miss-each-other
       - alert: EtcdMemberCutOff
         expr: etcd_server_has_leader{job="etcd"} == 0 and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
@@ -60,9 +60,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}it runs, but is cut off from the others and has no leader; it misses {{ range $i, $one := query (printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance) }}{{ if $i }}, {{ end }}{{ $one.Labels.Remote }}{{ end }}'
-          risk: its clients get no answer to writes and linearizable reads, and old data from others
-          remedy: open the network between it and these members, at the ports of their peer URLs
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member is running, but has no leader: it is partitioned from {{ range $i, $one := query (printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance) }}{{ if $i }}, {{ end }}{{ $one.Labels.Remote }}{{ end }}'
+          risk: its clients' writes and linearizable reads time out, and their serializable reads return stale data
+          remedy: restore network connectivity between these members, on the ports of their peer URLs
           command: etcdctl member list
           guide: docs/operating.md#members-that-miss-each-other
       - alert: EtcdPeersMissing
@@ -73,9 +73,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}it does not hear {{ $labels.Remote }}, although both run"
-          risk: one more fault may stop the writes
-          remedy: open the network between the two, at the ports of their peer URLs
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member has no connection to {{ $labels.Remote }}, although both sides are running"
+          risk: one more failure may stop all writes
+          remedy: restore network connectivity between these members, on the ports of their peer URLs
           command: etcdctl member list
           guide: docs/operating.md#members-that-miss-each-other
       - alert: EtcdMemberUnstarted
@@ -87,10 +87,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}it was added and has never started"
-          risk: it counts for the majority without helping to reach it
-          remedy: start it with --initial-cluster-state=existing, or remove it with this command
-          command: etcdctl member remove {{ $labels.server_id }}
+          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the member was added, but has never started"
+          risk: it raises the size of the quorum without contributing a vote
+          remedy: start it with --initial-cluster-state=existing. If it was added by mistake, remove it (etcdctl member remove {{ $labels.server_id }})
+          command: etcdctl member list
           guide: docs/operating.md#replace-a-member
       - alert: EtcdCertificateExpired
         expr: last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) < time()
@@ -98,9 +98,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the {{ $labels.kind }} of its {{ $labels.side }} side has expired"
-          risk: new connections that need it are refused
-          remedy: write a new {{ $labels.kind }} over the file of --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file; the member reads it without a restart
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its {{ $labels.side }} {{ if eq $labels.kind "authority" }}CA {{ end }}certificate has expired'
+          risk: new TLS connections that depend on it are rejected
+          remedy: overwrite the file given to --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file with a new {{ if eq $labels.kind "authority" }}CA {{ end }}certificate; the member reloads it without a restart
           guide: docs/operating.md#certificates-that-end
       - alert: EtcdCertificateEnds
         expr: last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) - time() > 0 * 86400 < 7 * 86400
@@ -108,9 +108,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the {{ $labels.kind }} of its {{ $labels.side }} side ends in {{ $value | humanizeDuration }}"
-          risk: connections that need it are refused from then on
-          remedy: write a new {{ $labels.kind }} over the file of --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file; the member reads it without a restart
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its {{ $labels.side }} {{ if eq $labels.kind "authority" }}CA {{ end }}certificate expires in {{ $value | humanizeDuration }}'
+          risk: after that, new TLS connections that depend on it are rejected
+          remedy: overwrite the file given to --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file with a new {{ if eq $labels.kind "authority" }}CA {{ end }}certificate; the member reloads it without a restart
           guide: docs/operating.md#certificates-that-end
       - alert: EtcdCertificateEnds
         expr: last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) - time() > 7 * 86400 < 30 * 86400
@@ -118,9 +118,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the {{ $labels.kind }} of its {{ $labels.side }} side ends in {{ $value | humanizeDuration }}"
-          risk: connections that need it are refused from then on
-          remedy: write a new {{ $labels.kind }} over the file of --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file; the member reads it without a restart
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its {{ $labels.side }} {{ if eq $labels.kind "authority" }}CA {{ end }}certificate expires in {{ $value | humanizeDuration }}'
+          risk: after that, new TLS connections that depend on it are rejected
+          remedy: overwrite the file given to --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file with a new {{ if eq $labels.kind "authority" }}CA {{ end }}certificate; the member reloads it without a restart
           guide: docs/operating.md#certificates-that-end
       - alert: EtcdDiskFull
         expr: (etcd_disk_full{job="etcd"} == 1) and on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)
@@ -129,8 +129,8 @@ groups:
           severity: critical
         annotations:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is full"
-          risk: the whole cluster refuses writes
-          remedy: make room on this disk, at least 128 MB; the alarm ends by itself
+          risk: the whole cluster rejects writes
+          remedy: free at least 128 MB on that disk; the alarm then clears automatically
           guide: docs/operating.md#a-full-disk
       - alert: EtcdNoSpace
         expr: |-
@@ -141,9 +141,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}its database has used up the quota"
-          risk: the whole cluster refuses writes
-          remedy: free the space of old revisions. If that is not enough, delete keys first, or start all members with a larger --quota-backend-bytes
+          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}its database has exceeded the space quota"
+          risk: the whole cluster rejects writes with 'database space exceeded'
+          remedy: compact old revisions and defragment. If that does not free enough space, delete keys first, or restart all members with a larger --quota-backend-bytes
           command: etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }}; etcdctl defrag --cluster; etcdctl alarm disarm
           guide: docs/operating.md#compaction-and-space
       - alert: EtcdAlarmLeft
@@ -154,9 +154,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the alarm NOSPACE is still on, although there is room"
-          risk: the whole cluster refuses writes
-          remedy: end the alarm
+          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the NOSPACE alarm is still active, although there is enough free space"
+          risk: the whole cluster rejects writes
+          remedy: disarm the alarm
           command: etcdctl alarm disarm
           guide: docs/operating.md#compaction-and-space
       - alert: EtcdCorrupt
@@ -165,10 +165,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}its data differs from that of the others, and the alarm CORRUPT is on"
-          risk: the whole cluster refuses reads and writes
-          remedy: "find the member that differs, and replace it; keep its data directory for a report. Then end the alarm: etcdctl alarm disarm"
-          command: etcdctl {{ if eq $labels.server_id "0" }}endpoint hashkv --cluster{{ else }}member remove {{ $labels.server_id }}{{ end }}
+          summary: "{{ with $labels.server_id }}{{ . }}: {{ end }}the CORRUPT alarm is active, because the members' data differs"
+          risk: the whole cluster rejects reads and writes
+          remedy: compare the hashes to confirm which member differs. Keep its data directory for a bug report, remove it (etcdctl member remove {{ if eq $labels.server_id "0" }}ID{{ else }}{{ $labels.server_id }}{{ end }}) and add it again. Then run etcdctl alarm disarm
+          command: etcdctl endpoint hashkv --cluster
           guide: docs/operating.md#members-with-different-data
       - alert: EtcdQuotaNearlyUsed
         expr: |-
@@ -178,9 +178,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its database has {{ $value | printf "%.0f" }} % of the quota'
-          risk: at the quota the whole cluster refuses writes
-          remedy: free the space of old revisions. If that is not enough, delete keys first, or start all members with a larger --quota-backend-bytes
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its database uses {{ $value | printf "%.0f" }} % of the space quota'
+          risk: when it reaches the quota, the whole cluster rejects writes
+          remedy: compact old revisions and defragment. If that does not free enough space, delete keys first, or restart all members with a larger --quota-backend-bytes
           command: etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }}; etcdctl defrag --cluster
           guide: docs/operating.md#compaction-and-space
       - alert: EtcdFreeSpace
@@ -191,9 +191,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | humanize }}B of its database file hold no data"
-          risk: the file counts as a whole for the quota
-          remedy: make the file smaller
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | humanize }}B of its database file is unused"
+          risk: unused space in the file still counts toward the quota
+          remedy: defragment the database to shrink the file
           command: etcdctl --endpoints={{ $labels.instance }} defrag
           guide: docs/operating.md#compaction-and-space
       - alert: EtcdNeverCompacted
@@ -207,7 +207,7 @@ groups:
         annotations:
           summary: '{{ $value | printf "%.0f" }} revisions have not been compacted'
           risk: the database grows with every write
-          remedy: compact now, and start the members with --auto-compaction-retention=1h
+          remedy: compact now, and restart the members with --auto-compaction-retention=1h
           command: etcdctl compaction {{ with query `max(etcd_debugging_mvcc_current_revision{job="etcd"})` }}{{ . | first | value | printf "%.0f" }}{{ end }}
           guide: docs/operating.md#compaction-and-space
       - alert: EtcdQuotasDiffer
@@ -216,8 +216,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'the members have different quotas: {{ range $i, $one := query `count_values("quota", etcd_server_quota_backend_bytes{job="etcd"})` }}{{ if $i }}, {{ end }}{{ $one.Labels.quota }}{{ end }}'
-          risk: the smallest one stops the writes of the whole cluster
+          summary: 'the members have different space quotas: {{ range $i, $one := query `count_values("quota", etcd_server_quota_backend_bytes{job="etcd"})` }}{{ if $i }}, {{ end }}{{ $one.Labels.quota }}{{ end }}'
+          risk: the whole cluster rejects writes as soon as the smallest quota is exceeded
           remedy: start every member with the same --quota-backend-bytes
           guide: docs/operating.md#compaction-and-space
       - alert: EtcdMemberLags
@@ -229,9 +229,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}it is {{ $value | printf "%.0f" }} log entries behind'
-          risk: its clients read old data, and it cannot take the place of another member
-          remedy: look at its disk, its processor and its network
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member is {{ $value | printf "%.0f" }} Raft log entries behind'
+          risk: its serializable reads are stale, and it cannot stand in for a member that fails
+          remedy: check its disk, CPU and network
           command: etcdctl top
           guide: docs/operating.md#slow-members
       - alert: EtcdSlowLog
@@ -240,9 +240,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}a sync of its log takes {{ $value | humanizeDuration }}"
-          risk: writes are slow, and a slow leader loses its leadership
-          remedy: "give the log a disk of its own: --wal-dir"
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is slow: a WAL fsync takes {{ $value | humanizeDuration }}"
+          risk: writes are slow whenever the quorum needs this member
+          remedy: find what else uses that disk, or move the WAL to a dedicated disk with --wal-dir
           guide: docs/operating.md#slow-members
       - alert: EtcdSlowDatabase
         expr: round(rate(etcd_disk_backend_commit_duration_seconds_sum{job="etcd"}[5m]) / rate(etcd_disk_backend_commit_duration_seconds_count{job="etcd"}[5m]), 0.01) > 0.5
@@ -250,9 +250,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}a commit of its database takes {{ $value | humanizeDuration }}"
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is slow: a database commit takes {{ $value | humanizeDuration }}"
           risk: the member may fall behind
-          remedy: give the member a disk of its own
+          remedy: find what else uses that disk, or move the data directory to a dedicated disk
           guide: docs/operating.md#slow-members
       - alert: EtcdSlowLink
         expr: |-
@@ -264,9 +264,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}a round trip between {{ if $labels.To }}it and {{ $labels.To }}{{ else if $labels.instance }}it and every other member{{ else }}the members{{ end }} takes {{ $value | humanizeDuration }}"
-          risk: writes are slow, and members may lose their leader
-          remedy: mend the network, or start all members with a larger --heartbeat-interval and --election-timeout
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the round-trip time between {{ if $labels.To }}this member and {{ $labels.To }}{{ else if $labels.instance }}this member and every other member{{ else }}the members{{ end }} is {{ $value | humanizeDuration }}"
+          risk: writes are slow, and late heartbeats may trigger leader elections
+          remedy: fix the network, or restart all members with a larger --heartbeat-interval and --election-timeout
           guide: docs/operating.md#slow-members
       - alert: EtcdClock
         expr: abs(etcd_clock_timestamp_seconds{job="etcd"} - timestamp(etcd_clock_timestamp_seconds{job="etcd"})) > 3
@@ -274,9 +274,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its clock is {{ $value | humanizeDuration }} off the others"
-          risk: certificates and tokens are judged by it, and logs cannot be compared
-          remedy: let a time service set the clock of its machine
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its clock is {{ $value | humanizeDuration }} away from the clock of Prometheus"
+          risk: it misjudges when certificates and tokens expire, and its log timestamps are misleading
+          remedy: enable NTP on its machine
           command: timedatectl set-ntp true
           guide: docs/operating.md#clocks
       - alert: EtcdNoBackup
@@ -290,9 +290,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: there is no backup yet; the members have tried for {{ $value | humanizeDuration }}
-          risk: what is lost with the cluster cannot be restored
-          remedy: save one now, and mend what the members log as 'failed to save a backup'
+          summary: no backup has succeeded yet; the members have been trying for {{ $value | humanizeDuration }}
+          risk: if the cluster is lost, its data cannot be restored
+          remedy: save a snapshot now, then fix the error that the members log as 'failed to save a backup'
           command: etcdctl --endpoints={{ with query `up{job="etcd"} == 1` }}{{ . | first | label "instance" }}{{ end }} snapshot save backup.db
           guide: docs/operating.md#backups
       - alert: EtcdBackupOld
@@ -305,8 +305,8 @@ groups:
           severity: critical
         annotations:
           summary: the newest backup is {{ $value | humanizeDuration }} old
-          risk: what was written since then cannot be restored when the cluster is lost
-          remedy: save one now, and mend what the members log as 'failed to save a backup'
+          risk: if the cluster is lost, writes since that backup cannot be restored
+          remedy: save a snapshot now, then fix the error that the members log as 'failed to save a backup'
           command: etcdctl --endpoints={{ with query `up{job="etcd"} == 1` }}{{ . | first | label "instance" }}{{ end }} snapshot save backup.db
           guide: docs/operating.md#backups
       - alert: EtcdVersionsDiffer
@@ -317,9 +317,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'an upgrade is half finished: {{ range $i, $one := query `count by (server_version) (etcd_server_version{job="etcd"})` }}{{ if $i }}, {{ end }}{{ $one.Labels.server_version }}{{ end }}; {{ range $i, $one := query `count by (build) (etcd_build_info{job="etcd"})` }}{{ if $i }}, {{ end }}{{ $one.Labels.build }}{{ end }}'
-          risk: the cluster works as its oldest member does
-          remedy: install the same version on the other members, one after the other
+          summary: 'a rolling upgrade is unfinished: {{ range $i, $one := query `count by (server_version) (etcd_server_version{job="etcd"})` }}{{ if $i }}, {{ end }}{{ $one.Labels.server_version }}{{ end }}; {{ range $i, $one := query `count by (build) (etcd_build_info{job="etcd"})` }}{{ if $i }}, {{ end }}{{ $one.Labels.build }}{{ end }}'
+          risk: the cluster offers only the features of its oldest member
+          remedy: upgrade the remaining members, one at a time
           guide: docs/operating.md#upgrades
       - alert: EtcdDowngradeUnfinished
         expr: |-
@@ -330,9 +330,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: a downgrade to {{ with query `etcd_cluster_version{job="etcd"}` }}{{ . | first | label "cluster_version" }}{{ end }} was enabled and not finished
-          risk: the cluster works as the older release does, and upgrades are refused
-          remedy: install the older release on all members, or give it up
+          summary: a downgrade to {{ with query `etcd_cluster_version{job="etcd"}` }}{{ . | first | label "cluster_version" }}{{ end }} was enabled, but not finished
+          risk: the cluster offers only the features of the older release, and rejects upgrades
+          remedy: install the older release on all members, or cancel the downgrade
           command: etcdctl downgrade cancel
           guide: docs/operating.md#from-etcd-and-back
       - alert: EtcdEvenSize
@@ -346,7 +346,7 @@ groups:
           severity: warning
         annotations:
           summary: the cluster has {{ $value | printf "%.0f" }} voting members, an even number
-          risk: it bears no more losses than with one member less
+          risk: it tolerates no more failures than a cluster with one member fewer
           remedy: add or remove one member
           command: etcdctl member list
           guide: docs/operating.md#a-cluster-of-three
@@ -358,9 +358,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}it is a learner that has all data"
-          risk: it has no vote, so it helps in no loss of another member
-          remedy: give it a vote
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member has caught up, but is still a learner"
+          risk: a learner does not vote, so it adds no fault tolerance
+          remedy: promote it to a voting member
           command: etcdctl member promote {{ $labels.server_id }}
           guide: docs/operating.md#replace-a-member
       - alert: EtcdFileDescriptors
@@ -369,9 +369,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}it has used {{ $value | printf "%.0f" }} % of its file descriptors'
-          risk: without any left it refuses connections
-          remedy: raise LimitNOFILE in its unit, or find the client that never closes its connections
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member uses {{ $value | printf "%.0f" }} % of its file descriptor limit'
+          risk: at the limit it rejects new connections
+          remedy: raise LimitNOFILE in its systemd unit, or find the client that leaks connections
           guide: docs/operating.md#slow-members
       - alert: EtcdProposalsPending
         expr: etcd_server_proposals_pending{job="etcd"} > 1000 and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
@@ -379,9 +379,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | printf "%.0f" }} writes wait for their result'
-          risk: clients run into their timeouts
-          remedy: look for a slow disk, and for the client that writes
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | printf "%.0f" }} writes are waiting to be committed and applied'
+          risk: client requests time out
+          remedy: check for a slow disk, and for a client that writes too much
           command: etcdctl top
           guide: docs/operating.md#slow-members
       - alert: EtcdLeaderChanges
@@ -390,9 +390,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}it saw {{ $value | printf "%.0f" }} changes of the leader in 15 minutes'
-          risk: writes wait during each election
-          remedy: look for a busy disk or processor, and a slow network
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member saw {{ $value | printf "%.0f" }} leader changes in 15 minutes'
+          risk: writes stall during each election
+          remedy: check for an overloaded disk or CPU, and for network latency
           command: etcdctl top
           guide: docs/operating.md#slow-members
       - alert: EtcdProposalsFail
@@ -401,9 +401,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | printf "%.0f" }} writes through it failed in 15 minutes'
-          risk: clients have to repeat them
-          remedy: look for changes of the leader
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | printf "%.0f" }} writes through this member failed in 15 minutes'
+          risk: clients have to retry them
+          remedy: check for leader changes
           command: etcdctl doctor
           guide: docs/operating.md#slow-members
       - alert: EtcdCallsFail
@@ -414,8 +414,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | printf "%.0f" }} % of the calls of {{ $labels.grpc_service }}/{{ $labels.grpc_method }} fail'
-          risk: clients have to repeat them
-          remedy: look at the member's log, and at what else is wrong
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | printf "%.0f" }} % of its {{ $labels.grpc_service }}/{{ $labels.grpc_method }} requests fail'
+          risk: clients have to retry them
+          remedy: read the member's log, and check for other faults
           command: etcdctl doctor
           guide: docs/operating.md#slow-members

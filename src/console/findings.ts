@@ -25,7 +25,7 @@ export function findingsNow(listed: readonly Listed[] | undefined): Finding[] {
   if (answers.length === 0) return [];
   const members = listed === undefined ? unlistedMembers(answers) : listedMembers(listed, answers);
   const nowMs = Date.now();
-  return patience.judge(diagnose({ nowMs, members }), nowMs).lasting;
+  return patience.judge(diagnose({ nowMs, members }), nowMs).confirmed;
 }
 
 /** A list that is drawn anew only when something else is found: a button must not go while it is clicked. */

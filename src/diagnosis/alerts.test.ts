@@ -1,4 +1,5 @@
-// contrib/prometheus/alerts.yml is written from the table of causes: `npx vitest run src/diagnosis -u`. test/diagnosis evaluates it.
+// Generates contrib/prometheus/alerts.yml from the table of alerts (`npx vitest run src/diagnosis -u`). The
+// tests in test/diagnosis evaluate that file with Prometheus.
 
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -9,16 +10,16 @@ import { CAUSES } from "./causes.js";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 const RULES = resolve(ROOT, "contrib/prometheus/alerts.yml");
-const HEAD = `# Alerts on one etcd cluster, scraped as the job "etcd". Written from src/diagnosis: \`etcdctl doctor\` and the console show the
-# same findings under the same names. docs/operating.md says more about each.
+const HEAD = `# Alerts on one etcd cluster, scraped as the job "etcd". This file is generated from src/diagnosis.
+# \`etcdctl doctor\` and the console report the same faults under the same names; docs/operating.md explains each.
 `;
 
-test("the file of alerts is that of the causes", async () => {
+test("the rule file matches the table of alerts", async () => {
   const rules = { groups: [{ name: "etcd", rules: ALERTS }] };
   await expect(HEAD + stringify(rules, { lineWidth: 0 })).toMatchFileSnapshot(RULES);
 });
 
-test("a cause without an alert is one that members cannot tell in a metric", () => {
+test("only faults that no metric reveals have no alert", () => {
   const alerts = new Set(ALERTS.map(({ alert }) => alert as string));
   expect(Object.keys(CAUSES).filter((name) => !alerts.has(name))).toEqual([
     "EtcdDataDiffers",
@@ -27,7 +28,7 @@ test("a cause without an alert is one that members cannot tell in a metric", () 
   ]);
 });
 
-test("each section that a finding names is in the guide", () => {
+test("every section that a finding links to exists in the guide", () => {
   const guide = readFileSync(resolve(ROOT, "docs/operating.md"), "utf8");
   const sections = Object.values(CAUSES).map(({ section }) => section);
   expect(sections.filter((section) => !guide.includes(`\n## ${section}\n`))).toEqual([]);

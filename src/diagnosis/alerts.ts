@@ -1,10 +1,12 @@
-// The same causes as rules of Prometheus, for members that are scraped as the job "etcd". `alerts.test.ts` writes contrib/prometheus/alerts.yml
-// from this table. An expression leaves out what follows from another cause, as `findings.ts` does; gaps in the texts are templates.
+// The faults of `causes.ts` as Prometheus alerting rules, for members that are scraped as the job "etcd".
+// `alerts.test.ts` generates contrib/prometheus/alerts.yml from this table. Like `findings.ts`, each
+// expression excludes the cases that another alert explains. The parameters of the texts are Prometheus
+// templates.
 
-import { CAUSES, type CauseName, type GapsOf, type Said, type Severity } from "./causes.js";
+import { CAUSES, type CauseName, type ParamsOf, type Severity, textsOf } from "./causes.js";
 import { guideOf, NEED_LEADER } from "./findings.js";
 
-/** A rule, as Prometheus reads it. */
+/** An alerting rule in the format of a Prometheus rule file. */
 export interface Alert {
   readonly alert: CauseName;
   readonly expr: string;
@@ -13,31 +15,29 @@ export interface Alert {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** Labels that say whose fault it is: `instance`, or `server_id` where the member itself may be down. */
+/** The label that identifies the affected member: `instance`, or `server_id` if the member may be down. */
 type Subject = "instance" | "server_id" | "";
 
 function alert<Name extends CauseName>(
   name: Name,
   subject: Subject,
-  lasting: string,
+  holdFor: string,
   expr: string,
-  gaps: GapsOf<Name>,
+  params: ParamsOf<Name>,
   severity: Severity = CAUSES[name].severity,
 ): Alert {
-  const { say, section } = CAUSES[name];
-  // `gaps` has the type that this cause asks for.
-  const { cause, risk, remedy, command = "" } = (say as (gaps: GapsOf<Name>) => Said)(gaps);
+  const { cause, risk, remedy, command = "" } = textsOf(name, params);
   return {
     alert: name,
     expr: `${expr.replace(/\n\s+/g, "\n")}${NEED_LEADER.includes(name) ? `\nand on (job) ${HAS_LEADER}` : ""}`,
-    for: lasting,
+    for: holdFor,
     labels: { severity },
     annotations: {
       summary: `${subject === "" ? "" : `{{ with $labels.${subject} }}{{ . }}: {{ end }}`}${cause}`,
       risk,
       remedy,
       ...(command === "" ? {} : { command }),
-      guide: guideOf(section),
+      guide: guideOf(CAUSES[name].section),
     },
   };
 }
@@ -46,7 +46,7 @@ const ETCD = '{job="etcd"}';
 const WHOLE = '{{ $value | printf "%.0f" }}';
 const PERCENT = `${WHOLE} %`;
 const TIME = "{{ $value | humanizeDuration }}";
-/** The result of a query in the text. */
+/** A template that prints the first result of a query. */
 const first = (query: string, print: string): string =>
   `{{ with query \`${query}\` }}{{ . | first | ${print} }}{{ end }}`;
 const list = (query: string, label: string): string =>
@@ -55,33 +55,35 @@ const REVISION = first(`max(etcd_debugging_mvcc_current_revision${ETCD})`, 'valu
 const ANY_ENDPOINT = first(`up${ETCD} == 1`, 'label "instance"');
 const LAST_INDEX = `topk(1, last_over_time(etcd_server_proposals_committed_total${ETCD}[1d]))`;
 
-/** The ids that instances had last, also when they are down, if these are still members. */
+/** The last known id of each instance, even one that is down, as long as that id is still a member. */
 const IDS = `(last_over_time(etcd_server_id${ETCD}[1d]) and on (job, server_id)
   label_replace(etcd_network_known_peers${ETCD}, "server_id", "$1", "Remote", "(.*)"))`;
 const DOWN = `(up${ETCD} == 0)`;
-/** Links between members name the far end in the label Remote. */
+/** Metrics of peer connections identify the far end by the label Remote. */
 const asRemote = (series: string): string => `label_replace(${series}, "Remote", "$1", "server_id", "(.*)")`;
-const HEARD = `(max by (job, Remote) (etcd_network_active_peers${ETCD}) == 1)`;
+const CONNECTED = `(max by (job, Remote) (etcd_network_active_peers${ETCD}) == 1)`;
 const HAS_LEADER = `(max by (job) (etcd_server_has_leader${ETCD}) == 1)`;
 const EXPIRY = `last_over_time(etcd_certificate_expiry_timestamp_seconds${ETCD}[1d])`;
-/** Members whose certificate or authority for the others has expired. */
-const REFUSED_BY_PEERS = `count by (job) (count by (job, instance) (etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time()))`;
+/** The number of members whose peer certificate or peer CA has expired. */
+const REJECTED_BY_PEERS = `count by (job) (count by (job, instance) (etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time()))`;
 const NO_QUORUM = `(sum by (job) (up${ETCD}) <= count by (job) (up${ETCD}) / 2 unless on (job) ${HAS_LEADER})`;
-const UNREACHABLE = `(${asRemote(`(${IDS} and on (job, instance) ${DOWN})`)} and on (job, Remote) ${HEARD})`;
-const LED = asRemote(`(etcd_server_id${ETCD} and on (job, instance) (etcd_server_has_leader${ETCD} == 1))`);
+const UNREACHABLE = `(${asRemote(`(${IDS} and on (job, instance) ${DOWN})`)} and on (job, Remote) ${CONNECTED})`;
+const WITH_LEADER = asRemote(
+  `(etcd_server_id${ETCD} and on (job, instance) (etcd_server_has_leader${ETCD} == 1))`,
+);
 const UNSTARTED = `(max by (job, Remote) (etcd_network_known_peers${ETCD})
-  unless on (job, Remote) ${HEARD} unless on (job, Remote) ${asRemote(IDS)})`;
+  unless on (job, Remote) ${CONNECTED} unless on (job, Remote) ${asRemote(IDS)})`;
 const NO_SPACE = `(max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)`;
 const FULL = `(etcd_disk_full${ETCD} == 1)`;
 const withId = (series: string): string =>
   `${series} * on (job, instance) group_left (server_id) etcd_server_id${ETCD}`;
 const VOTERS = `(count by (job) (count by (job, Remote) (etcd_network_known_peers${ETCD})) - sum by (job) (etcd_server_is_learner${ETCD}))`;
 const QUOTA_SHARE = `100 * etcd_mvcc_db_total_size_in_bytes${ETCD} / (etcd_server_quota_backend_bytes${ETCD} > 0)`;
-/** Seconds that what a histogram counts has taken on average. */
-const lately = (histogram: string): string =>
+/** The average of a histogram's observations over the last five minutes, in seconds. */
+const averageOf = (histogram: string): string =>
   `round(rate(${histogram}_sum${ETCD}[5m]) / rate(${histogram}_count${ETCD}[5m]), 0.01)`;
-const ROUND_TRIP = lately("etcd_network_peer_round_trip_time_seconds");
-/** All links of the cluster, all of a member, or one between two others, as in `links.ts`. */
+const ROUND_TRIP = averageOf("etcd_network_peer_round_trip_time_seconds");
+/** Slow links are grouped as in `links.ts`: all in the cluster, all of one member, or a single link. */
 const SLOW_AROUND = `(min by (job, instance) (${ROUND_TRIP}) > 0.15)`;
 const SLOW_LINK = `min by (job) (${ROUND_TRIP}) > 0.15
   or on (job) (${SLOW_AROUND}
@@ -94,10 +96,10 @@ const calls = (codes: string): string =>
 
 const CERTIFICATE = {
   side: "{{ $labels.side }}",
-  kind: "{{ $labels.kind }}",
+  kind: '{{ if eq $labels.kind "authority" }}CA {{ end }}certificate',
   flag: '--{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file',
 };
-const certificateEnds = (fromDays: number, toDays: number, severity: Severity): Alert =>
+const certificateExpires = (fromDays: number, toDays: number, severity: Severity): Alert =>
   alert(
     "EtcdCertificateEnds",
     "instance",
@@ -118,7 +120,7 @@ export const ALERTS: readonly Alert[] = [
     "",
     "1m",
     `max by (job) (etcd_server_has_leader${ETCD}) == 0 unless on (job) ${NO_QUORUM}
-    unless on (job) (${REFUSED_BY_PEERS} >= count by (job) (up${ETCD}) / 2)`,
+    unless on (job) (${REJECTED_BY_PEERS} >= count by (job) (up${ETCD}) / 2)`,
     { detail: "" },
   ),
   alert(
@@ -152,7 +154,7 @@ export const ALERTS: readonly Alert[] = [
     "EtcdPeersMissing",
     "instance",
     "3m",
-    `etcd_network_active_peers${ETCD} == 0 and on (job, Remote) ${LED}
+    `etcd_network_active_peers${ETCD} == 0 and on (job, Remote) ${WITH_LEADER}
     and on (job, instance) (etcd_server_has_leader${ETCD} == 1)`,
     { missed: "{{ $labels.Remote }}" },
   ),
@@ -164,8 +166,8 @@ export const ALERTS: readonly Alert[] = [
     { id: "{{ $labels.server_id }}" },
   ),
   alert("EtcdCertificateExpired", "instance", "1m", `${EXPIRY} < time()`, CERTIFICATE),
-  certificateEnds(0, 7, "critical"),
-  certificateEnds(7, 30, "warning"),
+  certificateExpires(0, 7, "critical"),
+  certificateExpires(7, 30, "warning"),
   alert("EtcdDiskFull", "instance", "0s", `${FULL} and on (job) ${NO_SPACE}`, {}),
   alert(
     "EtcdNoSpace",
@@ -180,17 +182,14 @@ export const ALERTS: readonly Alert[] = [
     "server_id",
     "5m",
     `${NO_SPACE} unless on (job, server_id) (${withId(FULL)}) and on (job, server_id) (${withId(`(${QUOTA_SHARE} < 80)`)})`,
-    { alarm: "NOSPACE", why: "there is room" },
+    { alarm: "NOSPACE", why: "there is enough free space" },
   ),
   alert(
     "EtcdCorrupt",
     "server_id",
     "0s",
     'max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="CORRUPT"}) == 1',
-    {
-      command:
-        'etcdctl {{ if eq $labels.server_id "0" }}endpoint hashkv --cluster{{ else }}member remove {{ $labels.server_id }}{{ end }}',
-    },
+    { id: '{{ if eq $labels.server_id "0" }}ID{{ else }}{{ $labels.server_id }}{{ end }}' },
   ),
   alert("EtcdQuotaNearlyUsed", "instance", "10m", `${QUOTA_SHARE} > 80 unless on (job) ${NO_SPACE}`, {
     share: PERCENT,
@@ -228,18 +227,18 @@ export const ALERTS: readonly Alert[] = [
     unless on (job, instance) (etcd_server_has_leader${ETCD} == 0)`,
     { behind: WHOLE },
   ),
-  alert("EtcdSlowLog", "instance", "10m", `${lately("etcd_disk_wal_fsync_duration_seconds")} > 0.1`, {
+  alert("EtcdSlowLog", "instance", "10m", `${averageOf("etcd_disk_wal_fsync_duration_seconds")} > 0.1`, {
     time: TIME,
   }),
   alert(
     "EtcdSlowDatabase",
     "instance",
     "10m",
-    `${lately("etcd_disk_backend_commit_duration_seconds")} > 0.5`,
+    `${averageOf("etcd_disk_backend_commit_duration_seconds")} > 0.5`,
     { time: TIME },
   ),
   alert("EtcdSlowLink", "instance", "10m", SLOW_LINK, {
-    ends: "{{ if $labels.To }}it and {{ $labels.To }}{{ else if $labels.instance }}it and every other member{{ else }}the members{{ end }}",
+    ends: "{{ if $labels.To }}this member and {{ $labels.To }}{{ else if $labels.instance }}this member and every other member{{ else }}the members{{ end }}",
     time: TIME,
   }),
   alert(
@@ -247,7 +246,7 @@ export const ALERTS: readonly Alert[] = [
     "instance",
     "5m",
     `abs(etcd_clock_timestamp_seconds${ETCD} - timestamp(etcd_clock_timestamp_seconds${ETCD})) > 3`,
-    { difference: `${TIME} off the others` },
+    { difference: `${TIME} away from the clock of Prometheus` },
   ),
   alert(
     "EtcdNoBackup",

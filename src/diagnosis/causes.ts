@@ -1,295 +1,325 @@
-// What is said about each fault: by `etcdctl doctor`, by the console and by the alerts. A cause has the name of its alert in all three. Its
-// texts have gaps, which `rules.ts` fills with what is known of the cluster, and `alerts.ts` with templates of Prometheus.
+// The catalogue of faults, with the texts that `etcdctl doctor`, the console and the Prometheus alerts show
+// for each. All three identify a fault by the name of its alert. The texts take parameters: the rules
+// (`rules.ts`) pass values from the cluster, and the alerts (`alerts.ts`) pass Prometheus templates.
+//
+// Every text is a sentence without its initial capital and final period, because it may follow a member's
+// name.
 
 export type Severity = "critical" | "warning";
 
-export interface Said {
-  /** Follows the name of the member, or stands alone for the whole cluster. */
+export interface Texts {
+  /** What is wrong. It follows the member's name, or stands alone if the whole cluster is affected. */
   readonly cause: string;
+  /** What the fault leads to. */
   readonly risk: string;
-  /** What to do. */
+  /** How to fix it. */
   readonly remedy: string;
-  /** What to type for it, as it is, with the ETCDCTL_ variables for this cluster. Absent if that depends on the machine. */
+  /**
+   * The first step of the remedy, ready to paste into a shell that has the cluster's ETCDCTL_ variables. It
+   * never removes a member or deletes a key: such steps belong in `remedy`, next to the condition for taking
+   * them.
+   */
   readonly command?: string;
 }
 
-export interface Cause<Gap extends string = string> {
-  /** Name of its group of findings, for programs that read `etcdctl doctor -w json`. */
+export interface Cause<Param extends string = string> {
+  /** The group that the finding belongs to, for scripts that read `etcdctl doctor -w json`. */
   readonly check: string;
-  /** Critical: writes are refused, or data is in danger. */
+  /** A fault is critical if requests fail or data is at risk. */
   readonly severity: Severity;
-  /** Heading in docs/operating.md. */
+  /** The heading in docs/operating.md that explains the fault. */
   readonly section: string;
-  readonly say: (gaps: Readonly<Record<Gap, string>>) => Said;
+  readonly texts: (params: Readonly<Record<Param, string>>) => Texts;
 }
 
-function cause<Gap extends string = never>(
+function cause<Param extends string = never>(
   check: string,
   severity: Severity,
   section: string,
-  say: (gaps: Readonly<Record<Gap, string>>) => Said,
-): Cause<Gap> {
-  return { check, severity, section, say };
+  texts: (params: Readonly<Record<Param, string>>) => Texts,
+): Cause<Param> {
+  return { check, severity, section, texts };
 }
 
-/** Each step is of use although one before has failed: somebody else has compacted, or a member is down. */
+/** Headings in docs/operating.md. */
+const SECTION = {
+  backups: "Backups",
+  certificates: "Certificates that end",
+  clocks: "Clocks",
+  compaction: "Compaction and space",
+  corruption: "Members with different data",
+  downgrades: "From etcd, and back",
+  fullDisk: "A full disk",
+  lostQuorum: "Continue with a survivor",
+  partitions: "Members that miss each other",
+  replacement: "Replace a member",
+  setup: "A cluster of three",
+  slowMembers: "Slow members",
+  upgrades: "Upgrades",
+} as const;
+
+/** The steps are joined with ";" because defragmenting helps even if another client has already compacted. */
 const compact = (revision: string): string => `etcdctl compaction ${revision}; etcdctl defrag --cluster`;
+
+const FREE_QUOTA =
+  "compact old revisions and defragment. If that does not free enough space, delete keys first, or restart all members with a larger --quota-backend-bytes";
+const FIX_BACKUPS =
+  "save a snapshot now, then fix the error that the members log as 'failed to save a backup'";
+const replaceFile = (kind: string, flag: string): string =>
+  `overwrite the file given to ${flag} with a new ${kind}; the member reloads it without a restart`;
 
 export const CAUSES = {
   EtcdNoQuorum: cause<"down" | "survivor" | "index">(
     "quorum",
     "critical",
-    "Continue with a survivor",
+    SECTION.lostQuorum,
     ({ down, survivor, index }) => ({
-      cause: `a majority of the members does not answer: ${down}`,
-      risk: "every write and every linearizable read is refused",
+      cause: `the cluster has lost quorum, because these members do not respond: ${down}`,
+      risk: "all writes and linearizable reads fail",
       remedy:
         survivor === ""
-          ? "start them again"
-          : `start them again. Only if they are lost for good, continue with ${survivor}, whose raft index ${index} is the highest: copy its data directory, then start it once with --force-new-cluster`,
+          ? "restart the members that are down"
+          : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): copy its data directory, then start it once with --force-new-cluster`,
     }),
   ),
-  EtcdNoLeader: cause<"detail">("leader", "critical", "Members that miss each other", ({ detail }) => ({
-    cause: `the members run, but have no leader${detail}`,
-    risk: "every write is refused",
-    remedy: "open the network between the members, at the ports of their --listen-peer-urls",
+  EtcdNoLeader: cause<"detail">("leader", "critical", SECTION.partitions, ({ detail }) => ({
+    cause: `the members are running, but cannot elect a leader${detail}`,
+    risk: "all writes and linearizable reads fail",
+    remedy: "restore network connectivity between the members, on the ports of their --listen-peer-urls",
   })),
-  EtcdMemberDown: cause<"id" | "reason">("member", "warning", "Replace a member", ({ id, reason }) => ({
-    cause: `it does not answer${reason}`,
-    risk: "the cluster bears fewer losses than it should",
-    remedy:
-      "start it again. Only if its disk is lost, remove it with this command, and add it again with an empty data directory",
-    command: `etcdctl member remove ${id}`,
+  EtcdMemberDown: cause<"id" | "reason">("member", "warning", SECTION.replacement, ({ id, reason }) => ({
+    cause: `the member is down${reason}`,
+    risk: "the cluster tolerates one failure less; with three members, the next failure loses quorum",
+    remedy: `restart the member, and check that it is healthy. Only if its disk is lost, remove it (etcdctl member remove ${id}) and add it again with an empty data directory`,
+    command: "etcdctl endpoint health --cluster",
   })),
-  EtcdMemberUnreachable: cause<"reason">(
-    "unreachable",
-    "warning",
-    "Members that miss each other",
-    ({ reason }) => ({
-      cause: `it runs, and the other members hear it, but it does not answer clients${reason}`,
-      risk: "clients of this member fail or go to the others",
-      remedy: "look at the address and the firewall between here and its client URL",
-    }),
-  ),
-  EtcdMemberCutOff: cause<"missed">("cut off", "critical", "Members that miss each other", ({ missed }) => ({
-    cause: `it runs, but is cut off from the others and has no leader; it misses ${missed}`,
-    risk: "its clients get no answer to writes and linearizable reads, and old data from others",
-    remedy: "open the network between it and these members, at the ports of their peer URLs",
+  EtcdMemberUnreachable: cause<"reason">("unreachable", "warning", SECTION.partitions, ({ reason }) => ({
+    cause: `the member is connected to its peers, but does not respond to clients${reason}`,
+    risk: "its clients fail, or fail over to other members",
+    remedy: "check its client URL, and any firewall between this machine and that address",
+  })),
+  EtcdMemberCutOff: cause<"missed">("cut off", "critical", SECTION.partitions, ({ missed }) => ({
+    cause: `the member is running, but has no leader: it is partitioned from ${missed}`,
+    risk: "its clients' writes and linearizable reads time out, and their serializable reads return stale data",
+    remedy: "restore network connectivity between these members, on the ports of their peer URLs",
     command: "etcdctl member list",
   })),
-  EtcdPeersMissing: cause<"missed">("link", "warning", "Members that miss each other", ({ missed }) => ({
-    cause: `it does not hear ${missed}, although both run`,
-    risk: "one more fault may stop the writes",
-    remedy: "open the network between the two, at the ports of their peer URLs",
+  EtcdPeersMissing: cause<"missed">("link", "warning", SECTION.partitions, ({ missed }) => ({
+    cause: `the member has no connection to ${missed}, although both sides are running`,
+    risk: "one more failure may stop all writes",
+    remedy: "restore network connectivity between these members, on the ports of their peer URLs",
     command: "etcdctl member list",
   })),
-  EtcdMemberUnstarted: cause<"id">("unstarted", "warning", "Replace a member", ({ id }) => ({
-    cause: "it was added and has never started",
-    risk: "it counts for the majority without helping to reach it",
-    remedy: "start it with --initial-cluster-state=existing, or remove it with this command",
-    command: `etcdctl member remove ${id}`,
+  EtcdMemberUnstarted: cause<"id">("unstarted", "warning", SECTION.replacement, ({ id }) => ({
+    cause: "the member was added, but has never started",
+    risk: "it raises the size of the quorum without contributing a vote",
+    remedy: `start it with --initial-cluster-state=existing. If it was added by mistake, remove it (etcdctl member remove ${id})`,
+    command: "etcdctl member list",
   })),
   EtcdCertificateExpired: cause<"side" | "kind" | "flag">(
     "certificate",
     "critical",
-    "Certificates that end",
+    SECTION.certificates,
     ({ side, kind, flag }) => ({
-      cause: `the ${kind} of its ${side} side has expired`,
-      risk: "new connections that need it are refused",
-      remedy: `write a new ${kind} over the file of ${flag}; the member reads it without a restart`,
+      cause: `its ${side} ${kind} has expired`,
+      risk: "new TLS connections that depend on it are rejected",
+      remedy: replaceFile(kind, flag),
     }),
   ),
   EtcdCertificateEnds: cause<"side" | "kind" | "flag" | "left">(
     "certificate",
     "warning",
-    "Certificates that end",
+    SECTION.certificates,
     ({ side, kind, flag, left }) => ({
-      cause: `the ${kind} of its ${side} side ends in ${left}`,
-      risk: "connections that need it are refused from then on",
-      remedy: `write a new ${kind} over the file of ${flag}; the member reads it without a restart`,
+      cause: `its ${side} ${kind} expires in ${left}`,
+      risk: "after that, new TLS connections that depend on it are rejected",
+      remedy: replaceFile(kind, flag),
     }),
   ),
-  EtcdDiskFull: cause("alarm", "critical", "A full disk", () => ({
+  EtcdDiskFull: cause("alarm", "critical", SECTION.fullDisk, () => ({
     cause: "its disk is full",
-    risk: "the whole cluster refuses writes",
-    remedy: "make room on this disk, at least 128 MB; the alarm ends by itself",
+    risk: "the whole cluster rejects writes",
+    remedy: "free at least 128 MB on that disk; the alarm then clears automatically",
   })),
-  EtcdNoSpace: cause<"revision">("alarm", "critical", "Compaction and space", ({ revision }) => ({
-    cause: "its database has used up the quota",
-    risk: "the whole cluster refuses writes",
-    remedy:
-      "free the space of old revisions. If that is not enough, delete keys first, or start all members with a larger --quota-backend-bytes",
+  EtcdNoSpace: cause<"revision">("alarm", "critical", SECTION.compaction, ({ revision }) => ({
+    cause: "its database has exceeded the space quota",
+    risk: "the whole cluster rejects writes with 'database space exceeded'",
+    remedy: FREE_QUOTA,
     command: `${compact(revision)}; etcdctl alarm disarm`,
   })),
-  EtcdAlarmLeft: cause<"alarm" | "why">("alarm", "critical", "Compaction and space", ({ alarm, why }) => ({
-    cause: `the alarm ${alarm} is still on, although ${why}`,
-    risk: "the whole cluster refuses writes",
-    remedy: "end the alarm",
+  EtcdAlarmLeft: cause<"alarm" | "why">("alarm", "critical", SECTION.compaction, ({ alarm, why }) => ({
+    cause: `the ${alarm} alarm is still active, although ${why}`,
+    risk: "the whole cluster rejects writes",
+    remedy: "disarm the alarm",
     command: "etcdctl alarm disarm",
   })),
-  EtcdCorrupt: cause<"command">("alarm", "critical", "Members with different data", ({ command }) => ({
-    cause: "its data differs from that of the others, and the alarm CORRUPT is on",
-    risk: "the whole cluster refuses reads and writes",
-    remedy:
-      "find the member that differs, and replace it; keep its data directory for a report. Then end the alarm: etcdctl alarm disarm",
-    command,
+  EtcdCorrupt: cause<"id">("alarm", "critical", SECTION.corruption, ({ id }) => ({
+    cause: "the CORRUPT alarm is active, because the members' data differs",
+    risk: "the whole cluster rejects reads and writes",
+    remedy: `compare the hashes to confirm which member differs. Keep its data directory for a bug report, remove it (etcdctl member remove ${id}) and add it again. Then run etcdctl alarm disarm`,
+    command: "etcdctl endpoint hashkv --cluster",
   })),
-  EtcdDataDiffers: cause("data", "critical", "Members with different data", () => ({
+  EtcdDataDiffers: cause("data", "critical", SECTION.corruption, () => ({
     cause: "the members have different data at the same revision",
-    risk: "what a client reads depends on the member that it asks",
-    remedy: "replace the member whose hash differs from the others'",
+    risk: "the result of a read depends on which member serves it",
+    remedy: "compare the hashes, and replace the member whose hash differs from the others",
     command: "etcdctl endpoint hashkv --cluster",
   })),
   EtcdQuotaNearlyUsed: cause<"share" | "revision">(
     "quota",
     "warning",
-    "Compaction and space",
+    SECTION.compaction,
     ({ share, revision }) => ({
-      cause: `its database has ${share} of the quota`,
-      risk: "at the quota the whole cluster refuses writes",
-      remedy:
-        "free the space of old revisions. If that is not enough, delete keys first, or start all members with a larger --quota-backend-bytes",
+      cause: `its database uses ${share} of the space quota`,
+      risk: "when it reaches the quota, the whole cluster rejects writes",
+      remedy: FREE_QUOTA,
       command: compact(revision),
     }),
   ),
   EtcdFreeSpace: cause<"free" | "endpoint">(
     "free space",
     "warning",
-    "Compaction and space",
+    SECTION.compaction,
     ({ free, endpoint }) => ({
-      cause: `${free} of its database file hold no data`,
-      risk: "the file counts as a whole for the quota",
-      remedy: "make the file smaller",
+      cause: `${free} of its database file is unused`,
+      risk: "unused space in the file still counts toward the quota",
+      remedy: "defragment the database to shrink the file",
       command: `etcdctl --endpoints=${endpoint} defrag`,
     }),
   ),
   EtcdNeverCompacted: cause<"kept" | "revision">(
     "history",
     "warning",
-    "Compaction and space",
+    SECTION.compaction,
     ({ kept, revision }) => ({
       cause: `${kept} revisions have not been compacted`,
       risk: "the database grows with every write",
-      remedy: "compact now, and start the members with --auto-compaction-retention=1h",
+      remedy: "compact now, and restart the members with --auto-compaction-retention=1h",
       command: `etcdctl compaction ${revision}`,
     }),
   ),
-  EtcdQuotasDiffer: cause<"quotas">("quotas", "warning", "Compaction and space", ({ quotas }) => ({
-    cause: `the members have different quotas: ${quotas}`,
-    risk: "the smallest one stops the writes of the whole cluster",
+  EtcdQuotasDiffer: cause<"quotas">("quotas", "warning", SECTION.compaction, ({ quotas }) => ({
+    cause: `the members have different space quotas: ${quotas}`,
+    risk: "the whole cluster rejects writes as soon as the smallest quota is exceeded",
     remedy: "start every member with the same --quota-backend-bytes",
   })),
-  EtcdMemberLags: cause<"behind">("lag", "warning", "Slow members", ({ behind }) => ({
-    cause: `it is ${behind} log entries behind`,
-    risk: "its clients read old data, and it cannot take the place of another member",
-    remedy: "look at its disk, its processor and its network",
+  EtcdMemberLags: cause<"behind">("lag", "warning", SECTION.slowMembers, ({ behind }) => ({
+    cause: `the member is ${behind} Raft log entries behind`,
+    risk: "its serializable reads are stale, and it cannot stand in for a member that fails",
+    remedy: "check its disk, CPU and network",
     command: "etcdctl top",
   })),
-  EtcdSlowLog: cause<"time">("disk", "warning", "Slow members", ({ time }) => ({
-    cause: `a sync of its log takes ${time}`,
-    risk: "writes are slow, and a slow leader loses its leadership",
-    remedy: "give the log a disk of its own: --wal-dir",
+  EtcdSlowLog: cause<"time">("disk", "warning", SECTION.slowMembers, ({ time }) => ({
+    cause: `its disk is slow: a WAL fsync takes ${time}`,
+    risk: "writes are slow whenever the quorum needs this member",
+    remedy: "find what else uses that disk, or move the WAL to a dedicated disk with --wal-dir",
   })),
-  EtcdSlowDatabase: cause<"time">("database", "warning", "Slow members", ({ time }) => ({
-    cause: `a commit of its database takes ${time}`,
+  EtcdSlowDatabase: cause<"time">("database", "warning", SECTION.slowMembers, ({ time }) => ({
+    cause: `its disk is slow: a database commit takes ${time}`,
     risk: "the member may fall behind",
-    remedy: "give the member a disk of its own",
+    remedy: "find what else uses that disk, or move the data directory to a dedicated disk",
   })),
-  EtcdSlowLink: cause<"ends" | "time">("network", "warning", "Slow members", ({ ends, time }) => ({
-    cause: `a round trip between ${ends} takes ${time}`,
-    risk: "writes are slow, and members may lose their leader",
+  EtcdSlowLink: cause<"ends" | "time">("network", "warning", SECTION.slowMembers, ({ ends, time }) => ({
+    cause: `the round-trip time between ${ends} is ${time}`,
+    risk: "writes are slow, and late heartbeats may trigger leader elections",
     remedy:
-      "mend the network, or start all members with a larger --heartbeat-interval and --election-timeout",
+      "fix the network, or restart all members with a larger --heartbeat-interval and --election-timeout",
   })),
-  EtcdClock: cause<"difference">("clock", "warning", "Clocks", ({ difference }) => ({
+  EtcdClock: cause<"difference">("clock", "warning", SECTION.clocks, ({ difference }) => ({
     cause: `its clock is ${difference}`,
-    risk: "certificates and tokens are judged by it, and logs cannot be compared",
-    remedy: "let a time service set the clock of its machine",
+    risk: "it misjudges when certificates and tokens expire, and its log timestamps are misleading",
+    remedy: "enable NTP on its machine",
     command: "timedatectl set-ntp true",
   })),
-  EtcdOwnClock: cause<"difference">("clock", "warning", "Clocks", ({ difference }) => ({
-    cause: `the clock of the machine that asks is ${difference} of the members`,
-    risk: "it refuses certificates that are valid, or takes expired ones",
-    remedy: "let a time service set it",
+  EtcdOwnClock: cause<"difference">("clock", "warning", SECTION.clocks, ({ difference }) => ({
+    cause: `this machine's clock is ${difference} the members' clocks`,
+    risk: "this machine may reject valid certificates, or accept expired ones",
+    remedy: "enable NTP on this machine",
     command: "timedatectl set-ntp true",
   })),
-  EtcdNoBackup: cause<"age" | "endpoint">("backup", "critical", "Backups", ({ age, endpoint }) => ({
-    cause: `there is no backup yet; the members have tried for ${age}`,
-    risk: "what is lost with the cluster cannot be restored",
-    remedy: "save one now, and mend what the members log as 'failed to save a backup'",
+  EtcdNoBackup: cause<"age" | "endpoint">("backup", "critical", SECTION.backups, ({ age, endpoint }) => ({
+    cause: `no backup has succeeded yet; the members have been trying for ${age}`,
+    risk: "if the cluster is lost, its data cannot be restored",
+    remedy: FIX_BACKUPS,
     command: `etcdctl --endpoints=${endpoint} snapshot save backup.db`,
   })),
-  EtcdBackupOld: cause<"age" | "endpoint">("backup", "critical", "Backups", ({ age, endpoint }) => ({
+  EtcdBackupOld: cause<"age" | "endpoint">("backup", "critical", SECTION.backups, ({ age, endpoint }) => ({
     cause: `the newest backup is ${age} old`,
-    risk: "what was written since then cannot be restored when the cluster is lost",
-    remedy: "save one now, and mend what the members log as 'failed to save a backup'",
+    risk: "if the cluster is lost, writes since that backup cannot be restored",
+    remedy: FIX_BACKUPS,
     command: `etcdctl --endpoints=${endpoint} snapshot save backup.db`,
   })),
-  EtcdVersionsDiffer: cause<"versions">("versions", "warning", "Upgrades", ({ versions }) => ({
-    cause: `an upgrade is half finished: ${versions}`,
-    risk: "the cluster works as its oldest member does",
-    remedy: "install the same version on the other members, one after the other",
+  EtcdVersionsDiffer: cause<"versions">("versions", "warning", SECTION.upgrades, ({ versions }) => ({
+    cause: `a rolling upgrade is unfinished: ${versions}`,
+    risk: "the cluster offers only the features of its oldest member",
+    remedy: "upgrade the remaining members, one at a time",
   })),
-  EtcdDowngradeUnfinished: cause<"target">("downgrade", "warning", "From etcd, and back", ({ target }) => ({
-    cause: `a downgrade to ${target} was enabled and not finished`,
-    risk: "the cluster works as the older release does, and upgrades are refused",
-    remedy: "install the older release on all members, or give it up",
+  EtcdDowngradeUnfinished: cause<"target">("downgrade", "warning", SECTION.downgrades, ({ target }) => ({
+    cause: `a downgrade to ${target} was enabled, but not finished`,
+    risk: "the cluster offers only the features of the older release, and rejects upgrades",
+    remedy: "install the older release on all members, or cancel the downgrade",
     command: "etcdctl downgrade cancel",
   })),
-  EtcdEvenSize: cause<"voters">("size", "warning", "A cluster of three", ({ voters }) => ({
+  EtcdEvenSize: cause<"voters">("size", "warning", SECTION.setup, ({ voters }) => ({
     cause: `the cluster has ${voters} voting members, an even number`,
-    risk: "it bears no more losses than with one member less",
+    risk: "it tolerates no more failures than a cluster with one member fewer",
     remedy: "add or remove one member",
     command: "etcdctl member list",
   })),
-  EtcdLearnerReady: cause<"id">("learner", "warning", "Replace a member", ({ id }) => ({
-    cause: "it is a learner that has all data",
-    risk: "it has no vote, so it helps in no loss of another member",
-    remedy: "give it a vote",
+  EtcdLearnerReady: cause<"id">("learner", "warning", SECTION.replacement, ({ id }) => ({
+    cause: "the member has caught up, but is still a learner",
+    risk: "a learner does not vote, so it adds no fault tolerance",
+    remedy: "promote it to a voting member",
     command: `etcdctl member promote ${id}`,
   })),
-  EtcdFileDescriptors: cause<"share">("descriptors", "warning", "Slow members", ({ share }) => ({
-    cause: `it has used ${share} of its file descriptors`,
-    risk: "without any left it refuses connections",
-    remedy: "raise LimitNOFILE in its unit, or find the client that never closes its connections",
+  EtcdFileDescriptors: cause<"share">("descriptors", "warning", SECTION.slowMembers, ({ share }) => ({
+    cause: `the member uses ${share} of its file descriptor limit`,
+    risk: "at the limit it rejects new connections",
+    remedy: "raise LimitNOFILE in its systemd unit, or find the client that leaks connections",
   })),
-  EtcdProposalsPending: cause<"count">("pending", "warning", "Slow members", ({ count }) => ({
-    cause: `${count} writes wait for their result`,
-    risk: "clients run into their timeouts",
-    remedy: "look for a slow disk, and for the client that writes",
+  EtcdProposalsPending: cause<"count">("pending", "warning", SECTION.slowMembers, ({ count }) => ({
+    cause: `${count} writes are waiting to be committed and applied`,
+    risk: "client requests time out",
+    remedy: "check for a slow disk, and for a client that writes too much",
     command: "etcdctl top",
   })),
-  EtcdLeaderChanges: cause<"count">("leader changes", "warning", "Slow members", ({ count }) => ({
-    cause: `it saw ${count} changes of the leader in 15 minutes`,
-    risk: "writes wait during each election",
-    remedy: "look for a busy disk or processor, and a slow network",
+  EtcdLeaderChanges: cause<"count">("leader changes", "warning", SECTION.slowMembers, ({ count }) => ({
+    cause: `the member saw ${count} leader changes in 15 minutes`,
+    risk: "writes stall during each election",
+    remedy: "check for an overloaded disk or CPU, and for network latency",
     command: "etcdctl top",
   })),
-  EtcdProposalsFail: cause<"count">("failed writes", "warning", "Slow members", ({ count }) => ({
-    cause: `${count} writes through it failed in 15 minutes`,
-    risk: "clients have to repeat them",
-    remedy: "look for changes of the leader",
+  EtcdProposalsFail: cause<"count">("failed writes", "warning", SECTION.slowMembers, ({ count }) => ({
+    cause: `${count} writes through this member failed in 15 minutes`,
+    risk: "clients have to retry them",
+    remedy: "check for leader changes",
     command: "etcdctl doctor",
   })),
   EtcdCallsFail: cause<"share" | "method">(
     "failed calls",
     "warning",
-    "Slow members",
+    SECTION.slowMembers,
     ({ share, method }) => ({
-      cause: `${share} of the calls of ${method} fail`,
-      risk: "clients have to repeat them",
-      remedy: "look at the member's log, and at what else is wrong",
+      cause: `${share} of its ${method} requests fail`,
+      risk: "clients have to retry them",
+      remedy: "read the member's log, and check for other faults",
       command: "etcdctl doctor",
     }),
   ),
-  EtcdAddress: cause<"urls">("addresses", "warning", "A cluster of three", ({ urls }) => ({
-    cause: `it tells clients ${urls}, where only its own machine finds it`,
-    risk: "clients that take their endpoints from the member list do not reach it",
-    remedy: "start it with --advertise-client-urls=http://ITS-ADDRESS:2379",
+  EtcdAddress: cause<"urls">("addresses", "warning", SECTION.setup, ({ urls }) => ({
+    cause: `the member advertises ${urls}, which is reachable only from its own machine`,
+    risk: "clients that discover endpoints from the member list cannot connect to it",
+    remedy: "restart it with --advertise-client-urls=http://ITS-ADDRESS:2379",
   })),
 };
 
-/** The name of a cause, and of its alert. */
+/** The name of a fault, which is also the name of its alert. */
 export type CauseName = keyof typeof CAUSES;
-/** What the texts of a cause have to be told. */
-export type GapsOf<Name extends CauseName> = Parameters<(typeof CAUSES)[Name]["say"]>[0];
+/** The parameters that the texts of a fault take. */
+export type ParamsOf<Name extends CauseName> = Parameters<(typeof CAUSES)[Name]["texts"]>[0];
+
+/** Fills in the texts of a fault. */
+export function textsOf<Name extends CauseName>(name: Name, params: ParamsOf<Name>): Texts {
+  // TypeScript cannot correlate the two uses of `Name`, but the signature guarantees that they match.
+  return (CAUSES[name].texts as (params: ParamsOf<Name>) => Texts)(params);
+}

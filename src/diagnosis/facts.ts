@@ -1,59 +1,89 @@
-// What is known of a cluster before it is judged. Nearly all of it is on the members' pages /metrics, which need no login and no majority.
-// The observer is who asks: `etcdctl doctor`, or the console.
+// The input of the diagnosis: what an observer has learned about a cluster. The observer is `etcdctl doctor`
+// or the console. Most facts come from the members' /metrics endpoints, which need neither a login nor a
+// quorum.
 
 export interface Sample {
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
 }
 
-/** The samples of a member that count here, by the name of their metric. */
+/** A member's samples, by metric name. */
 export type Metrics = Readonly<Record<string, readonly Sample[]>>;
 
 export interface MemberFacts {
-  /** Hexadecimal, as etcdctl prints it; "" while it is not known. */
+  /** Hexadecimal, as etcdctl prints it; "" if it is unknown. */
   readonly id: string;
-  /** "": it has not said its name, or the member list cannot be read. */
+  /** "" if the member has never started, or if the member list could not be read. */
   readonly name: string;
   readonly clientUrls: readonly string[];
   readonly peerUrls: readonly string[];
   readonly isLearner: boolean;
-  /** It was added, and has never started. */
+  /** Whether the member was added, but has never started. */
   readonly isUnstarted: boolean;
-  /** Where it was asked; "" for a member without client URLs. */
+  /** The address at which the observer contacted it; "" if none is known. */
   readonly endpoint: string;
-  /** Why it did not answer; "" if it did. */
+  /** Why it did not respond; "" if it did. */
   readonly failure: string;
   readonly metrics: Metrics;
-  /** Its clock minus the observer's, as far as the time of the answer proves a difference. */
+  /** Its clock minus the observer's, not counting what the request's latency could explain. */
   readonly clockAheadMs: number;
-  /** When the certificate ends that it has shown. */
+  /** When the certificate that it presented to the observer expires, in Unix milliseconds. */
   readonly certificateEndsMs?: number | undefined;
-  /** Of all keys at one revision that every member has. */
+  /** The hash of its keys at a revision that every member has. */
   readonly hash?: { readonly hash: number; readonly compactRevision: number } | undefined;
 }
 
 export interface ClusterFacts {
-  /** The observer's clock, in milliseconds since 1970. */
+  /** The observer's clock, in Unix milliseconds. */
   readonly nowMs: number;
   readonly members: readonly MemberFacts[];
 }
 
-/** The metrics that a judgement needs, without the prefix `etcd_`. */
-const NAMES = new Set(
-  `server_id server_version build_info cluster_version server_has_leader server_is_leader server_is_learner server_proposals_pending
-  server_proposals_committed_total server_proposals_applied_total server_quota_backend_bytes mvcc_put_total mvcc_delete_total mvcc_range_total mvcc_db_total_size_in_bytes
-  mvcc_db_total_size_in_use_in_bytes debugging_mvcc_current_revision debugging_mvcc_compact_revision debugging_server_alarms
-  network_known_peers network_active_peers network_peer_missing_since_timestamp_seconds network_peer_round_trip_time_seconds_sum
-  network_peer_round_trip_time_seconds_count disk_wal_fsync_recent_seconds disk_backend_commit_recent_seconds
-  network_peer_round_trip_recent_seconds disk_wal_fsync_duration_seconds_sum disk_wal_fsync_duration_seconds_count disk_full
-  disk_backend_commit_duration_seconds_sum disk_backend_commit_duration_seconds_count backup_interval_seconds backup_failures_total
-  backup_last_success_timestamp_seconds certificate_expiry_timestamp_seconds clock_timestamp_seconds`
-    .split(/\s+/)
-    .map((name) => `etcd_${name}`)
-    .concat("os_fd_used", "os_fd_limit", "process_start_time_seconds"),
-);
+/** The metrics that the rules, the console and `etcdctl top` use. All others are dropped while parsing. */
+const NAMES: ReadonlySet<string> = new Set([
+  "etcd_backup_failures_total",
+  "etcd_backup_interval_seconds",
+  "etcd_backup_last_success_timestamp_seconds",
+  "etcd_build_info",
+  "etcd_certificate_expiry_timestamp_seconds",
+  "etcd_clock_timestamp_seconds",
+  "etcd_cluster_version",
+  "etcd_debugging_mvcc_compact_revision",
+  "etcd_debugging_mvcc_current_revision",
+  "etcd_debugging_server_alarms",
+  "etcd_disk_backend_commit_duration_seconds_count",
+  "etcd_disk_backend_commit_duration_seconds_sum",
+  "etcd_disk_backend_commit_recent_seconds",
+  "etcd_disk_full",
+  "etcd_disk_wal_fsync_duration_seconds_count",
+  "etcd_disk_wal_fsync_duration_seconds_sum",
+  "etcd_disk_wal_fsync_recent_seconds",
+  "etcd_mvcc_db_total_size_in_bytes",
+  "etcd_mvcc_db_total_size_in_use_in_bytes",
+  "etcd_mvcc_delete_total",
+  "etcd_mvcc_put_total",
+  "etcd_mvcc_range_total",
+  "etcd_network_active_peers",
+  "etcd_network_known_peers",
+  "etcd_network_peer_missing_since_timestamp_seconds",
+  "etcd_network_peer_round_trip_recent_seconds",
+  "etcd_network_peer_round_trip_time_seconds_count",
+  "etcd_network_peer_round_trip_time_seconds_sum",
+  "etcd_server_has_leader",
+  "etcd_server_id",
+  "etcd_server_is_leader",
+  "etcd_server_is_learner",
+  "etcd_server_proposals_applied_total",
+  "etcd_server_proposals_committed_total",
+  "etcd_server_proposals_pending",
+  "etcd_server_quota_backend_bytes",
+  "etcd_server_version",
+  "os_fd_limit",
+  "os_fd_used",
+  "process_start_time_seconds",
+]);
 
-/** Reads the text of a page /metrics. */
+/** Parses the Prometheus text format. */
 export function metricsIn(text: string): Metrics {
   const found: Record<string, Sample[]> = {};
   for (const [, name, pairs = "", value] of text.matchAll(/^([a-z_]+)(?:\{(.*)\})? (\S+)$/gm)) {
@@ -65,31 +95,56 @@ export function metricsIn(text: string): Metrics {
   return found;
 }
 
-/** How far a clock is ahead that showed `clockMs` at some time between the two. 0: it may be right. @param stepMs of what it shows */
+/**
+ * How far ahead a remote clock is, given that it read `clockMs` at some moment between `beganMs` and
+ * `endedMs` on the local clock. The result is 0 if the clocks may agree.
+ * @param stepMs the resolution of `clockMs`
+ */
 export function clockAhead(clockMs: number, beganMs: number, endedMs: number, stepMs = 0): number {
   if (clockMs + stepMs < beganMs) return clockMs + stepMs - beganMs;
   return Math.max(0, clockMs - endedMs);
 }
 
-/** The value of a metric without labels; undefined if the member does not have it. */
+/** The value of a metric without labels; undefined if the member does not export it. */
 export function figureOf({ metrics }: Pick<MemberFacts, "metrics">, name: string): number | undefined {
   return metrics[name]?.[0]?.value;
 }
 
-/** The text that a metric has in its only label. */
+/** A label of a metric that has a single sample; "" if the member does not export it. */
 export function labelOf({ metrics }: Pick<MemberFacts, "metrics">, name: string, label: string): string {
   return metrics[name]?.[0]?.labels[label] ?? "";
 }
 
-export function samplesOf({ metrics }: MemberFacts, name: string): readonly Sample[] {
+export function samplesOf({ metrics }: Pick<MemberFacts, "metrics">, name: string): readonly Sample[] {
   return metrics[name] ?? [];
 }
 
-/** How many log entries a member has to apply until it is where the furthest one is. */
+/** A member's Raft lag: the highest commit index in the cluster minus its own applied index. */
 export function behindOf(one: MemberFacts, { members }: ClusterFacts): number {
   const furthest = Math.max(
     0,
     ...members.map((any) => figureOf(any, "etcd_server_proposals_committed_total") ?? 0),
   );
   return furthest - (figureOf(one, "etcd_server_proposals_applied_total") ?? 0);
+}
+
+export interface Certificate {
+  /**
+   * Who sees it: "server" for clients, "peer" for other members, "client" for the member's own connections.
+   */
+  readonly side: string;
+  /** "certificate", or "authority" for the CA. */
+  readonly kind: string;
+  /** In Unix milliseconds. */
+  readonly expiresMs: number;
+}
+
+/**
+ * A member's certificates. Go members export none, so only the one from the TLS handshake is known for them.
+ */
+export function certificatesOf(member: Pick<MemberFacts, "metrics" | "certificateEndsMs">): Certificate[] {
+  const exported = samplesOf(member, "etcd_certificate_expiry_timestamp_seconds");
+  if (exported.length === 0 && member.certificateEndsMs !== undefined)
+    return [{ side: "server", kind: "certificate", expiresMs: member.certificateEndsMs }];
+  return exported.map(({ labels: { side, kind }, value }) => ({ side, kind, expiresMs: value * 1000 }));
 }

@@ -1,4 +1,5 @@
-// Every fault by itself is found by its cause, and nothing else is said. The clusters have three members, whose pages /metrics are changed.
+// Each fault must be reported by its root cause, and nothing else may be reported. The tests start from the
+// metrics of three healthy members and change a few lines.
 
 import { describe, expect, test } from "vitest";
 import { CAUSES, type CauseName } from "./causes.js";
@@ -11,7 +12,7 @@ const NOW = Date.parse("2027-01-01");
 const SECONDS = NOW / 1000;
 const DAY = 86_400;
 
-/** What a member's page has in place of the healthy lines; null leaves a line out. */
+/** Lines that replace those of a healthy member's metrics; null removes a line. */
 type Changes = Readonly<Record<string, number | null>>;
 
 function page(id: number, changes: Changes): string {
@@ -81,7 +82,7 @@ function cluster(...members: readonly MemberFacts[]): ClusterFacts {
   return { nowMs: NOW, members };
 }
 
-/** The third member with something else on its page. */
+/** A cluster in which only the third member has changed metrics. */
 const third = (changes: Changes, more?: Partial<MemberFacts>): ClusterFacts =>
   cluster(member(1), member(2), member(3, changes, more));
 const all = (changes: Changes): ClusterFacts => cluster(...[1, 2, 3].map((id) => member(id, changes)));
@@ -108,27 +109,27 @@ const FULL = { etcd_mvcc_db_total_size_in_bytes: 2.2e9, etcd_mvcc_db_total_size_
 
 const names = (facts: ClusterFacts): string[] => diagnose(facts).map(({ alert }) => alert);
 
-/** What is found: the cause, the member, and what of the texts depends on the facts. */
+/** The expected alert and member, and the part of the texts that depends on the facts. */
 const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text: RegExp][] = [
   [
     "EtcdNoQuorum",
     "",
     cluster(member(1, { ...LEADERLESS, ...missing(2, 3) }), silent(2), silent(3)),
-    /continue with m1, whose raft index 9000/,
+    /recover from m1, which has the highest Raft index \(9000\)/,
   ],
   [
     "EtcdNoLeader",
     "",
     all({ ...LEADERLESS, ...missing(1, 2, 3) }),
-    /m1 does not hear m2, m3, m2 does not hear m1, m3/,
+    /m1 has no connection to m2, m3; m2 has no connection to m1, m3/,
   ],
   [
     "EtcdMemberDown",
     "m3",
     cluster(member(1, missing(3)), member(2, missing(3)), silent(3)),
-    /etcdctl member remove 3$/m,
+    /etcdctl member remove 3\)/,
   ],
-  ["EtcdMemberUnreachable", "m3", cluster(member(1), member(2), silent(3)), /the other members hear it/],
+  ["EtcdMemberUnreachable", "m3", cluster(member(1), member(2), silent(3)), /connected to its peers/],
   [
     "EtcdCertificateExpired",
     "m3",
@@ -140,15 +141,15 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     "EtcdCertificateEnds",
     "m3",
     third(expiry("server", "authority", 20)),
-    /ends in 20 days[\s\S]*--trusted-ca-file/,
+    /server CA certificate expires in 20 days[\s\S]*--trusted-ca-file/,
   ],
   [
     "EtcdMemberCutOff",
     "m3",
     cluster(member(1, missing(3)), member(2, missing(3)), member(3, { ...LEADERLESS, ...missing(1, 2) })),
-    /it misses m1, m2/,
+    /partitioned from m1, m2/,
   ],
-  ["EtcdPeersMissing", "m2", cluster(member(1), member(2, missing(3)), member(3)), /does not hear m3/],
+  ["EtcdPeersMissing", "m2", cluster(member(1), member(2, missing(3)), member(3)), /no connection to m3/],
   [
     "EtcdMemberUnstarted",
     "3",
@@ -160,7 +161,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     }),
     /member remove 3/,
   ],
-  ["EtcdDiskFull", "m3", all({ ...noSpace(3), etcd_disk_full: 1 }), /make room/],
+  ["EtcdDiskFull", "m3", all({ ...noSpace(3), etcd_disk_full: 1 }), /free at least 128 MB/],
   [
     "EtcdNoSpace",
     "m3",
@@ -169,7 +170,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
   ],
   ["EtcdAlarmLeft", "m3", all(noSpace(3)), /alarm disarm/],
   ["EtcdAlarmLeft", "", all(corrupt(9)), /the member was replaced/],
-  ["EtcdCorrupt", "m3", all(corrupt(3)), /etcdctl member remove 3$/m],
+  ["EtcdCorrupt", "m3", all(corrupt(3)), /etcdctl member remove 3\)/],
   ["EtcdCorrupt", "", all(corrupt(0)), /etcdctl endpoint hashkv --cluster$/m],
   ["EtcdQuotaNearlyUsed", "m3", third({ ...FULL, etcd_mvcc_db_total_size_in_bytes: 1.8e9 }), /83 %/],
   [
@@ -185,7 +186,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     /1999900 revisions[\s\S]*compaction 2000000/,
   ],
   ["EtcdQuotasDiffer", "", third({ etcd_server_quota_backend_bytes: 2 ** 33 }), /2\.1 GB, 8\.6 GB/],
-  ["EtcdMemberLags", "m3", third({ etcd_server_proposals_applied_total: 2000 }), /7000 log entries/],
+  ["EtcdMemberLags", "m3", third({ etcd_server_proposals_applied_total: 2000 }), /7000 Raft log entries/],
   ["EtcdSlowLog", "m3", third(average("etcd_disk_wal_fsync_duration_seconds", 0.2)), /200 ms/],
   ["EtcdSlowDatabase", "m3", third(average("etcd_disk_backend_commit_duration_seconds", 1)), /takes 1 s/],
   [
@@ -195,16 +196,21 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
       'etcd_network_peer_round_trip_recent_seconds{To="1"}': 0.4,
       'etcd_network_peer_round_trip_recent_seconds{To="2"}': 0.3,
     }),
-    /between it and every other member takes 400 ms/,
+    /between this member and every other member is 400 ms/,
   ],
   ["EtcdClock", "m3", third({}, { clockAheadMs: -60_000 }), /60 s behind the others/],
   [
     "EtcdOwnClock",
     "",
     cluster(...[1, 2, 3].map((id) => member(id, {}, { clockAheadMs: 600_000 }))),
-    /10 minutes behind those of the members/,
+    /10 minutes behind the members' clocks/,
   ],
-  ["EtcdNoBackup", "", all(backups(0, 1)), /no backup yet; the members have tried for 2 hours/],
+  [
+    "EtcdNoBackup",
+    "",
+    all(backups(0, 1)),
+    /no backup has succeeded yet; the members have been trying for 2 hours/,
+  ],
   ["EtcdBackupOld", "", all(backups(SECONDS - 20_000, 0)), /6 hours old/],
   [
     "EtcdVersionsDiffer",
@@ -224,7 +230,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
   ["EtcdEvenSize", "", cluster(member(1), member(2)), /2 voting members/],
   ["EtcdLearnerReady", "m3", cluster(member(1), member(3, {}, { isLearner: true })), /member promote 3$/m],
   ["EtcdFileDescriptors", "m3", third({ os_fd_used: 900 }), /90 %/],
-  ["EtcdProposalsPending", "m3", third({ etcd_server_proposals_pending: 2000 }), /2000 writes wait/],
+  ["EtcdProposalsPending", "m3", third({ etcd_server_proposals_pending: 2000 }), /2000 writes are waiting/],
   ["EtcdAddress", "m3", third({}, { clientUrls: ["http://localhost:2379"] }), /localhost/],
   [
     "EtcdDataDiffers",
@@ -236,7 +242,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
   ],
 ];
 
-test("nothing is said of a healthy cluster", () => {
+test("a healthy cluster has no findings", () => {
   expect(diagnose(all({}))).toEqual([]);
 });
 
@@ -247,15 +253,16 @@ test.each(FAULTS)("%s %s", (name, who, facts, text) => {
   ]);
   const [{ cause, remedy, command }] = findings;
   expect([cause, remedy, command].join("\n")).toMatch(text);
+  expect(command).not.toMatch(/member remove|--force-new-cluster/);
 });
 
-test("nothing is said of a member that the others hear, and whose endpoint nobody knows", () => {
-  const unasked = { ...silent(3, "its endpoint is not known here"), endpoint: "" };
+test("a member with an unknown endpoint is not reported while its peers are connected to it", () => {
+  const unasked = { ...silent(3, "its endpoint is unknown"), endpoint: "" };
   expect(names(cluster(member(1), member(2), unasked))).toEqual([]);
   expect(names(cluster(member(1, missing(3)), member(2, missing(3)), unasked))).toEqual(["EtcdMemberDown"]);
 });
 
-test("without a member list, nothing is said of a member that was removed", () => {
+test("without a member list, a member that was removed is not reported", () => {
   const answers = [1, 2, 3, 4].map((id) => {
     const { endpoint, failure, metrics, clockAheadMs } = id === 4 ? silent(4) : member(id);
     return { id: String(id), endpoint, failure, metrics, clockAheadMs };
@@ -264,7 +271,7 @@ test("without a member list, nothing is said of a member that was removed", () =
   expect(names(cluster(...unlistedMembers(answers.toSpliced(2, 1))))).toEqual([]);
 });
 
-test("every cause is found, but for those that take a history", () => {
+test("every fault is covered, except the rates that only Prometheus sees", () => {
   const rates: readonly CauseName[] = ["EtcdLeaderChanges", "EtcdProposalsFail", "EtcdCallsFail"];
   const tested = new Set([...FAULTS.map(([name]) => name), ...rates]);
   expect([...tested].sort()).toEqual(Object.keys(CAUSES).sort());
@@ -280,14 +287,14 @@ describe("two faults at once", () => {
     expect(names(facts)).toEqual(["EtcdCertificateEnds", "EtcdMemberDown"]);
   });
 
-  test("an expired certificate between members explains that one is cut off, and not that another one is down", () => {
+  test("an expired certificate for peers explains that member's partition, but not why another member is down", () => {
     const cut = { ...LEADERLESS, ...missing(1, 2), ...expiry("peer", "certificate", -1) };
     const four = { ...silent(4), name: "m4" };
     const facts = cluster(member(1, missing(3, 4)), member(2, missing(3, 4)), member(3, cut), four);
     expect(names(facts)).toEqual(["EtcdCertificateExpired", "EtcdMemberDown", "EtcdEvenSize"]);
   });
 
-  test("expired certificates explain that there is no leader if those members are needed for a majority", () => {
+  test("expired certificates explain that there is no leader if those members are needed for a quorum", () => {
     const alone = (id: number, days: number) =>
       member(id, {
         ...LEADERLESS,
@@ -343,25 +350,25 @@ test.each([
   expect(clockAhead(clock, began, ended, clock === 1000 ? 1000 : 0)).toBe(ahead);
 });
 
-describe("a member that is being started again", () => {
+describe("a member that is restarting", () => {
   const gone = (): ClusterFacts => cluster(member(1, missing(3)), member(2, missing(3)), silent(3));
 
   test("is no finding until it has been missing for long", () => {
     const patience = new Patience();
     const [first] = diagnose({ ...gone(), nowMs: NOW });
     expect(patience.judge([{ ...first, sinceMs: undefined }], NOW)).toMatchObject({
-      lasting: [],
-      passing: [{}],
+      confirmed: [],
+      pending: [{}],
     });
     expect(patience.judge([{ ...first, sinceMs: undefined }], NOW + 15_000)).toMatchObject({
-      lasting: [{}],
-      passing: [],
+      confirmed: [{}],
+      pending: [],
     });
   });
 
   test("counts at once if the others have missed it for long", () => {
     expect(new Patience().judge(diagnose(gone()), NOW)).toMatchObject({
-      lasting: [{ alert: "EtcdMemberDown" }],
+      confirmed: [{ alert: "EtcdMemberDown" }],
     });
   });
 
@@ -370,7 +377,7 @@ describe("a member that is being started again", () => {
     const [first] = diagnose(gone());
     for (let i = 0; i < 10; i++) {
       const one = { ...first, sinceMs: undefined, member: `m${i % 3}` };
-      expect(patience.judge([one], NOW + i * 5000).lasting).toEqual([]);
+      expect(patience.judge([one], NOW + i * 5000).confirmed).toEqual([]);
     }
   });
 });

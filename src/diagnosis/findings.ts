@@ -1,49 +1,61 @@
-// From facts to findings: the faults of a cluster, each by its cause. What follows from another is left out: the first is the one to act on.
+// Turns facts into findings. It runs every rule, drops the faults that are only a consequence of another one,
+// merges identical faults of several members, and sorts by severity. The first finding is the one to act on.
 
-import { CAUSES, type CauseName, type Said, type Severity } from "./causes.js";
+import { CAUSES, type CauseName, type ParamsOf, type Severity, textsOf } from "./causes.js";
 import type { ClusterFacts, MemberFacts } from "./facts.js";
-import { type Found, RULES } from "./rules.js";
+import type { Match } from "./rules/rule.js";
+import { RULES, type RuleName } from "./rules.js";
 import { Situation } from "./situation.js";
-import { namesOf } from "./texts.js";
+import { namesOf, titleOf } from "./texts.js";
 
+/** These field names are the output of `etcdctl doctor -w json`. */
 export interface Finding {
   readonly severity: Severity;
-  /** Name of its group of findings, for programs. */
+  /** The group that the finding belongs to. */
   readonly check: string;
-  /** The alert that fires for the same cause. */
+  /** The Prometheus alert that fires for the same fault. */
   readonly alert: CauseName;
-  /** Name and endpoint of the member, "every member", or "each of" some; "" for the whole cluster. */
+  /** The member's name and endpoint, "every member", or "each of" a list; "" for the whole cluster. */
   readonly member: string;
   readonly cause: string;
   readonly risk: string;
   readonly remedy: string;
-  /** What the remedy says to type; "" if it is nothing. */
+  /** The first step of the remedy as a shell command; "" if there is none. */
   readonly command: string;
-  /** Where the guide says more. */
+  /** The section of the operating guide that explains the fault. */
   readonly guide: string;
-  /** Since when, in milliseconds since 1970; undefined if it is not known. */
+  /** When the fault began, in Unix milliseconds; undefined if that is unknown. */
   readonly sinceMs?: number | undefined;
+}
+
+interface Fault extends Match<ParamsOf<RuleName>> {
+  readonly name: RuleName;
 }
 
 const GUIDE = "docs/operating.md";
 
-/** What only a leader can mend: it is named once there is one. */
+/** Faults whose remedy needs a leader. They are not reported until the cluster has one again. */
 export const NEED_LEADER: readonly CauseName[] = [
-  ...(["EtcdQuotaNearlyUsed", "EtcdNeverCompacted", "EtcdNoSpace", "EtcdAlarmLeft"] as const),
-  ...(["EtcdLearnerReady", "EtcdDowngradeUnfinished", "EtcdBackupOld", "EtcdNoBackup"] as const),
+  "EtcdQuotaNearlyUsed",
+  "EtcdNeverCompacted",
+  "EtcdNoSpace",
+  "EtcdAlarmLeft",
+  "EtcdLearnerReady",
+  "EtcdDowngradeUnfinished",
+  "EtcdBackupOld",
+  "EtcdNoBackup",
 ];
 
-/** What follows from a cause, for the same member or the whole cluster. */
+/** For each fault, the faults that it causes on the same member or in the whole cluster. */
 const CONSEQUENCES: Partial<Readonly<Record<CauseName, readonly CauseName[]>>> = {
   EtcdNoQuorum: [
-    ...([
-      "EtcdMemberDown",
-      "EtcdNoLeader",
-      "EtcdMemberCutOff",
-      "EtcdPeersMissing",
-      "EtcdMemberLags",
-    ] as const),
-    ...(["EtcdProposalsPending", "EtcdEvenSize"] as const),
+    "EtcdMemberDown",
+    "EtcdNoLeader",
+    "EtcdMemberCutOff",
+    "EtcdPeersMissing",
+    "EtcdMemberLags",
+    "EtcdProposalsPending",
+    "EtcdEvenSize",
     ...NEED_LEADER,
   ],
   EtcdNoLeader: ["EtcdMemberLags", "EtcdProposalsPending", ...NEED_LEADER],
@@ -61,69 +73,64 @@ const CONSEQUENCES: Partial<Readonly<Record<CauseName, readonly CauseName[]>>> =
   EtcdLearnerReady: ["EtcdEvenSize"],
 };
 
-/** The most urgent ones first. */
+/** Returns the root causes of what is wrong with a cluster, critical ones first. */
 export function diagnose(facts: ClusterFacts): Finding[] {
   const situation = new Situation(facts);
-  const all = RULES.flatMap((rule) => rule(situation));
-  const causes = all.filter((one) => !all.some((other) => explains(other, one)));
+  const faults = (Object.keys(RULES) as RuleName[]).flatMap((name) =>
+    RULES[name](situation).map((match): Fault => ({ ...match, name })),
+  );
+  const rootCauses = faults.filter((fault) => !faults.some((other) => explains(other, fault)));
   const rank = ({ severity }: Finding): number => (severity === "critical" ? 0 : 1);
-  return toldOnce(causes, facts).sort((a, b) => rank(a) - rank(b));
+  return merged(rootCauses, facts).sort((a, b) => rank(a) - rank(b));
 }
 
-/** Members with the same fault and the same remedy are named in one finding. */
-function toldOnce(causes: readonly Found[], { members }: ClusterFacts): Finding[] {
-  const groups = new Map<string, { readonly finding: Finding; readonly members: MemberFacts[] }>();
-  for (const found of causes) {
-    const finding = findingOf(found);
-    const text = JSON.stringify({ ...finding, member: "", sinceMs: 0 });
-    const group = groups.get(text) ?? { finding, members: [] };
-    if (found.member !== undefined) group.members.push(found.member);
-    groups.set(text, group);
+/** Reports members that have the same fault and the same remedy in one finding. */
+function merged(faults: readonly Fault[], { members }: ClusterFacts): Finding[] {
+  const groups = new Map<string, { readonly finding: Finding; readonly affected: MemberFacts[] }>();
+  for (const fault of faults) {
+    const finding = findingOf(fault);
+    const key = JSON.stringify({ ...finding, member: "", sinceMs: 0 });
+    const group = groups.get(key) ?? { finding, affected: [] };
+    if (fault.member !== undefined) group.affected.push(fault.member);
+    groups.set(key, group);
   }
-  return [...groups.values()].map(({ finding, members: those }) => {
-    if (those.length < 2) return finding;
-    const member = those.length === members.length ? "every member" : `each of ${namesOf(those)}`;
+  return [...groups.values()].map(({ finding, affected }) => {
+    if (affected.length < 2) return finding;
+    const member = affected.length === members.length ? "every member" : `each of ${namesOf(affected)}`;
     return { ...finding, member };
   });
 }
 
-function explains(cause: Found, one: Found): boolean {
-  if (!CONSEQUENCES[cause.name]?.includes(one.name)) return false;
-  const [concerned, those] = [concernedBy(cause), concernedBy(one)];
-  return concerned.length === 0 || those.length === 0 || concerned.some((member) => those.includes(member));
+function explains(cause: Fault, effect: Fault): boolean {
+  if (!CONSEQUENCES[cause.name]?.includes(effect.name)) return false;
+  const [causing, affected] = [involvedIn(cause), involvedIn(effect)];
+  return causing.length === 0 || affected.length === 0 || causing.some((one) => affected.includes(one));
 }
 
-/** None: the whole cluster. */
-function concernedBy({ member, others = [] }: Found): readonly MemberFacts[] {
+/** An empty list stands for the whole cluster. */
+function involvedIn({ member, others = [] }: Fault): readonly MemberFacts[] {
   return member === undefined ? [] : [member, ...others];
 }
 
-function findingOf({ name, member, gaps, severity, sinceMs }: Found): Finding {
+function findingOf({ name, member, params, severity, sinceMs }: Fault): Finding {
   const cause = CAUSES[name];
-  // The rule has filled the gaps of this cause: `found` has its type.
-  const said = (cause.say as (gaps: Found["gaps"]) => Said)(gaps);
   return {
     severity: severity ?? cause.severity,
     check: cause.check,
     alert: name,
     member: member === undefined ? "" : titleOf(member),
     command: "",
-    ...said,
+    ...textsOf(name, params),
     guide: guideOf(cause.section),
     sinceMs,
   };
 }
 
-function titleOf({ name, endpoint, id }: MemberFacts): string {
-  const title = name || id;
-  if (title === "" || endpoint === "") return title || endpoint;
-  return `${title} (${endpoint})`;
-}
-
-/** The address of a section, as Markdown makes it from the heading. */
+/** The link to a section of the guide, with the anchor that Markdown derives from its heading. */
 export function guideOf(section: string): string {
-  return `${GUIDE}#${section
+  const anchor = section
     .toLowerCase()
     .replace(/[^\w\s-]/g, "")
-    .replaceAll(" ", "-")}`;
+    .replaceAll(" ", "-");
+  return `${GUIDE}#${anchor}`;
 }

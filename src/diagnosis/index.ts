@@ -1,4 +1,5 @@
-// diagnosis: from what is known of a cluster to what is wrong with it, and what mends it. Start with causes.ts, the texts.
+// The diagnosis turns facts about a cluster into findings: what is wrong, and how to fix it. Start with
+// causes.ts, which lists the faults, and then rules.ts, which detects them.
 
 export { ALERTS, type Alert } from "./alerts.js";
 export * from "./causes.js";

@@ -22,7 +22,7 @@ test.each([
   );
 });
 
-test("a member that does not tell its round trips has those of the others", () => {
+test("a link's round-trip time is known if either end reports it", () => {
   const roundTrip = (from: MemberFacts): number => (from === MEMBERS[0] ? 0.3 : 0);
   expect(slowLinks(MEMBERS.slice(0, 2), roundTrip, 0.15)).toEqual([{ seconds: 0.3 }]);
 });

@@ -1,11 +1,12 @@
-// Which links between members are slow. What slows one member slows all of its links, so that is one fault and not one for each of them.
+// Groups slow network links by their likely cause. A slow member makes all of its links slow, which is one
+// fault and not one per link.
 
 import type { MemberFacts } from "./facts.js";
 
 export interface SlowLink {
-  /** Undefined: all links of the cluster are slow. */
+  /** Undefined if all links in the cluster are slow. */
   readonly member?: MemberFacts;
-  /** Undefined: all links of the member are. */
+  /** Undefined if all of the member's links are slow. */
   readonly peer?: MemberFacts;
   readonly seconds: number;
 }
@@ -15,7 +16,7 @@ interface Link {
   readonly seconds: number;
 }
 
-/** @param roundTrip seconds from one member to another; 0: not known */
+/** @param roundTrip returns the round-trip time between two members in seconds, or 0 if it is unknown */
 export function slowLinks(
   members: readonly MemberFacts[],
   roundTrip: (from: MemberFacts, to: MemberFacts) => number,

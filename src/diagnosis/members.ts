@@ -1,15 +1,17 @@
-// Who belongs to the cluster: from the member list or, when users cannot log in to read it without a majority, from what endpoints answer.
+// Matches the responses of endpoints to the members of the cluster. Normally the member list says who the
+// members are. With authentication enabled, reading it takes a login and therefore a quorum; without one, the
+// members are inferred from the peers that each endpoint reports in its metrics.
 
 import { type MemberFacts, samplesOf } from "./facts.js";
 
-/** What an endpoint has answered, or why it has not. */
+/** An endpoint's response, or the reason why there was none. */
 export interface Answer
   extends Pick<MemberFacts, "endpoint" | "failure" | "metrics" | "clockAheadMs" | "certificateEndsMs"> {
-  /** Of the member there, hexadecimal, if it is known from earlier. */
+  /** The hexadecimal id of the member at this endpoint, if it is known from another source. */
   readonly id?: string;
 }
 
-/** A member as the cluster lists it. Without a name it has never started. */
+/** An entry of the member list. A member without a name has never started. */
 export type Listed = Pick<MemberFacts, "id" | "name" | "clientUrls" | "peerUrls" | "isLearner">;
 
 export function noAnswer(endpoint: string, failure: string): Answer {
@@ -20,7 +22,7 @@ export function idOf({ id, metrics }: Answer): string {
   return id || (metrics.etcd_server_id?.[0]?.labels.server_id ?? "");
 }
 
-/** The answer of a listed member; undefined if it was not asked. */
+/** The response of a listed member; undefined if none of its endpoints was contacted. */
 export function answerOf({ id, clientUrls }: Listed, answers: readonly Answer[]): Answer | undefined {
   const addresses = clientUrls.map(withoutScheme);
   return (
@@ -36,7 +38,7 @@ export function listedMembers(listed: readonly Listed[], answers: readonly Answe
   });
 }
 
-/** The members have ids then, and no names. */
+/** Infers the members without a member list. They have ids, but no names. */
 export function unlistedMembers(answers: readonly Answer[]): MemberFacts[] {
   const asked = answers.map((answer): MemberFacts => {
     const isLearner = answer.metrics.etcd_server_is_learner?.[0]?.value === 1;
@@ -44,18 +46,18 @@ export function unlistedMembers(answers: readonly Answer[]): MemberFacts[] {
   });
   const peers = asked.flatMap((one) => samplesOf(one, "etcd_network_known_peers"));
   const known = [...new Set(peers.map(({ labels }) => labels.Remote))];
-  // One that was removed may have answered earlier.
+  // An endpoint whose id no peer knows belongs to a member that has been removed.
   const members = asked.filter(({ id }) => id === "" || known.length === 0 || known.includes(id));
   const missing = known.filter((id) => !members.some((one) => one.id === id));
   const nameless = members.filter(({ id }) => id === "");
-  // Which of several silent endpoints has which id is not known.
+  // A silent endpoint can be matched to an id only if there is exactly one of each.
   if (missing.length === 1 && nameless.length === 1)
     return members.map((one) => (one === nameless[0] ? { ...one, id: missing[0] } : one));
   return [...members, ...missing.slice(nameless.length).map((id) => ({ ...UNKNOWN, id }))];
 }
 
 const UNKNOWN: MemberFacts = {
-  ...noAnswer("", "its endpoint is not known here"),
+  ...noAnswer("", "its endpoint is unknown"),
   id: "",
   name: "",
   clientUrls: [],

@@ -1,35 +1,47 @@
-// Faults that pass by themselves, as while a member is started again or the others elect a leader, count only once they have lasted.
+// A grace period for transient faults. A member that is restarting, or an election in progress, looks like a
+// fault for a few seconds. Such findings count only after they have persisted for the time that `--patience`
+// sets.
 
 import type { CauseName } from "./causes.js";
 import type { Finding } from "./findings.js";
 
-/** Longer than the restart of a member. */
-export const PASSING_MS = 15_000;
+/** The default grace period, which is longer than a member takes to restart. */
+export const GRACE_PERIOD_MS = 15_000;
 
-const PASSING: ReadonlySet<CauseName> = new Set<CauseName>([
-  ...([
-    "EtcdNoQuorum",
-    "EtcdNoLeader",
-    "EtcdMemberDown",
-    "EtcdMemberUnreachable",
-    "EtcdMemberCutOff",
-  ] as const),
-  ...(["EtcdPeersMissing", "EtcdMemberLags", "EtcdProposalsPending", "EtcdDowngradeUnfinished"] as const),
+const TRANSIENT: ReadonlySet<CauseName> = new Set<CauseName>([
+  "EtcdNoQuorum",
+  "EtcdNoLeader",
+  "EtcdMemberDown",
+  "EtcdMemberUnreachable",
+  "EtcdMemberCutOff",
+  "EtcdPeersMissing",
+  "EtcdMemberLags",
+  "EtcdProposalsPending",
+  "EtcdDowngradeUnfinished",
 ]);
+
+export interface Judged {
+  /** Findings that count: they are not transient, or have outlasted the grace period. */
+  readonly confirmed: Finding[];
+  /** Findings that may still clear by themselves. */
+  readonly pending: Finding[];
+}
 
 export class Patience {
   private firstSeen = new Map<string, number>();
 
-  constructor(private readonly passingMs = PASSING_MS) {}
+  constructor(private readonly gracePeriodMs = GRACE_PERIOD_MS) {}
 
-  /** Splits what was found at `nowMs`, as all looks at the cluster come by here. */
-  judge(findings: readonly Finding[], nowMs: number): { lasting: Finding[]; passing: Finding[] } {
+  /**
+   * Call this with the result of every examination: a finding that is absent once starts a new grace period.
+   */
+  judge(findings: readonly Finding[], nowMs: number): Judged {
     const before = this.firstSeen;
     const keyOf = ({ alert, member }: Finding): string => `${alert} ${member}`;
     this.firstSeen = new Map(findings.map((one) => [keyOf(one), before.get(keyOf(one)) ?? nowMs]));
-    const hasLasted = (one: Finding): boolean =>
-      !PASSING.has(one.alert) ||
-      nowMs - Math.min(this.firstSeen.get(keyOf(one))!, one.sinceMs ?? nowMs) >= this.passingMs;
-    return { lasting: findings.filter(hasLasted), passing: findings.filter((one) => !hasLasted(one)) };
+    const isConfirmed = (one: Finding): boolean =>
+      !TRANSIENT.has(one.alert) ||
+      nowMs - Math.min(this.firstSeen.get(keyOf(one))!, one.sinceMs ?? nowMs) >= this.gracePeriodMs;
+    return { confirmed: findings.filter(isConfirmed), pending: findings.filter((one) => !isConfirmed(one)) };
   }
 }

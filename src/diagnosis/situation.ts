@@ -1,91 +1,129 @@
-// Who runs, who hears whom, and whether there is a majority. A member that only the others hear runs: the way to it, or its certificate, fails.
+// Conclusions from the facts that many rules share: which members are running, which are connected to each
+// other, and whether there is a quorum. A member that does not respond to the observer still counts as
+// running if a peer is connected to it. In that case the fault is in its client address or its certificate.
 
-import { type ClusterFacts, figureOf, labelOf, type MemberFacts, samplesOf } from "./facts.js";
+import {
+  type ClusterFacts,
+  certificatesOf,
+  figureOf,
+  labelOf,
+  type MemberFacts,
+  samplesOf,
+} from "./facts.js";
 
-const ACTIVE = "etcd_network_active_peers";
-const MISSING_SINCE = "etcd_network_peer_missing_since_timestamp_seconds";
-/** In the words of this package and of OpenSSL. */
+/** Matches both our own error message and OpenSSL's code. */
 const EXPIRED = /certificate has expired|CERT_HAS_EXPIRED/;
+
+export interface Alarm {
+  /** The id of the member that raised the alarm. */
+  readonly id: string;
+  readonly type: string;
+  /** Undefined if no current member has that id. */
+  readonly member: MemberFacts | undefined;
+}
 
 export class Situation {
   readonly members: readonly MemberFacts[];
-  readonly answering: readonly MemberFacts[];
+  /** Members that responded to the observer. */
+  readonly responding: readonly MemberFacts[];
+  /** Members that have started at some time, and did not respond. */
+  readonly silent: readonly MemberFacts[];
   readonly voters: readonly MemberFacts[];
-  /** Voters that do not run. */
+  /** Voters that are not running. */
   readonly lost: readonly MemberFacts[];
-  /** Of voters, for a majority. */
-  readonly needed: number;
-  /** A member that answers has a leader. */
+  /** The number of voters that form a quorum. */
+  readonly quorum: number;
+  /** Whether any responding member has a leader. */
   readonly hasLeader: boolean;
-  /** The highest revision that a member tells. */
+  /** The highest revision that any member reports. */
   readonly revision: number;
+  /** The active alarms, without duplicates. */
+  readonly alarms: readonly Alarm[];
 
   constructor(readonly facts: ClusterFacts) {
     this.members = facts.members;
-    this.answering = this.members.filter(({ failure }) => failure === "");
+    this.responding = this.members.filter(({ failure }) => failure === "");
+    this.silent = this.members.filter(({ failure, isUnstarted }) => failure !== "" && !isUnstarted);
     this.voters = this.members.filter(({ isLearner }) => !isLearner);
-    this.lost = this.voters.filter((one) => !this.runs(one));
-    this.needed = Math.floor(this.voters.length / 2) + 1;
-    this.hasLeader = this.answering.some((one) => figureOf(one, "etcd_server_has_leader") === 1);
+    this.lost = this.voters.filter((one) => !this.isRunning(one));
+    this.quorum = Math.floor(this.voters.length / 2) + 1;
+    this.hasLeader = this.responding.some((one) => figureOf(one, "etcd_server_has_leader") === 1);
     this.revision = this.largest("etcd_debugging_mvcc_current_revision");
+    this.alarms = this.activeAlarms();
   }
 
-  runs(one: MemberFacts): boolean {
-    return one.failure === "" || this.hasExpired(one) || this.answering.some((other) => hears(other, one));
+  isRunning(member: MemberFacts): boolean {
+    if (member.failure === "" || this.hasExpired(member)) return true;
+    return this.responding.some((other) => isConnected(other, member));
   }
 
-  /** It runs, and shows an expired certificate. */
+  /** Whether the member presented an expired certificate to the observer. */
   hasExpired({ failure }: MemberFacts): boolean {
     return EXPIRED.test(failure);
   }
 
-  /** Its certificate or authority for other members has expired. */
-  isRefusedByPeers(one: MemberFacts): boolean {
-    return samplesOf(one, "etcd_certificate_expiry_timestamp_seconds").some(
-      ({ labels, value }) => labels.side === "peer" && value * 1000 <= this.facts.nowMs,
+  /** Whether the member cannot complete a TLS handshake with its peers. */
+  isRejectedByPeers(member: MemberFacts): boolean {
+    return certificatesOf(member).some(
+      ({ side, expiresMs }) => side === "peer" && expiresMs <= this.facts.nowMs,
     );
   }
 
-  /** Members that run, and that this one does not hear. */
-  missedBy(one: MemberFacts): MemberFacts[] {
-    return this.members.filter((other) => other !== one && this.runs(other) && hears(one, other) === false);
+  /** The running members to which `member` reports no connection. */
+  disconnectedFrom(member: MemberFacts): MemberFacts[] {
+    return this.members.filter(
+      (other) => other !== member && this.isRunning(other) && isConnected(member, other) === false,
+    );
   }
 
-  /** Since when others miss a member, in milliseconds since 1970; undefined if none tells it. */
-  missingSince(one: MemberFacts): number | undefined {
-    const times = this.answering.flatMap((other) =>
-      samplesOf(other, MISSING_SINCE).flatMap(({ labels, value }) =>
-        labels.Remote === one.id && value > 0 ? value * 1000 : [],
-      ),
-    );
+  /**
+   * When the last peer lost its connection to `member`, in Unix milliseconds; undefined if none reports it.
+   */
+  missingSince(member: MemberFacts): number | undefined {
+    const times = this.responding.flatMap((other) => missingSince(other, member) ?? []);
     return times.length === 0 ? undefined : Math.max(...times);
   }
 
-  largest(name: string): number {
-    return Math.max(0, ...this.answering.map((one) => figureOf(one, name) ?? 0));
+  /** The highest value of a metric among the responding members; 0 if none exports it. */
+  largest(metric: string): number {
+    return Math.max(0, ...this.responding.map((one) => figureOf(one, metric) ?? 0));
   }
 
-  /** Of the members that answer, in the order in which Prometheus has them too. */
+  /** The first responding endpoint in sort order, which is the one that the alerts choose too. */
   get firstEndpoint(): string {
-    return this.answering.map(({ endpoint }) => endpoint).sort()[0];
+    return this.responding.map(({ endpoint }) => endpoint).sort()[0];
   }
 
-  /** The alarms that are on, each once. */
-  alarms(): { readonly id: string; readonly type: string }[] {
-    const all = this.answering.flatMap((one) => samplesOf(one, "etcd_debugging_server_alarms"));
-    const names = new Set(all.map(({ labels }) => `${labels.server_id} ${labels.alarm_type}`));
-    return [...names].map((name) => ({ id: name.split(" ")[0], type: name.split(" ")[1] }));
+  /** The distinct values of a label among the responding members, sorted. */
+  labelValues(metric: string, label: string): string[] {
+    const all = this.responding.map((one) => labelOf(one, metric, label));
+    return [...new Set(all.filter((value) => value !== ""))].sort();
   }
 
-  /** Different texts that members have in a label, in their order. */
-  texts(name: string, label: string): string[] {
-    const all = this.answering.map((one) => labelOf(one, name, label));
-    return [...new Set(all.filter((text) => text !== ""))].sort();
+  private activeAlarms(): Alarm[] {
+    const alarms = new Map<string, Alarm>();
+    for (const { labels } of this.responding.flatMap((one) =>
+      samplesOf(one, "etcd_debugging_server_alarms"),
+    )) {
+      const { server_id: id, alarm_type: type } = labels;
+      alarms.set(`${id} ${type}`, { id, type, member: this.members.find((one) => one.id === id) });
+    }
+    return [...alarms.values()];
   }
 }
 
-/** Whether a member hears another one; undefined if it does not tell. */
-function hears(one: MemberFacts, other: MemberFacts): boolean | undefined {
-  const link = samplesOf(one, ACTIVE).find(({ labels }) => labels.Remote === other.id);
-  return link === undefined ? undefined : link.value === 1;
+/** When `from` lost its connection to `to`, in Unix milliseconds; undefined if it does not report that. */
+export function missingSince(from: MemberFacts, to: MemberFacts): number | undefined {
+  const seconds = linkValue(from, to, "etcd_network_peer_missing_since_timestamp_seconds");
+  return seconds ? seconds * 1000 : undefined;
+}
+
+/** Whether `from` has a connection to `to`; undefined if it does not report that. */
+function isConnected(from: MemberFacts, to: MemberFacts): boolean | undefined {
+  const value = linkValue(from, to, "etcd_network_active_peers");
+  return value === undefined ? undefined : value === 1;
+}
+
+function linkValue(from: MemberFacts, to: MemberFacts, metric: string): number | undefined {
+  return samplesOf(from, metric).find(({ labels }) => labels.Remote === to.id)?.value;
 }

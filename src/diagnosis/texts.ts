@@ -1,9 +1,16 @@
-// Names, sizes and times, as findings have them.
+// Formats member names, sizes, durations and connection errors for findings.
 
 import type { MemberFacts } from "./facts.js";
 
 export function nameOf({ name, endpoint, id }: MemberFacts): string {
   return name || endpoint.replace(/^\w+:\/\//, "") || id;
+}
+
+/** A member's name together with its endpoint, as far as they are known. */
+export function titleOf({ name, endpoint, id }: MemberFacts): string {
+  const title = name || id;
+  if (title === "" || endpoint === "") return title || endpoint;
+  return `${title} (${endpoint})`;
 }
 
 export function namesOf(members: readonly MemberFacts[]): string {
@@ -31,7 +38,7 @@ const UNITS: readonly (readonly [fromSeconds: number, seconds: number, unit: str
   [0, 0.001, "ms"],
 ];
 
-/** In the largest unit that leaves two or more of it. */
+/** Formats a duration in the largest unit that gives a count of at least two. */
 export function duration(seconds: number): string {
   const [, size, unit] = UNITS.find(([from]) => seconds >= from) ?? UNITS[UNITS.length - 1];
   return `${Math.round(seconds / size)} ${unit}`;
@@ -39,12 +46,12 @@ export function duration(seconds: number): string {
 
 const FAILURES: readonly (readonly [code: RegExp, text: string])[] = [
   [/ECONNREFUSED/, "connection refused"],
-  [/ETIMEDOUT/, "no answer in time"],
-  [/EHOSTUNREACH|ENETUNREACH/, "no way to its address"],
-  [/ENOTFOUND|EAI_AGAIN/, "its name is not known"],
+  [/ETIMEDOUT/, "connection timed out"],
+  [/EHOSTUNREACH|ENETUNREACH/, "no route to host"],
+  [/ENOTFOUND|EAI_AGAIN/, "its host name does not resolve"],
 ];
 
-/** Why a member does not answer, in words where Node has a code. */
+/** Why a member does not respond, with Node's error codes translated into words. */
 export function reasonOf({ failure }: MemberFacts): string {
   return FAILURES.find(([code]) => code.test(failure))?.[1] ?? failure;
 }

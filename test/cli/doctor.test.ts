@@ -61,7 +61,7 @@ test("nothing is said of a healthy cluster; a lost majority is one finding, with
   await expect.poll(async () => namesOf(await found())).toEqual(["quorum"]);
   const findings = await found();
   expect(findings[0].cause).toMatch(/m1 \(.*m2 \(/);
-  expect(findings[0].remedy).toContain("continue with m0, whose raft index");
+  expect(findings[0].remedy).toContain("recover from m0, which has the highest Raft index");
 });
 
 test("the cause is found also when no user can log in: a lost majority, and then no endpoint that answers", async () => {
@@ -72,12 +72,13 @@ test("the cause is found also when no user can log in: a lost majority, and then
     expect(await run(command)).toMatchObject({ code: 0 });
   await Promise.all([cluster.kill(1), cluster.kill(2)]);
   const doctor = () => run("doctor --user root:x --patience=0s --command-timeout=2s --dial-timeout=500ms");
-  const lost = /^critical: a majority of the members does not answer: 127\S+ \(.*\), 127\S+ \(.*\)\n/;
+  const lost =
+    /^critical: the cluster has lost quorum, because these members do not respond: 127\S+ \(.*\), 127\S+ \(.*\)\n/;
   await expect.poll(doctor).toMatchObject({ code: 2, stdout: expect.stringMatching(lost) });
   await cluster.kill(0);
   const { stdout, code } = await doctor();
   expect({ stdout, code }).toMatchObject({ code: 2, stdout: expect.stringMatching(lost) });
-  expect(stdout).toContain("remedy:  start them again\n");
+  expect(stdout).toContain("remedy:  restart the members that are down\n");
 });
 
 test("a wrong password and an endpoint that cannot be read are no faults of the cluster", async () => {

@@ -168,7 +168,7 @@ test("doctor has nothing to say of a healthy member, and names an alarm with its
   const sick = await run(["doctor"]);
   expect(sick.code).toBe(2);
   expect(sick.stdout).toMatch(
-    /^critical: default .*: the alarm NOSPACE is still on.*\n {2}risk: .*\n {2}remedy: .*\n {2}command: etcdctl alarm disarm\n/,
+    /^critical: default .*: the NOSPACE alarm is still active.*\n {2}risk: .*\n {2}remedy: .*\n {2}command: etcdctl alarm disarm\n/,
   );
   const { findings } = JSON.parse((await run(["doctor", "-w", "json"])).stdout) as {
     findings: { check: string }[];

@@ -9,7 +9,7 @@ import { expect } from "vitest";
 import { have } from "../support/index.js";
 import { eventually, Program } from "../world/support.js";
 import type { FaultCluster } from "./fault-cluster.js";
-import { type Fault, plantInTurn, type } from "./plant-in-turn.js";
+import { type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
 
 /** A member needs half of them, and leaves the others to its clients. */
 const DESCRIPTORS = 90;
@@ -81,8 +81,8 @@ const FAULTS: readonly Fault[] = [
     how: "a member was added and does not start",
     cause: "EtcdMemberUnstarted",
     plant: (cluster) => cluster.add(),
-    mend: async (cluster, command) => {
-      await type(cluster, command);
+    mend: async (cluster) => {
+      await removeAsAdvised(cluster);
       await cluster.removePlace();
     },
   },
@@ -174,8 +174,8 @@ const FAULTS: readonly Fault[] = [
     how: "the disk of a member is lost",
     cause: "EtcdMemberDown",
     plant: (cluster) => cluster.stop(0),
-    mend: async (cluster, command) => {
-      await type(cluster, command);
+    mend: async (cluster) => {
+      await removeAsAdvised(cluster);
       await cluster.replace(0);
     },
   },

@@ -135,6 +135,14 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
 
 const commandOf = (told: Told): string => told.replace(/^\w+: /, "");
 
+/** Runs the `member remove` that a remedy mentions. It is never the command that a finding offers to copy. */
+export async function removeAsAdvised(cluster: FaultCluster): Promise<void> {
+  const { stdout } = await runOurs({ args: ["doctor", "--patience=0s"], env: environmentOf(cluster) });
+  const removal = /remedy: .*(etcdctl member remove \w+)/.exec(stdout);
+  if (removal === null) throw new Error(`no remedy removes a member: ${stdout}`);
+  await type(cluster, removal[1]);
+}
+
 /** Types a command as it is printed. */
 export async function type(cluster: FaultCluster, line: string): Promise<void> {
   for (const command of line.split("; ")) {

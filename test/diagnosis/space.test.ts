@@ -5,7 +5,7 @@ import { create } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
 import { eventually } from "../world/support.js";
 import type { FaultCluster } from "./fault-cluster.js";
-import { type Fault, plantInTurn, type } from "./plant-in-turn.js";
+import { type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
 
 const QUOTA_BYTES = 4 << 20;
 const VALUE = Buffer.alloc(50_000, "x");
@@ -86,8 +86,8 @@ const FAULTS: readonly Fault[] = [
     how: "the data of a member differs from the others'",
     cause: "EtcdCorrupt",
     plant: (cluster) => raise(cluster, 1, rpcpb.AlarmType.CORRUPT),
-    mend: async (cluster, command) => {
-      await type(cluster, command);
+    mend: async (cluster) => {
+      await removeAsAdvised(cluster);
       await cluster.replace(1);
       await type(cluster, "etcdctl alarm disarm");
     },

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "#client";
-import { diagnose, type Finding, PASSING_MS, Patience } from "#diagnosis";
+import { diagnose, type Finding, GRACE_PERIOD_MS, Patience } from "#diagnosis";
 import { ExitError } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
@@ -32,7 +32,7 @@ With --takeover it looks at this machine instead: at the etcd that runs here or 
       true,
       "compare the members' hashes of all keys, for which each one reads its database",
     ),
-    flag("patience", PASSING_MS * 1e6, "how long a member may be down before that is a finding", {
+    flag("patience", GRACE_PERIOD_MS * 1e6, "how long a member may be down before that is a finding", {
       type: "duration",
     }),
     flag("takeover", false, "say how etcd-ts takes the place of the etcd on this machine"),
@@ -74,12 +74,12 @@ async function examineUntilSure(context: Context): Promise<Verdict> {
   for (let look = 1; ; look++) {
     let examined = await examine(context, client);
     client = examined.client;
-    const { passing } = patience.judge(diagnose(examined.facts), examined.facts.nowMs);
-    if (passing.length === 0 || look === LOOKS_MAX) {
+    const { pending } = patience.judge(diagnose(examined.facts), examined.facts.nowMs);
+    if (pending.length === 0 || look === LOOKS_MAX) {
       if (context.flags.bool("compare-data")) examined = await withHashes(context, examined);
       const { facts, gaps } = examined;
-      const { lasting } = patience.judge(diagnose(facts), facts.nowMs);
-      return { findings: lasting, gaps, members: facts.members.length };
+      const { confirmed } = patience.judge(diagnose(facts), facts.nowMs);
+      return { findings: confirmed, gaps, members: facts.members.length };
     }
     await sleep(AGAIN_MS);
   }

@@ -1,0 +1,117 @@
+// Rules about quorum, leadership, membership and the connections between members.
+
+import { behindOf, figureOf, type MemberFacts } from "../facts.js";
+import { missingSince, type Situation } from "../situation.js";
+import { nameOf, namesOf, reasonOf } from "../texts.js";
+import { type Match, perMember, type Rules } from "./rule.js";
+
+/** A member that has more committed entries than this still to apply is lagging. */
+const LAG_ENTRIES_MAX = 5000;
+
+export const AVAILABILITY_RULES = {
+  EtcdNoQuorum(situation) {
+    const { voters, lost, quorum, hasLeader, responding } = situation;
+    // If starting the members that never ran would restore quorum, EtcdMemberUnstarted is the better
+    // diagnosis.
+    const unstarted = lost.filter(({ isUnstarted }) => isUnstarted);
+    if (hasLeader || lost.length === 0 || voters.length - lost.length + unstarted.length >= quorum) return [];
+    const index = (one: MemberFacts): number => figureOf(one, "etcd_server_proposals_committed_total") ?? 0;
+    const [survivor] = responding.filter(({ isLearner }) => !isLearner).sort((a, b) => index(b) - index(a));
+    const down = lost.map((one) => `${nameOf(one)} (${reasonOf(one)})`);
+    const params = {
+      down: down.sort().join(", "),
+      survivor: survivor === undefined ? "" : nameOf(survivor),
+      index: survivor === undefined ? "" : String(index(survivor)),
+    };
+    return [{ params, sinceMs: latest(lost.map((one) => situation.missingSince(one))) }];
+  },
+
+  EtcdNoLeader(situation) {
+    const { responding, hasLeader, voters, lost, quorum } = situation;
+    if (hasLeader || responding.length === 0 || voters.length - lost.length < quorum) return [];
+    // If rejected certificates prevent the election, the certificate rules report the cause.
+    if (voters.filter((one) => !situation.isRejectedByPeers(one)).length < quorum) return [];
+    const brokenLinks = responding.flatMap((one) => {
+      const missed = situation.disconnectedFrom(one);
+      return missed.length === 0 ? [] : [`${nameOf(one)} has no connection to ${namesOf(missed)}`];
+    });
+    return [{ params: { detail: brokenLinks.length === 0 ? "" : `: ${brokenLinks.join("; ")}` } }];
+  },
+
+  EtcdMemberUnstarted: ({ members, hasLeader }) =>
+    members
+      .filter(({ isUnstarted }) => isUnstarted)
+      .map((member) => ({ params: { id: member.id }, member, severity: hasLeader ? undefined : "critical" })),
+
+  EtcdMemberDown: (situation) =>
+    situation.silent
+      .filter((member) => !situation.isRunning(member))
+      .map((member) => ({
+        params: { id: member.id || "ID", reason: `: ${reasonOf(member)}` },
+        member,
+        sinceMs: situation.missingSince(member),
+      })),
+
+  // A member whose endpoint is unknown was never contacted, so it cannot be called unreachable.
+  EtcdMemberUnreachable: (situation) =>
+    situation.silent
+      .filter((one) => situation.isRunning(one) && one.endpoint !== "" && !situation.hasExpired(one))
+      .map((member) => ({ params: { reason: `: ${reasonOf(member)}` }, member })),
+
+  EtcdMemberCutOff: perMember((member, situation) =>
+    lacksLeader(member) ? brokenLinksOf(member, situation.disconnectedFrom(member), situation) : undefined,
+  ),
+
+  EtcdPeersMissing: perMember((member, situation) => {
+    if (lacksLeader(member)) return undefined;
+    // A link that is broken in both directions is reported once, for the member with the lower id.
+    const isReportedByOther = (other: MemberFacts): boolean =>
+      other.id < member.id && situation.disconnectedFrom(other).includes(member);
+    const missed = situation.disconnectedFrom(member).filter((other) => !isReportedByOther(other));
+    return brokenLinksOf(member, missed, situation);
+  }),
+
+  EtcdMemberLags: perMember((member, { facts }) => {
+    const behind = behindOf(member, facts);
+    return behind > LAG_ENTRIES_MAX ? { params: { behind: String(behind) } } : undefined;
+  }),
+
+  EtcdLearnerReady: perMember((member, { facts }) => {
+    const isReady = member.isLearner && member.id !== "" && behindOf(member, facts) <= LAG_ENTRIES_MAX;
+    return isReady ? { params: { id: member.id } } : undefined;
+  }),
+
+  EtcdEvenSize: ({ voters }) =>
+    voters.length > 0 && voters.length % 2 === 0 ? [{ params: { voters: String(voters.length) } }] : [],
+
+  EtcdAddress: perMember(({ clientUrls, peerUrls }) => {
+    // Loopback peer URLs mean that the whole cluster is on one machine, where loopback client URLs are fine.
+    if (clientUrls.length === 0 || !clientUrls.every(isLoopback) || peerUrls.some(isLoopback))
+      return undefined;
+    return { params: { urls: clientUrls.join(", ") } };
+  }),
+} satisfies Rules;
+
+function lacksLeader(member: MemberFacts): boolean {
+  return figureOf(member, "etcd_server_has_leader") === 0;
+}
+
+/** Without a leader anywhere, EtcdNoLeader lists the broken links instead. */
+function brokenLinksOf(
+  member: MemberFacts,
+  missed: readonly MemberFacts[],
+  { hasLeader }: Situation,
+): Match<{ missed: string }> | undefined {
+  if (missed.length === 0 || !hasLeader) return undefined;
+  const sinceMs = latest(missed.map((other) => missingSince(member, other)));
+  return { params: { missed: namesOf(missed) }, others: missed, sinceMs };
+}
+
+/** The latest of some times; undefined if any of them is unknown. */
+function latest(times: readonly (number | undefined)[]): number | undefined {
+  return times.includes(undefined) ? undefined : Math.max(...times.map(Number));
+}
+
+function isLoopback(url: string): boolean {
+  return /^https?:\/\/(?:localhost|127\.|\[::1\])/i.test(url);
+}

@@ -1,0 +1,60 @@
+// Rules about latency and load: slow disks, slow links, queued writes, and resources that are running out.
+
+import { figureOf, type MemberFacts, samplesOf } from "../facts.js";
+import { slowLinks } from "../links.js";
+import { duration, nameOf, percent } from "../texts.js";
+import { perMember, type Rules } from "./rule.js";
+
+const FSYNC_SECONDS_MAX = 0.1;
+const COMMIT_SECONDS_MAX = 0.5;
+const ROUND_TRIP_SECONDS_MAX = 0.15;
+/** An average over fewer observations is dominated by the member's start. */
+const OBSERVATIONS_MIN = 100;
+const DESCRIPTORS_SHARE_MAX = 0.8;
+const PENDING_PROPOSALS_MAX = 1000;
+
+export const PERFORMANCE_RULES = {
+  EtcdSlowLog: perMember((member) => {
+    const seconds = typicalSeconds(member, "etcd_disk_wal_fsync_duration_seconds");
+    return seconds > FSYNC_SECONDS_MAX ? { params: { time: duration(seconds) } } : undefined;
+  }),
+
+  EtcdSlowDatabase: perMember((member) => {
+    const seconds = typicalSeconds(member, "etcd_disk_backend_commit_duration_seconds");
+    return seconds > COMMIT_SECONDS_MAX ? { params: { time: duration(seconds) } } : undefined;
+  }),
+
+  EtcdSlowLink({ responding }) {
+    const roundTrip = (from: MemberFacts, to: MemberFacts): number =>
+      typicalSeconds(from, "etcd_network_peer_round_trip_time_seconds", to.id);
+    return slowLinks(responding, roundTrip, ROUND_TRIP_SECONDS_MAX).map(({ member, peer, seconds }) => {
+      const far = peer === undefined ? "every other member" : nameOf(peer);
+      const ends = member === undefined ? "the members" : `this member and ${far}`;
+      return { params: { ends, time: duration(seconds) }, member, others: peer === undefined ? [] : [peer] };
+    });
+  },
+
+  EtcdProposalsPending: perMember((member) => {
+    const count = figureOf(member, "etcd_server_proposals_pending") ?? 0;
+    return count > PENDING_PROPOSALS_MAX ? { params: { count: String(count) } } : undefined;
+  }),
+
+  EtcdFileDescriptors: perMember((member) => {
+    const limit = figureOf(member, "os_fd_limit") ?? 0;
+    const share = limit > 0 ? (figureOf(member, "os_fd_used") ?? 0) / limit : 0;
+    return share > DESCRIPTORS_SHARE_MAX ? { params: { share: percent(share) } } : undefined;
+  }),
+} satisfies Rules;
+
+/**
+ * The current latency of the operation that a histogram measures. Our members export the median of their last
+ * few observations. Go members do not, so for them it is the average since their start.
+ * @param peerId selects the series of one peer
+ */
+function typicalSeconds(member: MemberFacts, histogram: string, peerId?: string): number {
+  const read = (name: string): number | undefined =>
+    samplesOf(member, name).find(({ labels }) => labels.To === peerId)?.value;
+  const count = read(`${histogram}_count`) ?? 0;
+  const average = count < OBSERVATIONS_MIN ? 0 : (read(`${histogram}_sum`) ?? 0) / count;
+  return read(histogram.replace(/(duration|time)_seconds$/, "recent_seconds")) ?? average;
+}
