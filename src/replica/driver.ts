@@ -26,13 +26,8 @@ import {
 } from "#proto";
 import { type MemoryLogStorage, type RawNode, type Ready, STEP_RESULT_TEXTS, StepResult } from "#raft";
 import type { Committer } from "./committer.js";
-import {
-  ANSWERED_TOGETHER,
-  HELD_MESSAGES_MAX,
-  PROPOSAL_BATCH_BYTES_MAX,
-  REQUEST_TIMEOUT_MS,
-  SYNC_BESIDE_ENTRIES,
-} from "./limits.js";
+import { ForwardedProposals } from "./forwarded-proposals.js";
+import { ANSWERED_TOGETHER, SYNC_BESIDE_ENTRIES } from "./limits.js";
 import type { LogSnapshots } from "./log-snapshots.js";
 import { Notices } from "./notices.js";
 import type { Links, ReplicaObserver } from "./ports.js";
@@ -77,8 +72,7 @@ export class RaftDriver {
   readonly notices: Notices;
   /** Any process can send bytes to a peer port. */
   private readonly refusals: LimitedLog;
-  /** Proposals of other members that wait as those of this one do, and since when. */
-  private held: { readonly message: RaftMessage; readonly since: number }[] = [];
+  private readonly forwarded = new ForwardedProposals();
   private scheduled = false;
   /** A log write or snapshot install is under way on another thread. */
   private busy = false;
@@ -130,10 +124,8 @@ export class RaftDriver {
   /** Hands in a message from another member. */
   receive(message: RaftMessage): void {
     if (this.stopped) return;
-    if (message.type === MessageType.Prop && !this.mayAppend && this.held.length < HELD_MESSAGES_MAX) {
-      this.held.push({ message, since: this.environment.clock.now() });
-      return;
-    }
+    const mustWait = message.type === MessageType.Prop && !this.mayAppend;
+    if (mustWait && this.forwarded.hold(message, this.environment.clock.now())) return;
     this.callRaft(() => this.step(message));
     // While one write at a time is under way there is nothing to gather, so it does not wait for the end of this round of the event loop.
     const { node } = this;
@@ -179,15 +171,10 @@ export class RaftDriver {
     this.report((node) => node.tick());
   }
 
-  /** Leaves out what its senders have given up: it would write over later changes. Takes no more than one log write does. */
-  private releaseHeld(): void {
-    const latest = this.environment.clock.now() - REQUEST_TIMEOUT_MS;
-    this.held = this.held.filter(({ since }) => since > latest);
+  private releaseForwarded(): void {
+    this.forwarded.expire(this.environment.clock.now());
     if (!this.mayAppend || this.node.leader === NO_MEMBER) return;
-    let count = 0;
-    for (let bytes = 0; count < this.held.length && bytes < PROPOSAL_BATCH_BYTES_MAX; count++)
-      for (const { data } of this.held[count].message.entries) bytes += data.length;
-    for (const { message } of this.held.splice(0, count)) this.step(message);
+    for (const message of this.forwarded.nextBatch()) this.step(message);
   }
 
   private step(message: RaftMessage): void {
@@ -214,7 +201,7 @@ export class RaftDriver {
     const { proposals } = host;
     try {
       if (saved !== undefined) this.finish(saved, isApplied);
-      if (this.held.length > 0) this.releaseHeld();
+      if (!this.forwarded.isEmpty) this.releaseForwarded();
       const readAttempt = host.reads.nextAttempt(environment.clock.now());
       if (readAttempt > 0) node.readIndex(uint64Bytes(readAttempt));
       if (proposals.queued.length > 0) proposals.give(this.canPropose);
@@ -224,7 +211,7 @@ export class RaftDriver {
         host.onFirstTurn();
       }
       host.observer.onTurnEnd();
-      if (this.held.length > 0 && this.mayAppend && node.leader !== NO_MEMBER) this.schedule();
+      if (!this.forwarded.isEmpty && this.mayAppend && node.leader !== NO_MEMBER) this.schedule();
       else if (proposals.queued.length > 0 && this.canPropose) this.schedule();
     } catch (error) {
       this.fail(error);
