@@ -1,5 +1,6 @@
-// Puts a configuration in force when its entry is applied. etcd does it then too; the paper does it when the entry is
-// appended. The new quorum alone can raise the commit index.
+// Switches a member to a new cluster configuration. As in etcd, a configuration change takes effect when its
+// entry is applied; in the Raft paper it takes effect when the entry is appended. The switch changes the
+// quorum, so on the leader it can advance the commit index and confirm pending reads without any new message.
 
 import { panic } from "#base";
 import { type ConfState, type MemberId, NO_MEMBER } from "#proto";
@@ -10,10 +11,13 @@ import { answerConfirmedReads, releaseReads } from "./read-index.js";
 import { broadcastAppend, maybeCommit, maybeSendAppend } from "./replication.js";
 import { Role } from "./role.js";
 
-/** Applies a committed change. An impossible one stops the member, since members could disagree on its meaning. */
+/**
+ * Applies a committed change. Panics if the change is impossible, because members could interpret it
+ * differently.
+ */
 export function applyConfChange(raft: Raft, change: AnyConfChange): ConfState {
-  // A snapshot from behind this entry has arrived while the entry was being applied. Its configuration, which is already in
-  // force, includes the change.
+  // A later snapshot arrived while this entry was being applied. The snapshot's configuration is already in
+  // effect and includes this change.
   if (raft.log.newSnapshot !== undefined) return raft.tracker.configuration.toConfState();
   const result = changeConfiguration(raft.tracker.configuration, toV2(change));
   if (!result.ok) {
@@ -25,7 +29,7 @@ export function applyConfChange(raft: Raft, change: AnyConfChange): ConfState {
   return switchConfiguration(raft, result.configuration, result.removed);
 }
 
-/** @param removed see `Tracker.switchTo` */
+/** Makes `configuration` the current one. For `removed`, see `Tracker.switchTo`. */
 export function switchConfiguration(
   raft: Raft,
   configuration: Configuration,
@@ -37,7 +41,8 @@ export function switchConfiguration(
   const state = configuration.toConfState();
   if (raft.role !== Role.Leader) return state;
   if (!configuration.voters.has(raft.id)) {
-    // A leader that was removed or demoted (§6) goes on until the others elect another one, unless it steps down here.
+    // A leader that was removed or demoted (§6) keeps leading until the others elect a new one, unless it is
+    // configured to step down.
     if (raft.config.stepDownOnRemoval) raft.becomeFollower(raft.term, NO_MEMBER);
     return state;
   }
@@ -45,7 +50,7 @@ export function switchConfiguration(
     if (raft.readsBeforeCommit.length > 0) releaseReads(raft);
     broadcastAppend(raft);
   } else {
-    // Sends to new members now rather than at the next heartbeat.
+    // Probe new members now instead of waiting for the next heartbeat.
     for (const member of tracker.members) if (member.id !== raft.id) maybeSendAppend(raft, member, false);
   }
   if (!configuration.voters.has(raft.transferee)) raft.transferee = NO_MEMBER;

@@ -1,5 +1,6 @@
-// The first log of a new cluster. Each initial member writes the same entries by itself: one addition per member in
-// ascending order of id, all committed in term 1. Elections begin with term 2.
+// Creates the initial Raft log of a new cluster. Every founding member generates the same entries
+// independently, so they need no replication: one AddNode entry per member, in ascending ID order, all
+// committed in term 1. The first election is for term 2.
 
 import { panic } from "#base";
 import { ConfChange, ConfChangeType, type MemberId, NO_MEMBER } from "#proto";
@@ -9,7 +10,7 @@ import type { Raft } from "./raft.js";
 
 export interface BootstrapPeer {
   readonly id: MemberId;
-  /** Context of the change that adds this member. Raft does not read it. */
+  /** The context of the configuration change that adds this member. It is opaque to Raft. */
   readonly context: Uint8Array;
 }
 
@@ -27,6 +28,7 @@ export function bootstrap(raft: Raft, peers: readonly BootstrapPeer[]): void {
   });
   raft.log.append(entries);
   raft.log.commitTo(entries.length);
-  // The changes are in force at once, so that the member can stand for election. Applying them again has no effect.
+  // Apply the changes now so that the member can campaign. They are idempotent, so it is harmless that the
+  // driver applies them again.
   for (const change of changes) applyConfChange(raft, change);
 }

@@ -1,6 +1,9 @@
-// Candidates and pre-candidates (§5.2; thesis §9.6 for the pre-vote). An election has up to two rounds. The pre-vote
-// asks whether a quorum would vote for this member, and changes neither term nor vote. If it would, the real vote follows in a
-// new term. A transfer of leadership skips the pre-vote, because the leader itself asked for the election.
+// Runs elections as a candidate or pre-candidate (§5.2; thesis §9.6 for pre-vote).
+//
+// An election has up to two rounds. The pre-vote asks whether a quorum would vote for this member, without
+// changing anyone's term or vote, so a member that cannot win does not disrupt the cluster. If the pre-vote
+// succeeds, the real vote follows in a new term. A leadership transfer skips the pre-vote, because the leader
+// itself requested the election.
 
 import { utf8 } from "#base";
 import { Entry, EntryType, MessageType, NO_MEMBER, RaftMessage } from "#proto";
@@ -17,19 +20,21 @@ import { TRANSFER_CONTEXT } from "./vote.js";
 export const Campaign = { PreElection: 0, Election: 1, Transfer: 2 } as const;
 export type Campaign = (typeof Campaign)[keyof typeof Campaign];
 
-/** Starts an election if this member may stand for one. Called when the election timer has run out, or on request. */
+/** Starts an election if this member is eligible. Called when the election timer expires, or on request. */
 export function hup(
   raft: Raft,
   kind: Campaign = raft.config.preVote ? Campaign.PreElection : Campaign.Election,
 ): void {
   if (raft.role === Role.Leader || !raft.promotable) return;
-  // A pre-vote binds no member, so this one may ask for it at any time.
+  // A pre-vote commits nobody to anything, so even a member that may not be elected can start one.
   if (kind !== Campaign.PreElection && !mayBeElected(raft)) {
-    // The leader is silent all the same, and the time without one decides how long this member asks for the entry.
+    // The election timer has still expired, so forget the leader. The time spent without a leader determines
+    // how long this member keeps requiring the entry in `raft.required`.
     if (kind === Campaign.Election) raft.leader = NO_MEMBER;
     return;
   }
-  // A change that is committed but not applied could mean that this member counts votes by the wrong configuration.
+  // With a committed but unapplied configuration change, this member might count votes against an outdated
+  // set of voters.
   if (hasUnappliedConfChange(raft)) return;
   campaign(raft, kind);
 }
@@ -57,15 +62,18 @@ function campaign(raft: Raft, kind: Campaign): void {
 }
 
 /**
- * To be called at each tick. A voter ignores requests for votes until it has missed the leader for an election timeout, by its own ticks. The first
- * member to time out may be a tick early for it, and would take its silence for being cut off. So it asks once more.
+ * Retries an unanswered pre-vote once. Call this on every tick.
+ *
+ * A voter ignores vote requests until it has not heard from the leader for an election timeout, measured by
+ * its own ticks. The first member to time out may be one tick ahead of the voters. Without the retry it would
+ * mistake their silence for a network partition.
  */
 export function repeatPreVote(raft: Raft): void {
   if (raft.role === Role.PreCandidate && raft.silentTicks === 2 && !raft.isCutOff)
     askForVotes(raft, Campaign.PreElection);
 }
 
-/** Asks the voters that have not answered. */
+/** Sends a vote or pre-vote request to every voter that has not responded yet. */
 function askForVotes(raft: Raft, kind: Campaign): void {
   const isPreVote = kind === Campaign.PreElection;
   const term = isPreVote ? raft.term + 1 : raft.term;
@@ -73,7 +81,8 @@ function askForVotes(raft: Raft, kind: Campaign): void {
   for (const id of raft.tracker.configuration.voters.ids()) {
     if (raft.tracker.votes.has(id)) continue;
     if (id === raft.id) {
-      // The candidate's own vote counts once it is on disk, as every vote does. `messagesAfterPersist` returns it then.
+      // Like any other vote, the candidate's own vote counts only once it is durable. It comes back through
+      // `messagesAfterPersist`.
       const own = new RaftMessage(isPreVote ? MessageType.PreVoteResp : MessageType.VoteResp, id);
       own.term = term;
       raft.send(own);
@@ -94,7 +103,7 @@ export function stepCandidate(raft: Raft, m: RaftMessage): StepResult {
     case MessageType.Prop:
       return StepResult.ProposalDropped;
     case MessageType.App:
-      // Another member has won this term (§5.2).
+      // Another member has won the election for this term (§5.2).
       raft.becomeFollower(m.term, m.from);
       handleAppend(raft, m);
       return StepResult.Ok;
@@ -107,7 +116,7 @@ export function stepCandidate(raft: Raft, m: RaftMessage): StepResult {
       handleSnapshot(raft, m);
       return StepResult.Ok;
     case MessageType.VoteResp:
-      // Late answers to the other round of this election are ignored.
+      // Ignore delayed responses that belong to the other round of this election.
       if (raft.role === Role.Candidate) countVote(raft, m);
       return StepResult.Ok;
     case MessageType.PreVoteResp:
@@ -120,7 +129,7 @@ export function stepCandidate(raft: Raft, m: RaftMessage): StepResult {
 
 function countVote(raft: Raft, m: RaftMessage): void {
   const { votes } = raft.tracker;
-  // Only the first answer of each member counts.
+  // Only the first response from each member counts.
   if (!votes.has(m.from)) votes.set(m.from, !m.reject);
   onVoteAnswered(raft);
   const result = raft.tracker.electionResult();
@@ -129,7 +138,8 @@ function countVote(raft: Raft, m: RaftMessage): void {
     else raft.becomeFollower(raft.term, NO_MEMBER);
   } else if (result === VoteResult.Won) {
     raft.becomeLeader();
-    // §8: counting replicas commits only an entry of the current term, and with it all entries before it.
+    // A leader can commit earlier entries only by committing one from its own term, so it starts the term
+    // with an empty entry (§8).
     appendEntries(raft, [new Entry()]);
     broadcastAppend(raft);
   } else if (result === VoteResult.Lost) {

@@ -1,8 +1,12 @@
-// Computes the next configuration from the present one and a change. Majorities of two successive configurations must overlap.
-// There are two ways to ensure that: change at most one voter (thesis §4.1), or enter a joint configuration, in which both
-// majorities are needed (thesis §4.3), and leave it with a second entry.
+// Computes the cluster configuration that results from a membership change, and encodes such changes as log
+// entries.
 //
-// The functions here are pure. proposal.ts checks whether a change may be proposed now, tracker.ts what it means for progress.
+// For safety, the quorums of two successive configurations must overlap. A change guarantees this in one of
+// two ways. It either adds or removes at most one voter (thesis §4.1), or it enters a joint configuration,
+// which requires a majority of both the old and the new voters until a second entry leaves it (thesis §4.3).
+//
+// The functions here are pure. proposal.ts decides whether a change may be proposed now, and tracker.ts
+// updates the replication state afterwards.
 
 import { EMPTY_BYTES, WireError, WireWriter } from "#base";
 import {
@@ -23,15 +27,17 @@ import {
 import { Configuration } from "./configuration.js";
 import { JointQuorum, Majority } from "./quorum.js";
 
-/** Either form in which a change may be proposed. */
+/** A configuration change in either of etcd's two formats. */
 export type AnyConfChange = ConfChange | ConfChangeV2;
 
 export type ChangeResult =
   | {
       readonly ok: true;
       readonly configuration: Configuration;
-      /** Members that a step removed and that are no outgoing voters. Their progress must be forgotten, even if a later step
-       *  adds them again. */
+      /**
+       * The members that the change removed, except those that remain as outgoing voters. Their replication
+       * progress must be discarded, even if a later step of the same change adds them again.
+       */
       readonly removed: readonly MemberId[];
     }
   | { readonly ok: false; readonly problem: string };
@@ -46,9 +52,12 @@ export function toV2(change: AnyConfChange): ConfChangeV2 {
   );
 }
 
-/** Encodes a change as an entry without index and term. `undefined` leaves a joint configuration. */
+/**
+ * Encodes a change as an entry whose index and term are not set yet. Pass `undefined` for the entry that
+ * leaves a joint configuration.
+ */
 export function confChangeEntry(change: AnyConfChange | undefined): Entry {
-  // This entry has no payload, so the limit on uncommitted bytes cannot refuse it.
+  // This entry has no payload, so the limit on uncommitted bytes never rejects it.
   if (change === undefined) return new Entry(0, 0, EntryType.ConfChangeV2, EMPTY_BYTES);
   const w = new WireWriter(64);
   if (change instanceof ConfChange) {
@@ -59,7 +68,9 @@ export function confChangeEntry(change: AnyConfChange | undefined): Entry {
   return new Entry(0, 0, EntryType.ConfChangeV2, w.finish());
 }
 
-/** Decodes the change in an entry that is not a normal one. Returns undefined if the bytes are no change. */
+/**
+ * Decodes the change in a ConfChange or ConfChangeV2 entry. Returns undefined if the payload is malformed.
+ */
 export function confChangeOf(entry: Entry): ConfChangeV2 | undefined {
   try {
     return entry.type === EntryType.ConfChange
@@ -132,7 +143,10 @@ function differenceCount(before: Majority, after: ReadonlySet<MemberId>): number
   return count;
 }
 
-/** A configuration under construction. Changes always concern the incoming half. */
+/**
+ * A mutable configuration under construction. Changes affect only the incoming voters, never the outgoing
+ * ones.
+ */
 class Draft {
   readonly incoming: Set<MemberId>;
   outgoing: Set<MemberId>;
@@ -151,7 +165,7 @@ class Draft {
 
   apply(changes: readonly ConfChangeSingle[]): void {
     for (const { type, nodeId } of changes) {
-      // The application sets the id to zero when it refuses a change that is already in the log.
+      // The application sets the ID to zero to cancel a change that is already in the log.
       if (nodeId === NO_MEMBER) continue;
       if (type === ConfChangeType.AddNode) this.makeVoter(nodeId);
       else if (type === ConfChangeType.AddLearnerNode) this.makeLearner(nodeId);
@@ -170,7 +184,8 @@ class Draft {
 
   private makeLearner(id: MemberId): void {
     this.remove(id);
-    // A member cannot be voter and learner at once. An outgoing voter becomes a learner when the joint configuration is left.
+    // A member cannot be a voter and a learner at once, so an outgoing voter becomes a learner only when the
+    // joint configuration is left.
     if (this.outgoing.has(id)) this.learnersNext.add(id);
     else this.learners.add(id);
   }

@@ -1,5 +1,6 @@
-// All settings and limits of raft. The defaults are etcd's. `resolveConfig` checks how the values relate and panics if they do
-// not fit: the caller is a program, not a user.
+// The settings and limits of a Raft node, with etcd's defaults. `resolveConfig` fills in the defaults and
+// validates the result. It panics on invalid settings, because they are a programming error and not user
+// input.
 
 import { type Logger, panic, type Random, SILENT } from "#base";
 import { type MemberId, NO_MEMBER } from "#proto";
@@ -9,50 +10,78 @@ import type { LogStorage } from "./storage.js";
 export const ReadOnlyMode = {
   /** Each batch of reads is confirmed by a quorum. */
   Safe: 0,
-  /** The leader assumes that no other member leads within an election timeout. Safe only if clock drift is bounded. */
+  /**
+   * The leader assumes that no other leader is elected within an election timeout, and skips the
+   * confirmation. This is safe only if clock drift is bounded.
+   */
   LeaseBased: 1,
 } as const;
 export type ReadOnlyMode = (typeof ReadOnlyMode)[keyof typeof ReadOnlyMode];
 
 export interface RaftConfig {
-  /** Id of this member; not 0n. */
+  /** The ID of this member. It must not be 0n. */
   readonly id: MemberId;
-  /** The stable log, the saved hard state and the saved configuration. */
+  /** Provides the persisted log, hard state and configuration. */
   readonly storage: LogStorage;
-  /** Source of the random part of election timeouts. */
+  /** The source of randomness for election timeouts. */
   readonly random: Random;
   readonly logger?: Logger;
   /**
-   * After a restart: the highest index that the state machine has applied, if that is past the snapshot. Raft does not return
-   * entries up to this index again, so the configuration in `storage` must be the one at this index.
+   * After a restart, the highest index that the state machine has already applied, if it is later than the
+   * snapshot. Raft does not deliver entries up to this index again, so `storage` must report the
+   * configuration as of this index.
    */
   readonly applied?: number;
-  /** Election timeout in ticks. Each timeout is drawn from [n, 2n). Default 10. */
+  /** The election timeout in ticks. Each actual timeout is drawn at random from [n, 2n). Default 10. */
   readonly electionTicks?: number;
   /** Heartbeat interval in ticks. Default 1. */
   readonly heartbeatTicks?: number;
-  /** Thesis §9.6: a member starts a new term only after a quorum said that it would vote for it. Default true. */
+  /**
+   * A member increments its term only after a quorum has indicated that it would vote for it (thesis §9.6).
+   * Default true.
+   */
   readonly preVote?: boolean;
-  /** Thesis §6.2, §4.2.3: a leader without a quorum steps down, and members with a live leader refuse votes. Default true. */
+  /**
+   * A leader that loses contact with a quorum steps down, and members that have a live leader ignore vote
+   * requests (thesis §6.2, §4.2.3). Default true.
+   */
   readonly checkQuorum?: boolean;
   readonly readOnlyMode?: ReadOnlyMode;
-  /** Encoded bytes of entries per append. One larger entry is sent alone. 0: one entry per append. Default 1 MiB. */
+  /**
+   * The maximum encoded size of the entries in one append message. A larger entry is sent on its own. 0 means
+   * one entry per message. Default 1 MiB.
+   */
   readonly messageBytesMax?: number;
-  /** Unacknowledged appends per follower. Default 512. */
+  /** The maximum number of unacknowledged append messages per follower. Default 512. */
   readonly inflightMessagesMax?: number;
-  /** Unacknowledged payload bytes per follower. 0: no limit. Default 0. */
+  /** The maximum unacknowledged payload bytes per follower. 0 means no limit. Default 0. */
   readonly inflightBytesMax?: number;
-  /** Unapplied payload bytes in the leader's log. Above this, proposals are dropped. 0: no limit. Default 0. */
+  /**
+   * The leader drops proposals that would take the unapplied payload in its log above this size. 0 means no
+   * limit. Default 0.
+   */
   readonly uncommittedBytesMax?: number;
-  /** Encoded bytes of entries that are being applied. 0: as `messageBytesMax`. Default 0. */
+  /**
+   * The maximum encoded size of the entries being applied at one time. 0 means the same as `messageBytesMax`.
+   * Default 0.
+   */
   readonly applyingBytesMax?: number;
-  /** Read requests that wait on the leader. Above this they are dropped, and the requesters repeat them. Default 4096. */
+  /**
+   * The maximum number of read requests queued on the leader. Further requests are dropped, and their senders
+   * must retry. Default 4096.
+   */
   readonly pendingReadsMax?: number;
-  /** Raft sends StorageAppend and StorageApply messages and needs no `advance`; see storage-messages.ts. Default false. */
+  /**
+   * Raft emits StorageAppend and StorageApply messages instead of waiting for `advance`; see
+   * storage-messages.ts. Default false.
+   */
   readonly asyncStorageWrites?: boolean;
   /** Followers drop proposals instead of forwarding them. Default false. */
   readonly disableProposalForwarding?: boolean;
-  /** The leader does not check configuration changes. An impossible one then stops every member. Default false. */
+  /**
+   * The leader does not validate configuration changes, so an impossible one makes every member panic.
+   * Default false.
+   */
   readonly disableConfChangeValidation?: boolean;
   /** A leader that applies its own removal or demotion steps down. Default false. */
   readonly stepDownOnRemoval?: boolean;

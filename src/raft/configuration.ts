@@ -1,8 +1,9 @@
-// The members and their roles: voters (in two halves during a joint change), learners, which receive the log but have no vote,
-// and outgoing voters that become learners when the joint configuration is left. The value is immutable.
+// An immutable cluster configuration: which members are voters and which are learners. Learners receive the
+// log but do not count toward a quorum. During a joint change there are two sets of voters, incoming and
+// outgoing, and `learnersNext` lists the outgoing voters that become learners when the change completes.
 //
-// Invariants: learners vote in neither half; learnersNext vote in the outgoing half; outside a joint change there are no
-// learnersNext and no autoLeave.
+// Invariants: a learner is in neither set of voters; every member of `learnersNext` is an outgoing voter;
+// outside a joint change, `learnersNext` is empty and `autoLeave` is false.
 
 import { ConfState, type MemberId } from "#proto";
 import { describeIds, JointQuorum, Majority, sortedIds } from "./quorum.js";
@@ -17,7 +18,7 @@ export class Configuration {
     learners: Iterable<MemberId>,
     learnersNext: Iterable<MemberId>,
 
-    /** The leader proposes to leave the joint configuration as soon as it has applied it. */
+    /** If true, the leader proposes leaving the joint configuration as soon as it has applied it. */
     readonly autoLeave: boolean,
   ) {
     this.learners = sortedIds(learners);
@@ -38,7 +39,7 @@ export class Configuration {
     return this.voters.isJoint;
   }
 
-  /** Ids of all voters and learners, ascending. */
+  /** Returns the IDs of all voters and learners in ascending order. */
   memberIds(): readonly MemberId[] {
     return this.learners.length === 0
       ? this.voters.ids()
@@ -53,7 +54,7 @@ export class Configuration {
     return this.voters.has(id) || this.isLearner(id);
   }
 
-  /** Returns the broken invariant, or undefined. */
+  /** Describes the first violated invariant, or returns undefined if the configuration is valid. */
   problem(): string | undefined {
     for (const id of this.learners) {
       if (this.voters.has(id)) return `${id.toString(16)} is both voter and learner`;

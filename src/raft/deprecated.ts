@@ -1,4 +1,4 @@
-// What earlier releases exported and programs may still import.
+// Deprecated exports, retained so that applications written against earlier releases keep working.
 
 import { panic } from "#base";
 import { describeMember } from "./messages.js";
@@ -8,7 +8,10 @@ import type { BasicStatus } from "./status.js";
 /** @deprecated Names of the values of `VoteResult`. */
 export const VOTE_RESULT_NAMES: readonly string[] = ["pending", "lost", "won"];
 
-/** One line. @deprecated `RawNode.describe` says more. */
+/**
+ * Formats a status as one line.
+ * @deprecated Use `RawNode.describe`, which includes more detail.
+ */
 export function describeStatus(status: BasicStatus): string {
   const { id, role, term, leader, commit, applied, lastIndex } = status;
   return (
@@ -40,16 +43,19 @@ function forEachBug<T>(value: T): Readonly<Record<Bug, T>> {
   return Object.fromEntries(BUGS.map((name) => [name, value])) as Record<Bug, T>;
 }
 
-/** @deprecated This code has no bugs to plant any more: `npm run sim -- --mutation NAME` in the sources builds one in. */
+/**
+ * @deprecated Bugs can no longer be injected at run time. In a source checkout, `npm run sim -- --mutation
+ * NAME` compiles one in.
+ */
 export const raftBugs = {
   names: BUGS as readonly Bug[],
   explanations: forEachBug<string>(REPLACEMENT),
   mutations: forEachBug<boolean>(false),
-  /** Panics; switching one off is what they all are. */
+  /** Panics if `on` is true. Otherwise it does nothing, because every bug is already disabled. */
   plant(name: Bug, on = true): void {
     if (on) panic(`bugs can no longer be planted here: ${REPLACEMENT}`, { name });
   },
   clear(): void {
-    // None is ever planted.
+    // No bug can be enabled, so there is nothing to clear.
   },
 } as const;

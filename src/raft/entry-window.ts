@@ -1,7 +1,8 @@
-// A contiguous run of log entries, [firstIndex, endIndex), in a power-of-two ring addressed by the low bits of the log
-// index. Appending, cutting the tail off (a conflict) and dropping the head (a compaction, or entries that became stable)
-// touch only the entries concerned. The unstable log and the in-memory storage both use it.
-// Slots outside the run hold a placeholder, so that dropped entries can be garbage collected.
+// A ring buffer that holds the contiguous log entries [firstIndex, endIndex). Its capacity is a power of two,
+// so the low bits of a log index are the entry's slot. Appending, truncating the tail (after a conflict) and
+// dropping the head (after compaction, or once entries are durable) touch only the affected entries. Both the
+// unstable part of the log and the in-memory storage use it.
+// Unused slots hold a placeholder, so that dropped entries can be garbage collected.
 
 import { panic, slotsOf } from "#base";
 import { Entry, NO_ENTRIES } from "#proto";
@@ -14,9 +15,11 @@ export class EntryWindow {
   private slots: Entry[];
   private mask: number;
 
-  /** @param capacity a power of two; the ring doubles when it is full */
+  /** @param capacity the initial capacity, a power of two. It doubles whenever the buffer is full. */
   constructor(
-    /** Index of the first entry, or of the entry that an append must start with when the window is empty. */
+    /**
+     * The index of the first entry. If the window is empty, the index at which the next append must start.
+     */
     public firstIndex: number,
     capacity = 64,
   ) {
@@ -69,7 +72,7 @@ export class EntryWindow {
     this.firstIndex = this.endIndex = firstIndex;
   }
 
-  /** The entries in [lo, hi) as an array that never changes. */
+  /** Returns the entries in [lo, hi) as an array that later changes to the window do not affect. */
   slice(lo: number, hi: number): readonly Entry[] {
     if (lo < this.firstIndex || hi > this.endIndex || lo > hi) this.outside(lo, hi);
     if (lo === hi) return NO_ENTRIES;

@@ -1,4 +1,6 @@
-// Followers (§5.2) are passive: they take entries from the leader, vote, and forward to the leader what only it can do.
+// Handles messages in the follower role (§5.2). A follower is passive: it accepts entries, heartbeats and
+// snapshots from the leader, and forwards the requests that only the leader can serve (proposals,
+// linearizable reads and leadership transfers).
 
 import { type Entry, entrySize, MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { Campaign, hup } from "./candidate.js";
@@ -12,7 +14,8 @@ import { StepResult } from "./role.js";
 export function stepFollower(raft: Raft, m: RaftMessage): StepResult {
   switch (m.type) {
     case MessageType.Prop:
-      // One with a term was meant for the leader of that term, which this member is no more.
+      // A proposal that carries a term was addressed to the leader of that term. This member no longer leads,
+      // so it drops the proposal.
       return m.term === 0 ? forwardProposal(raft, m) : StepResult.Ok;
     case MessageType.App:
       noteLeader(raft, m);
@@ -35,7 +38,7 @@ export function stepFollower(raft: Raft, m: RaftMessage): StepResult {
       if (raft.config.readOnlyMode !== ReadOnlyMode.LeaseBased) raft.leader = NO_MEMBER;
       return StepResult.Ok;
     case MessageType.TimeoutNow:
-      // Thesis §3.10. No pre-vote is needed: the leader itself asks for this election.
+      // A leadership transfer (thesis §3.10) needs no pre-vote, because the leader itself requested it.
       hup(raft, Campaign.Transfer);
       return StepResult.Ok;
     case MessageType.ReadIndexResp:
@@ -53,9 +56,11 @@ function noteLeader(raft: Raft, m: RaftMessage): void {
 }
 
 /**
- * Forwards proposals to the leader, in as many messages as `messageBytesMax` requires. The term makes sure that no later leader takes
- * them, however long they travel: once an entry of a later term is committed, this member knows that what is missing was lost. Members
- * of etcd ignore proposals of an earlier term too.
+ * Forwards proposals to the leader, split into as many messages as `messageBytesMax` requires.
+ *
+ * This member's own proposals carry the current term, so no later leader accepts them, however long they are
+ * delayed. Once an entry of a later term is committed, this member therefore knows that the proposals still
+ * missing were lost. Go etcd members also ignore proposals from an earlier term.
  */
 function forwardProposal(raft: Raft, m: RaftMessage): StepResult {
   if (raft.leader === NO_MEMBER || raft.config.disableProposalForwarding) return StepResult.ProposalDropped;

@@ -1,4 +1,5 @@
-// raft: the consensus algorithm, without I/O. Callers use `RawNode` and process each `Ready`; see DESIGN.md.
+// The raft module: the consensus algorithm as a state machine without I/O. Callers feed ticks and messages to
+// a `RawNode` and carry out each `Ready` that it returns. See DESIGN.md.
 
 export type { BootstrapPeer } from "./bootstrap.js";
 export {

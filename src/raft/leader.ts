@@ -1,5 +1,6 @@
-// Leaders (§5.3, Figure 2 "Rules for Servers: Leaders"): take proposals, replicate, count acknowledgements, commit, answer
-// reads, and check that a quorum still answers.
+// Handles ticks and messages in the leader role (§5.3; Figure 2, "Rules for Servers: Leaders"). The leader
+// sends heartbeats, processes its followers' responses to advance their progress and the commit index,
+// transfers leadership on request, and steps down when a quorum stops responding.
 
 import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { tickLeaderContact } from "./contact.js";
@@ -15,7 +16,7 @@ export function tickLeader(raft: Raft): void {
   tickLeaderContact(raft);
   if (++raft.electionElapsed >= raft.config.electionTicks) {
     raft.electionElapsed = 0;
-    // The target of a transfer has not taken over in time.
+    // Abort a leadership transfer that has not completed within an election timeout.
     raft.transferee = NO_MEMBER;
     if (raft.config.checkQuorum && !keepsQuorum(raft)) return;
   }
@@ -25,7 +26,10 @@ export function tickLeader(raft: Raft): void {
   }
 }
 
-/** Thesis §6.2: a leader steps down if no quorum answered for an election timeout, since another one may have been elected. */
+/**
+ * CheckQuorum (thesis §6.2): steps down and returns false if no quorum has responded within an election
+ * timeout, because another leader may have been elected by now.
+ */
 function keepsQuorum(raft: Raft): boolean {
   const isActive = raft.tracker.quorumActive();
   if (!isActive) {
@@ -36,7 +40,10 @@ function keepsQuorum(raft: Raft): boolean {
   return isActive;
 }
 
-/** Handles a message of the current term as the leader: what members ask for, then what concerns the progress of one. */
+/**
+ * Handles a message of the current term as the leader. The first switch handles messages from any sender; the
+ * second handles those that need the sender's replication progress.
+ */
 export function stepLeader(raft: Raft, m: RaftMessage): StepResult {
   switch (m.type) {
     case MessageType.Prop:
@@ -54,7 +61,7 @@ export function stepLeader(raft: Raft, m: RaftMessage): StepResult {
   if (member === undefined) return StepResult.Ok;
   switch (m.type) {
     case MessageType.AppResp:
-      // No member can have more of this log than the leader.
+      // Ignore an impossible response: no member can have more of this log than the leader.
       if (m.index > raft.log.lastIndex) break;
       member.recentActive = true;
       member.heardTick = raft.ticksAsLeader;
@@ -68,7 +75,7 @@ export function stepLeader(raft: Raft, m: RaftMessage): StepResult {
       onSnapshotReported(m, member);
       break;
     case MessageType.Unreachable:
-      // What was sent optimistically is probably lost.
+      // The pipelined appends were probably lost, so go back to probing.
       if (member.state === ProgressState.Replicate) member.becomeProbe();
       break;
     case MessageType.TransferLeader:
@@ -78,8 +85,8 @@ export function stepLeader(raft: Raft, m: RaftMessage): StepResult {
 }
 
 /**
- * Logs, once per term, that another member claims to lead this term too. Election safety (§5.2) is broken, for instance because
- * a member restarted without its data. The message has no other effect.
+ * Logs a warning, once per term, when another member claims to lead the same term. This violates Election
+ * Safety (§5.2), which can happen if a member restarts without its data. The message is otherwise ignored.
  */
 function reportRival(raft: Raft, m: RaftMessage): void {
   if (raft.rivalTerm === raft.term) return;
@@ -92,8 +99,19 @@ function reportRival(raft: Raft, m: RaftMessage): void {
 }
 
 /**
- * The follower's log differs at m.index. The hint is where its log ends, or where it may agree with the leader's. Entries after
- * the hint with a higher term cannot be in the follower's log, so one probe per term is enough (§5.3).
+ * Handles a follower's report that its log does not match the leader's at `m.index`.
+ *
+ * Backing up one entry per round trip would be slow, so the rejection carries a hint: the last index at which
+ * the logs might match, and the follower's term at that index. Terms never decrease along a log, so the
+ * follower has no higher term at or before the hint, and the leader can skip all of its own entries that do.
+ * This takes at most one probe per term (§5.3). For example:
+ *
+ *   index            1 2 3 4 5 6 7
+ *   leader's terms   1 1 4 4 4 5 5
+ *   follower's terms 1 1 2 2 2
+ *
+ * The follower rejects the probe at index 7 with the hint (index 5, term 2). The leader's last entry at or
+ * before index 5 with a term of at most 2 is at index 2, so it probes there next, and the logs match.
  */
 function onAppendRejected(raft: Raft, m: RaftMessage, member: Progress): void {
   const hint = m.logTerm > 0 ? raft.log.findConflictByTerm(m.rejectHint, m.logTerm).index : m.rejectHint;
@@ -103,8 +121,9 @@ function onAppendRejected(raft: Raft, m: RaftMessage, member: Progress): void {
 }
 
 function onAppendAccepted(raft: Raft, m: RaftMessage, member: Progress): void {
-  // A probe without entries is answered by a repeated acknowledgement. While one with entries is under way, a repeated one is only late, and
-  // sending the whole window again for each of them would flood the member.
+  // The response to an empty probe is a duplicate acknowledgement, and it completes the probe. While a probe
+  // with entries is in flight, however, a duplicate is only a delayed message. Resending the whole window for
+  // each of those would flood the follower.
   const answersProbe =
     member.state === ProgressState.Probe && !member.appendPaused && member.match === m.index;
   if (!member.acknowledge(m.index) && !answersProbe) return;
@@ -125,9 +144,9 @@ function onAppendAccepted(raft: Raft, m: RaftMessage, member: Progress): void {
     maybeSendAppend(raft, member, true);
   }
   if (isSelf) return;
-  // The acknowledgement may have freed the window for several appends.
+  // The acknowledgement may have freed enough of the in-flight window for several appends.
   while (maybeSendAppend(raft, member, false)) {}
-  // The log of the transfer's target is now complete.
+  // If the target of a leadership transfer has now caught up, tell it to campaign.
   if (member.id === raft.transferee && member.match === raft.log.lastIndex) sendTimeoutNow(raft, member);
 }
 
@@ -135,7 +154,8 @@ function onHeartbeatAnswered(raft: Raft, m: RaftMessage, member: Progress): void
   member.recentActive = true;
   member.heardTick = raft.ticksAsLeader;
   member.appendPaused = false;
-  // The member is behind, or its log is unknown. An append, empty if the window is full, finds out where its log ends.
+  // The follower is behind, or its log position is unknown. Send an append to find out where its log ends;
+  // the append is empty if the in-flight window is full.
   if (member.match < raft.log.lastIndex || member.state === ProgressState.Probe) {
     maybeSendAppend(raft, member, true);
   }
@@ -147,13 +167,15 @@ function onSnapshotReported(m: RaftMessage, member: Progress): void {
   if (member.state !== ProgressState.Snapshot) return;
   if (m.reject) member.pendingSnapshot = 0;
   member.becomeProbe();
-  // If it was sent, an acknowledgement follows soon. If not, the next heartbeat's answer starts another attempt.
+  // After a success, wait for the acknowledgement. After a failure, the next heartbeat response triggers a
+  // retry.
   member.appendPaused = true;
 }
 
 /**
- * Transfers leadership to another voter (thesis §3.10). The leader stops taking proposals, sends the target the rest of the log, and then
- * tells it to start an election at once. If the target has not won within an election timeout, the leader continues.
+ * Transfers leadership to another voter (thesis §3.10). The leader stops accepting proposals, brings the
+ * target's log up to date, and then tells it to start an election immediately. If the target has not won
+ * within an election timeout, the leader resumes normal operation.
  */
 function startTransfer(raft: Raft, target: Progress): void {
   if (target.isLearner || !raft.tracker.configuration.voters.has(target.id)) return;

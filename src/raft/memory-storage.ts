@@ -1,9 +1,11 @@
-// The stable log in memory. The server keeps it beside its write-ahead log; tests need nothing else. The driver appends entries
-// once they are durable. `compact` removes the beginning when a snapshot covers it.
+// An in-memory `LogStorage`: a readable copy of the durable part of the Raft log. The server maintains it
+// alongside the WAL, and tests use it on its own. The driver appends entries once they are durable, and calls
+// `compact` to discard those that a snapshot covers.
 //
-// Layout: the snapshot covers [1, snapshot.index]. `window` holds [boundary + 1, lastIndex]. The boundary is the last compacted
-// index; its term is kept for the consistency check. It may be before the snapshot's index, since slow followers still need the
-// entries in between.
+// The snapshot covers [1, snapshot.index], and `window` holds [boundary + 1, lastIndex], where the boundary
+// is the last compacted index. The boundary's term is retained for the consistency check of appends. The
+// boundary may be lower than the snapshot index, so that slow followers can catch up from entries instead of
+// needing a snapshot.
 
 import { panic } from "#base";
 import { type ConfState, type Entry, entrySize, HardState, NO_ENTRIES, Snapshot } from "#proto";
@@ -50,8 +52,9 @@ export class MemoryLogStorage implements LogStorage {
   }
 
   /**
-   * Selects the newest entries up to `index`: at most `count`, with at most `maxBytes` of data.
-   * @returns the index of the first of them, `index + 1` if there is none
+   * Finds the longest range of entries that ends at `index` and has at most `count` entries and `maxBytes` of
+   * payload.
+   * @returns the first index of that range, or `index + 1` if it is empty
    */
   firstWithin(index: number, count: number, maxBytes: number): number {
     const lowest = Math.max(this.window.firstIndex, index - count + 1);
@@ -78,12 +81,15 @@ export class MemoryLogStorage implements LogStorage {
     this.hardState = state;
   }
 
-  /** Sets the initial configuration: the one that the state machine has applied, if that is newer than the snapshot's. */
+  /**
+   * Overrides the configuration that `initialState` reports. Use it when the state machine has applied a
+   * newer one than the snapshot's.
+   */
   setConfState(confState: ConfState): void {
     this.confState = confState;
   }
 
-  /** Appends entries. A conflicting entry replaces the existing one and all behind it. */
+  /** Appends entries, replacing any existing entries from the first new index on. */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     const skip = Math.max(0, this.window.firstIndex - entries[0].index);
@@ -94,7 +100,10 @@ export class MemoryLogStorage implements LogStorage {
     this.window.append(skip === 0 ? entries : entries.slice(skip));
   }
 
-  /** Replaces the whole log by a snapshot from the leader. An outdated one changes nothing. @returns whether it was newer */
+  /**
+   * Replaces the whole log with a snapshot from the leader.
+   * @returns false, without changing anything, if the snapshot is not newer than the current one
+   */
   applySnapshot(snapshot: Snapshot): boolean {
     if (this.latest.index !== 0 && snapshot.index <= this.latest.index) return false;
     this.latest = snapshot;
@@ -104,9 +113,10 @@ export class MemoryLogStorage implements LogStorage {
   }
 
   /**
-   * Creates the snapshot that slow followers receive. The log keeps its entries until `compact`.
-   * @param index an applied index inside the log
-   * @returns undefined if the present snapshot is as new
+   * Creates the snapshot that is sent to slow followers. The log retains its entries until `compact` is
+   * called.
+   * @param index an applied index within the log
+   * @returns undefined if the current snapshot is at least as recent
    */
   createSnapshot(index: number, confState: ConfState, data: Uint8Array): Snapshot | undefined {
     if (index <= this.latest.index) return undefined;
@@ -118,7 +128,7 @@ export class MemoryLogStorage implements LogStorage {
     return this.latest;
   }
 
-  /** Removes the entries up to and including `index`. @returns false if they were removed before */
+  /** Discards the entries up to and including `index`. Returns false if they were already discarded. */
   compact(index: number): boolean {
     if (index < this.window.firstIndex) return false;
     if (index > this.lastIndex())

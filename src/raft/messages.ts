@@ -1,5 +1,6 @@
-// Classifies messages: those that a member sends only to itself, responses, and those that must wait for the disk. Also prints
-// them, for scenarios and debug endpoints.
+// Classifies Raft messages: local messages that never cross the network, responses, and messages that may be
+// sent only after the pending disk write is durable. Also formats messages and entries for test scenarios and
+// debug endpoints.
 
 import { printable } from "#base";
 import {
@@ -14,9 +15,9 @@ import {
 } from "#proto";
 import { confChangeOf } from "./confchange.js";
 
-/** Address of the thread that writes the log, with `asyncStorageWrites`. */
+/** The pseudo member ID of the thread that writes the log when `asyncStorageWrites` is enabled. */
 export const APPEND_THREAD: MemberId = 0xffffffffffffffffn;
-/** Address of the thread that applies entries, with `asyncStorageWrites`. */
+/** The pseudo member ID of the thread that applies entries when `asyncStorageWrites` is enabled. */
 export const APPLY_THREAD: MemberId = 0xfffffffffffffffen;
 
 export function isStorageThread(id: MemberId): boolean {
@@ -38,15 +39,16 @@ const RESPONSES: ReadonlySet<MessageType> = new Set([
   MessageType.StorageApplyResp,
 ]);
 
-/** Responses. They are accepted from members only. */
+/** Returns true for response messages, which are accepted only from current members. */
 export function isResponse(type: MessageType): boolean {
   return RESPONSES.has(type);
 }
 
 /**
- * Messages whose content a crash must not undo: an acknowledged append, a vote, and a request for votes, which describes a log
- * whose last entries may still be unwritten. They are sent only after everything that the member has decided so far is on disk
- * (Figure 2: "updated on stable storage before responding to RPCs").
+ * The messages that make a promise that must survive a crash: append responses, votes, and vote requests
+ * (which describe a log whose last entries may not be durable yet). They are sent only after all of the
+ * member's earlier state changes are on disk (Figure 2: "updated on stable storage before responding to
+ * RPCs").
  */
 export const DEPENDS_ON_DISK: ReadonlySet<MessageType> = new Set([
   MessageType.AppResp,
@@ -61,7 +63,7 @@ export function dependsOnDisk(type: MessageType): boolean {
 
 const ENTRY_TYPE_NAMES: readonly string[] = ["", "conf ", "conf2 "];
 
-/** term/index and payload, for example `1/12 "x"`. */
+/** Formats an entry as term/index followed by its payload, for example `1/12 "x"`. */
 export function describeEntry(entry: Entry): string {
   const head = `${entry.term}/${entry.index}`;
   if (entry.type === EntryType.Normal) {
@@ -82,7 +84,7 @@ export function describeMember(id: MemberId): string {
   return id === NO_MEMBER ? "-" : id.toString(16);
 }
 
-/** One line: sender, receiver, type, then each field that is set. */
+/** Formats a message as one line: the sender, the receiver, the type, and each field that is set. */
 export function describeMessage(m: RaftMessage): string {
   let text = `${describeMember(m.from)}->${describeMember(m.to)} ${MESSAGE_TYPE_NAMES[m.type]}`;
   if (m.term !== 0) text += ` term=${m.term}`;

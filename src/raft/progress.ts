@@ -1,8 +1,12 @@
-// The leader's knowledge of one member's log, and how the leader sends to it (thesis §10.2.1 on pipelining):
+// The leader's replication state for one member: how much of the log the member has, and how fast the leader
+// may send more (flow control; see thesis §10.2.1 on pipelining). There are three states:
 //
-//   Probe      `match` is unknown: at most one append per heartbeat interval until one is answered
-//   Replicate  `match` is known: appends are pipelined, `next` advances before they are acknowledged, up to the in-flight limit
-//   Snapshot   the needed entries are compacted: a snapshot is being sent, and nothing else
+//   Probe      The end of the member's log is unknown. The leader sends at most one append per heartbeat
+//              interval until one is accepted.
+//   Replicate  The logs match up to `match`. Appends are pipelined: `next` advances without waiting for
+//              acknowledgements, up to the in-flight limit.
+//   Snapshot   The entries that the member needs are compacted. The leader is sending a snapshot, and
+//              sends no appends meanwhile.
 //
 //   Probe --ack--> Replicate --reject or unreachable--> Probe
 //   Probe, Replicate --needs compacted entries--> Snapshot --ack within the leader's log--> Replicate
@@ -19,16 +23,16 @@ export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];
 export const PROGRESS_STATE_NAMES: readonly string[] = ["probe", "replicate", "snapshot"];
 
 export class Progress {
-  /** Highest index up to which this member's log is known to be durable and equal to the leader's. */
+  /** The highest index up to which this member's log is known to be durable and to match the leader's. */
   match = 0;
-  /** Highest commit index sent. It goes back when an append may have been lost. */
+  /** The highest commit index sent to this member. It is lowered when an append may have been lost. */
   sentCommit = 0;
   state: ProgressState = ProgressState.Probe;
-  /** In state Snapshot: index of the snapshot that is being sent. */
+  /** In the Snapshot state, the index of the snapshot being sent. */
   pendingSnapshot = 0;
-  /** Appends wait for a response: a probe is unanswered, or the in-flight window is full. */
+  /** True while appends must wait, because a probe is unanswered or the in-flight window is full. */
   appendPaused = false;
-  /** When the member answered last, in ticks of this leadership. */
+  /** When the member last responded, in ticks since this leader was elected. */
   heardTick = 0;
 
   constructor(
@@ -36,7 +40,7 @@ export class Progress {
     /** Index of the next entry to send. */
     public next: number,
     public isLearner: boolean,
-    /** The member has sent something since the last quorum check. Always true for the leader itself. */
+    /** True if the member has responded since the last quorum check. Always true for the leader itself. */
     public recentActive: boolean,
     public inflights: Inflights,
   ) {}
@@ -55,7 +59,7 @@ export class Progress {
   }
 
   becomeProbe(): void {
-    // A snapshot that was sent counts as received, although its acknowledgement is still missing.
+    // Assume that a snapshot that was sent has arrived, although it has not been acknowledged yet.
     const sent = this.state === ProgressState.Snapshot ? this.pendingSnapshot : 0;
     this.enter(ProgressState.Probe);
     this.next = Math.max(this.match, sent) + 1;
@@ -81,7 +85,7 @@ export class Progress {
     this.inflights.reset();
   }
 
-  /** Records that an append of `count` entries from `next` on has been sent. */
+  /** Records that an append with `count` entries, starting at `next`, was sent. */
   sentEntries(count: number, bytes: number): void {
     if (this.state === ProgressState.Replicate) {
       if (count > 0) {
@@ -96,12 +100,15 @@ export class Progress {
     }
   }
 
-  /** Returns true if the member can use this commit index and has not been sent it. It can use one up to next - 1. */
+  /**
+   * Returns true if sending `commit` could advance the member's commit index. The member can commit only up
+   * to `next - 1`, the last entry that it was sent.
+   */
   canBumpCommit(commit: number): boolean {
     return commit > this.sentCommit && this.sentCommit < this.next - 1;
   }
 
-  /** Handles an acknowledgement up to `index`. @returns false if a later one was received before */
+  /** Records an acknowledgement of the log up to `index`. Returns false if it is a duplicate or is stale. */
   acknowledge(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -111,17 +118,18 @@ export class Progress {
   }
 
   /**
-   * Handles the rejection of an append that followed index `rejected`. The hint says that the member's log may agree up to
-   * `hint`.
-   * @returns false if the rejection is outdated, since messages may be duplicated and reordered
+   * Lowers `next` after the member rejected an append whose previous index was `rejected`. `hint` is the
+   * highest index at which the two logs might match.
+   * @returns false if the rejection is stale, which happens because messages can be duplicated and reordered
    */
   backOff(rejected: number, hint: number): boolean {
-    // A member that rejects what it acknowledged has lost its disk. Raft cannot repair that.
+    // A member that rejects an index that it has already acknowledged has lost data, unless the message is
+    // stale. Raft cannot repair that.
     if (rejected <= this.match) return false;
     if (this.state === ProgressState.Replicate) {
       this.next = this.match + 1;
     } else {
-      // Only the rejection of the latest probe, for next - 1, counts.
+      // Only a rejection of the latest probe, whose previous index is `next - 1`, counts.
       if (this.next - 1 !== rejected) return false;
       this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1);
       this.appendPaused = false;
@@ -146,9 +154,10 @@ export class Progress {
 }
 
 /**
- * The unacknowledged appends of one follower: a ring of (last index, payload bytes), bounded by count and by bytes. The append
- * that crosses the byte limit is still admitted, the next one is not. The arrays grow on demand, since most followers have few
- * appends in flight.
+ * The in-flight window of one follower: a ring buffer with the last index and payload size of each
+ * unacknowledged append. It is limited both by count and by bytes. The append that crosses the byte limit is
+ * still admitted, but the next one is not. The arrays grow on demand, because most followers have few appends
+ * in flight.
  */
 export class Inflights {
   private indexes: number[] = [];
@@ -171,7 +180,7 @@ export class Inflights {
     return this.used === this.countMax || this.bytes >= this.bytesMax;
   }
 
-  /** Records an append whose last entry is `lastIndex`; indexes come in ascending order. */
+  /** Records an append whose last entry is `lastIndex`. Calls must be in ascending index order. */
   add(lastIndex: number, bytes: number): void {
     if (this.isFull()) panic("too many appends in flight", { count: this.used, bytes: this.bytes });
     if (this.used === this.indexes.length) this.grow();

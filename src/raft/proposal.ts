@@ -1,10 +1,11 @@
-// Proposals on the leader: admission, checks of configuration changes, and the append (§5.3). All proposals of one call
-// become one append, and one message to each follower.
+// Handles proposals on the leader: applies backpressure, validates configuration changes, and appends to the
+// leader's log (§5.3). All proposals of one call become one append and one message to each follower.
 //
-// The log holds at most one unapplied configuration change (thesis §4.1), because the quorums of two might not overlap. A
-// change that comes too early, or that is impossible, becomes an empty entry. Its proposer learns that nothing was applied.
+// The log may hold at most one unapplied configuration change (thesis §4.1), because two changes together
+// could produce quorums that do not overlap. A change that is proposed too early, or that is impossible, is
+// replaced by an empty entry, from which its proposer learns that it was not applied.
 //
-// Hot: `proposeData` (one Entry per proposal and nothing else).
+// `proposeData` is on the hot path. It allocates one Entry per proposal and nothing else.
 
 import { Entry, EntryType, MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { changeConfiguration, confChangeOf } from "./confchange.js";
@@ -12,7 +13,9 @@ import type { Raft } from "./raft.js";
 import { broadcastAppend } from "./replication.js";
 import { StepResult } from "./role.js";
 
-/** Proposes normal entries on the leader. The bytes belong to raft from now on. Takes all or none. */
+/**
+ * Proposes normal entries on the leader, accepting all of them or none. Raft takes ownership of the buffers.
+ */
 export function proposeData(raft: Raft, datas: readonly Uint8Array[]): StepResult {
   const entries: Entry[] = [];
   for (let i = 0; i < datas.length; i++) entries.push(new Entry(0, 0, EntryType.Normal, datas[i]));
@@ -22,7 +25,8 @@ export function proposeData(raft: Raft, datas: readonly Uint8Array[]): StepResul
 }
 
 /**
- * Proposes entries, from this member or forwarded by a follower. Index and term are ignored. The entries stay unchanged.
+ * Proposes entries of any type, submitted locally or forwarded by a follower. Their index and term are
+ * ignored, and the given objects are not modified.
  */
 export function handleProposal(raft: Raft, proposed: readonly Entry[]): StepResult {
   const before = raft.pendingConfIndex;
@@ -52,18 +56,19 @@ function mayChangeConfiguration(raft: Raft, entry: Entry): boolean {
   if (change === undefined) return false;
   if (raft.config.disableConfChangeValidation) return true;
   if (raft.pendingConfIndex > raft.log.applied) return false;
-  // Every earlier change is applied, so this one will meet the configuration in force.
+  // All earlier changes have been applied, so this one will be applied to the current configuration.
   const { configuration } = raft.tracker;
   if (change.changes.length === 0 && !configuration.isJoint) return false;
   return changeConfiguration(configuration, change).ok;
 }
 
 /**
- * Appends to the leader's own log and gives the entries term and index. The leader acknowledges them to itself once they
- * are on disk. @returns false if the leader takes nothing, or if too much is uncommitted
+ * Assigns a term and an index to each entry and appends it to the leader's log. The leader acknowledges the
+ * entries to itself once they are durable.
+ * @returns false if the leader is not accepting proposals, or if `uncommittedBytesMax` would be exceeded
  */
 export function appendEntries(raft: Raft, entries: readonly Entry[]): boolean {
-  // A leader that was removed, or that is handing over, leaves new proposals to the next leader.
+  // A leader that was removed, or that is transferring leadership, leaves new proposals to its successor.
   if (!raft.tracker.progress.has(raft.id) || raft.transferee !== NO_MEMBER) return false;
   let index = raft.log.lastIndex;
   let bytes = 0;
@@ -72,8 +77,8 @@ export function appendEntries(raft: Raft, entries: readonly Entry[]): boolean {
     entry.index = ++index;
     bytes += entry.data.length;
   }
-  // A single proposal of any size is accepted when nothing else is uncommitted. Entries without payload (the first of a
-  // term, the end of a joint configuration) are always accepted.
+  // A proposal of any size is accepted when nothing else is uncommitted. Entries without a payload (the first
+  // entry of a term, and the one that leaves a joint configuration) are always accepted.
   const isBeyond = raft.uncommittedBytes + bytes > raft.config.uncommittedBytesMax;
   if (isBeyond && raft.uncommittedBytes > 0 && bytes > 0) return false;
   raft.uncommittedBytes += bytes;

@@ -1,24 +1,27 @@
-// Decisions by majority: of one set of voters, and of a joint configuration, in which both halves must agree. Pure functions of the
-// voters and their answers. An empty set never limits a decision: the outgoing half outside a joint change, and the first configuration of
-// a new cluster, are such sets.
+// Quorum arithmetic: computes the commit index and the result of an election from the voters' responses.
+// `Majority` does this for one set of voters, and `JointQuorum` for a joint configuration, in which a
+// majority of both sets must agree. An empty set agrees to everything. That covers the outgoing set outside a
+// joint change, and the initial configuration of a new cluster.
 //
-// Source: Raft paper §5.2 (votes), §5.3 and Figure 2 (commit index), §6 (joint configurations); Raft thesis §4.3.
+// Source: Raft paper §5.2 (votes), §5.3 and Figure 2 (commit index), §6 (joint consensus); thesis §4.3.
 
 import type { MemberId } from "#proto";
 
-/** Supplies the highest index that each member has on disk. */
+/** Provides the highest log index that is durable on each member. */
 export interface AckedIndexes {
-  /** An index, not a count. 0 for a member that has acknowledged nothing. */
+  /** Returns a log index, or 0 if the member has acknowledged nothing. */
   ackedIndex(id: MemberId): number;
 }
 
 export const VoteResult = { Pending: 0, Lost: 1, Won: 2 } as const;
 export type VoteResult = (typeof VoteResult)[keyof typeof VoteResult];
 
-/** The commit index of an empty half of a joint configuration: higher than any real index. */
+/**
+ * The commit index of an empty set of voters. It is higher than any real index, so it never is the minimum.
+ */
 export const UNLIMITED_INDEX = Number.MAX_SAFE_INTEGER;
 
-/** An immutable set of voters, in ascending order of id. */
+/** An immutable set of voters, sorted by ID. */
 export class Majority {
   static readonly EMPTY = new Majority([]);
 
@@ -28,7 +31,7 @@ export class Majority {
     this.ids = sorted;
   }
 
-  /** Creates the set of these ids. Order and repetition do not matter. */
+  /** Creates a set from IDs in any order. Duplicates are ignored. */
   static of(ids: Iterable<MemberId>): Majority {
     return new Majority(sortedIds(ids));
   }
@@ -41,18 +44,18 @@ export class Majority {
     return this.ids.includes(id);
   }
 
-  /** Highest index that is on disk at a majority. UNLIMITED_INDEX without voters. */
+  /** Returns the highest index that is durable on a majority, or UNLIMITED_INDEX if there are no voters. */
   committedIndex(acked: AckedIndexes): number {
     const count = this.ids.length;
     if (count === 0) return UNLIMITED_INDEX;
     if (count === 1) return acked.ackedIndex(this.ids[0]);
     const indexes: number[] = [];
     for (const id of this.ids) insertAscending(indexes, acked.ackedIndex(id));
-    // The smallest member of the best majority: floor(count / 2) + 1 voters are at or past it.
+    // A majority is floor(count / 2) + 1 voters. Take that many from the top, and return the lowest of them.
     return indexes[count - (Math.floor(count / 2) + 1)];
   }
 
-  /** Result of an election with the answers so far (true: granted). */
+  /** Returns the result of an election, given the votes received so far (true means granted). */
   voteResult(votes: ReadonlyMap<MemberId, boolean>): VoteResult {
     let granted = 0;
     let missing = 0;
@@ -73,9 +76,9 @@ export class Majority {
 
 export class JointQuorum {
   constructor(
-    /** The present configuration, or the one that is being entered. */
+    /** The current voters or, during a joint change, the new ones. */
     readonly incoming: Majority,
-    /** The configuration that is being left; empty outside a joint change. */
+    /** The old voters during a joint change, otherwise empty. */
     readonly outgoing: Majority = Majority.EMPTY,
   ) {}
 
@@ -83,7 +86,7 @@ export class JointQuorum {
     return this.outgoing.size > 0;
   }
 
-  /** Every voter of either half, ascending. */
+  /** Returns the voters of both sets in ascending order. */
   ids(): readonly MemberId[] {
     return this.isJoint ? sortedIds([...this.incoming.ids, ...this.outgoing.ids]) : this.incoming.ids;
   }
@@ -92,12 +95,12 @@ export class JointQuorum {
     return this.incoming.has(id) || this.outgoing.has(id);
   }
 
-  /** The highest index committed in both halves. */
+  /** Returns the highest index that is durable on a majority of both sets. */
   committedIndex(acked: AckedIndexes): number {
     return Math.min(this.incoming.committedIndex(acked), this.outgoing.committedIndex(acked));
   }
 
-  /** Won if both halves are, lost as soon as one is. */
+  /** The election is won if it is won in both sets, and lost as soon as it is lost in either. */
   voteResult(votes: ReadonlyMap<MemberId, boolean>): VoteResult {
     const incoming = this.incoming.voteResult(votes);
     const outgoing = this.outgoing.voteResult(votes);
@@ -112,12 +115,14 @@ export class JointQuorum {
   }
 }
 
-/** Sorts ids and removes repetitions. All loops over members use this order, so that runs can be repeated. */
+/**
+ * Sorts IDs and removes duplicates. Every loop over members uses this order, which keeps runs deterministic.
+ */
 export function sortedIds(ids: Iterable<MemberId>): readonly MemberId[] {
   return [...new Set(ids)].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
 }
 
-/** Prints ids as etcd does: hexadecimal, in parentheses. */
+/** Formats IDs as etcd does: in hexadecimal, within parentheses. */
 export function describeIds(ids: readonly MemberId[]): string {
   return `(${ids.map((id) => id.toString(16)).join(" ")})`;
 }

@@ -1,10 +1,12 @@
-// The state of one member (Figure 2 of the paper), the transitions between roles, and sending. The rules are functions in
-// other files, which take a `Raft`; step.ts chooses the one for a message.
+// The Raft state of one member (Figure 2 of the paper), its role transitions, and its outgoing messages. The
+// protocol rules are functions in other files that take a `Raft`; step.ts dispatches each message to one.
 //
-// They change state and collect effects in fields, which RawNode turns into a Ready. There is no I/O and no clock, and
-// random numbers come from the given `Random`. Messages leave in two lists: `messages` may be sent at once,
-// `messagesAfterPersist` only when everything decided so far is on disk (`DEPENDS_ON_DISK` in messages.ts). The leader's
-// acknowledgement of its own entries and a candidate's vote for itself are in the second list too.
+// Those functions update the state and queue their output in its fields, from which `RawNode` builds a
+// `Ready`. Nothing here does I/O or reads a clock, and randomness comes from the injected `Random`.
+//
+// Outgoing messages go into two lists. `messages` may be sent immediately. `messagesAfterPersist` may be sent
+// only after all earlier state changes are durable (see `DEPENDS_ON_DISK` in messages.ts). The leader's
+// acknowledgement of its own entries and a candidate's vote for itself also go through the second list.
 
 import { panic } from "#base";
 import { type HardState, type MemberId, MessageType, NO_MEMBER, type RaftMessage } from "#proto";
@@ -27,31 +29,40 @@ export class Raft {
   leader: MemberId = NO_MEMBER;
   isLearner = false;
 
-  /** Target of the leadership transfer under way, or NO_MEMBER. */
+  /** The target of the leadership transfer in progress, or NO_MEMBER. */
   transferee: MemberId = NO_MEMBER;
-  /** Leader: the next configuration change may be proposed once the entry at this index is applied. */
+  /** Leader only: no configuration change may be proposed until the entry at this index has been applied. */
   pendingConfIndex = 0;
-  /** Leader: estimate of the unapplied payload bytes; never too high. */
+  /** Leader only: a lower bound on the payload bytes that are appended but not yet applied. */
   uncommittedBytes = 0;
-  /** Leader: reads that wait until a quorum confirms the leadership. */
+  /** Leader only: reads that are waiting for a quorum to confirm that this member still leads. */
   reads = new ReadIndexQueue();
-  /** Leader: reads that wait for the first commit of this term. */
+  /** Leader only: reads that are waiting for the first commit of this term. */
   readsBeforeCommit: RaftMessage[] = [];
-  /** Leader: the last term in which another member claimed to lead too. */
+  /** Leader only: the last term in which another member also claimed to be the leader. */
   rivalTerm = 0;
 
-  /** This member neither votes nor stands for election: it does not know yet what it promised before its start. */
+  /**
+   * While true, this member neither votes nor campaigns, because it may have lost votes or entries from
+   * before its restart. See "Lost or rolled-back disks" in DESIGN.md.
+   */
   abstains = false;
-  /** A log without this entry wins no vote: another member has it, and it may be committed. */
+  /**
+   * A possibly committed entry that a peer has reported. This member votes only for a candidate, itself
+   * included, whose log is at least this up to date.
+   */
   required: LogPosition = { index: 0, term: 0 };
 
-  /** Leader, candidate: ticks since a quorum answered, or since it was asked first. */
+  /** Leader and candidate: ticks since a quorum last responded, or since the first request was sent. */
   silentTicks = 0;
   ticksAsLeader = 0;
-  /** This member has no leader, and no quorum answers it: it can neither lead nor be led. */
+  /** True if this member has no leader and no quorum responds to it, as in a network partition. */
   isCutOff = false;
 
-  /** Follower, candidate: ticks since the last message from the leader. Leader: ticks since the last quorum check. */
+  /**
+   * On a follower or candidate, ticks since the last message from the leader. On the leader, ticks since the
+   * last quorum check.
+   */
   electionElapsed = 0;
   heartbeatElapsed = 0;
   electionTimeout = 0;
@@ -87,20 +98,21 @@ export class Raft {
     this.vote = state.vote;
   }
 
-  /** Only a voter without a snapshot to install may become leader. */
+  /** True if this member may become leader: it is a voter, and it has no snapshot waiting to be installed. */
   get promotable(): boolean {
     return this.tracker.configuration.voters.has(this.id) && this.log.newSnapshot === undefined;
   }
 
-  /** Completes a message and adds it to one of the two outgoing lists. */
+  /** Fills in the sender and term of a message, and queues it in the appropriate outgoing list. */
   send(m: RaftMessage): void {
     if (m.from === NO_MEMBER) m.from = this.id;
     switch (m.type) {
-      // Forwarded to the leader: without a term, except for this member's own proposals.
+      // Requests forwarded to the leader carry no term, except that `forward` sets one on this member's own
+      // proposals.
       case MessageType.Prop:
       case MessageType.ReadIndex:
         break;
-      // Their term may differ from the current one.
+      // The caller sets the term of these messages, because it may differ from the current term.
       case MessageType.Vote:
       case MessageType.VoteResp:
       case MessageType.PreVote:
@@ -146,9 +158,10 @@ export class Raft {
   }
 
   /**
-   * Ends `abstains`. @param term the highest one that another member has reached. If it is above the own one, this member may have
-   * voted in it and forgotten that, so it gives no vote there
-   * @param required the last entry of another member's log that may be committed
+   * Stops abstaining from elections.
+   * @param term the highest term that a peer has reported. If it is above this member's term, the member may
+   *   have voted in it and lost that vote, so it casts no vote in that term.
+   * @param required the last entry in a peer's log that may be committed
    */
   takePart(term: number, required: LogPosition): void {
     this.abstains = false;
@@ -166,7 +179,7 @@ export class Raft {
     this.logTransition();
   }
 
-  /** Starts a pre-vote: term and vote stay, and the election timer goes on. */
+  /** Starts a pre-vote. The term and vote do not change, and the election timer keeps running. */
   becomePreCandidate(): void {
     if (this.role === Role.Leader) panic("invalid transition [leader -> pre-candidate]");
     this.tracker.votes.clear();
@@ -175,7 +188,7 @@ export class Raft {
     this.logTransition();
   }
 
-  /** The first entry of the term must follow. */
+  /** The caller must append the first entry of the term immediately afterwards. */
   becomeLeader(): void {
     if (this.role === Role.Follower) panic("invalid transition [follower -> leader]");
     this.reset(this.term);
@@ -186,7 +199,8 @@ export class Raft {
     if (own === undefined) panic("a leader outside the configuration", { id: this.id });
     own.becomeReplicate();
     own.recentActive = true;
-    // Any earlier entry may be a configuration change, so none may be proposed until all are applied. That saves a search.
+    // Any existing entry could be a configuration change. Instead of scanning the log, allow no new change
+    // until all of them are applied.
     this.pendingConfIndex = this.log.lastIndex;
     this.logTransition();
   }

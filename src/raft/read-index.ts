@@ -1,5 +1,6 @@
-// Linearizable reads without a log entry (thesis §6.4, "ReadIndex"). The leader notes its commit index, confirms by a round
-// of heartbeats that it still led after the request arrived, and answers with the noted index.
+// Linearizable reads without a log entry (thesis §6.4, "ReadIndex"). The leader records its commit index,
+// confirms with a round of heartbeats that it was still the leader after the request arrived, and responds
+// with the recorded index. The requester may serve the read once it has applied that index.
 
 import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { ReadOnlyMode } from "./config.js";
@@ -8,9 +9,10 @@ import { ReadState } from "./read-queue.js";
 import { broadcastHeartbeat, committedInCurrentTerm } from "./replication.js";
 
 /**
- * Linearizable reads on the leader (§8; thesis §6.4). Three conditions must hold before the leader may return its commit
- * index: an entry of its term is committed, the index was read after the request arrived, and the member still led at that
- * moment. A quorum confirms the last one; with lease-based reads the election timeout does.
+ * Handles a ReadIndex request on the leader (§8; thesis §6.4). The leader may return its commit index only if
+ * an entry of its own term is committed, the index was read after the request arrived, and it was still the
+ * leader at that moment. A quorum confirms the last condition; lease-based reads rely on the election timeout
+ * instead.
  */
 export function handleReadIndex(raft: Raft, m: RaftMessage): void {
   if (committedInCurrentTerm(raft)) beginRead(raft, m);
@@ -27,7 +29,7 @@ function beginRead(raft: Raft, m: RaftMessage): void {
   broadcastHeartbeat(raft);
 }
 
-/** Begins the reads that wait for the first commit of this term, if there was one. */
+/** Starts the reads that were waiting for the first commit of this term, if that commit has happened. */
 export function releaseReads(raft: Raft): void {
   if (!committedInCurrentTerm(raft)) return;
   const waiting = raft.readsBeforeCommit;
@@ -35,13 +37,13 @@ export function releaseReads(raft: Raft): void {
   for (const m of waiting) beginRead(raft, m);
 }
 
-/** Handles a heartbeat response that carries the number of a read. */
+/** Handles a heartbeat response whose context carries the sequence number of a read. */
 export function confirmReads(raft: Raft, m: RaftMessage): void {
   raft.reads.acknowledge(m.from, m.context);
   answerConfirmedReads(raft);
 }
 
-/** Answers each read that a quorum of the present configuration has confirmed. */
+/** Responds to every read that a quorum of the current configuration has confirmed. */
 export function answerConfirmedReads(raft: Raft): void {
   const { voters } = raft.tracker.configuration;
   for (;;) {

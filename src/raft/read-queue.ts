@@ -1,9 +1,10 @@
-// The reads of a leader that wait until a quorum confirms its leadership (read-index.ts).
+// The queue of ReadIndex requests that wait for a quorum to confirm the leader's leadership (read-index.ts).
 //
-// Requests are numbered in order of arrival. A heartbeat carries the number of the newest one (8 bytes, little endian, as
-// in raft 3.7), followers return it unchanged, and an acknowledged number confirms all requests up to it. Any number of
-// reads therefore shares one round, and a lost heartbeat does no harm. The leader chooses the numbers, so the confirmation
-// of an earlier request cannot answer a repeated one. The queue is dropped when the leadership ends.
+// Requests get sequence numbers in order of arrival. Each heartbeat carries the newest number (8 bytes,
+// little-endian, as in etcd's raft 3.7), and followers echo it. An echoed number confirms every request up to
+// it, so any number of reads can share one round trip and a lost heartbeat does no harm. Because the leader
+// assigns the numbers, the confirmation of an earlier request can never be mistaken for that of its retry.
+// The queue is discarded when the leader steps down.
 
 import { EMPTY_BYTES, Ring } from "#base";
 import type { MemberId, RaftMessage } from "#proto";
@@ -13,7 +14,7 @@ import type { AckedIndexes, JointQuorum } from "./quorum.js";
 export class ReadState {
   constructor(
     readonly index: number,
-    /** The context given with the request. */
+    /** The context that the caller passed with the request. */
     readonly context: Uint8Array,
   ) {}
 }
@@ -30,7 +31,9 @@ const CONTEXT_BYTES = 8;
 
 export class ReadIndexQueue implements AckedIndexes {
   private readonly waiting = new Ring<WaitingRead>();
-  /** Number of confirmed requests. The oldest waiting request has the next number. */
+  /**
+   * The number of requests confirmed so far. The oldest waiting request has sequence number `confirmed + 1`.
+   */
   private confirmed = 0;
   private readonly acked = new Map<MemberId, number>();
 
@@ -42,7 +45,10 @@ export class ReadIndexQueue implements AckedIndexes {
     this.waiting.push(new WaitingRead(request, commitIndex));
   }
 
-  /** The context of the next heartbeats: the number of the newest waiting request, or empty when none waits. */
+  /**
+   * Returns the context for the next heartbeat: the newest request's sequence number, or empty if no request
+   * is waiting.
+   */
   heartbeatContext(): Uint8Array {
     if (this.waiting.length === 0) return EMPTY_BYTES;
     const context = new Uint8Array(CONTEXT_BYTES);
@@ -54,7 +60,10 @@ export class ReadIndexQueue implements AckedIndexes {
     return context;
   }
 
-  /** Handles a returned context: `from` followed this leader after all requests up to that number had arrived. */
+  /**
+   * Records an echoed context. It proves that `from` still followed this leader after all requests up to that
+   * sequence number had arrived.
+   */
   acknowledge(from: MemberId, context: Uint8Array): void {
     if (context.length !== CONTEXT_BYTES) return;
     let number = 0;

@@ -1,5 +1,7 @@
-// Followers' side of replication: AppendEntries (Figure 2), heartbeats and InstallSnapshot (Figure 13). Every message is
-// answered, outdated ones too, because the leader knows this log only from the answers.
+// The follower's side of log replication: AppendEntries (Figure 2), heartbeats and InstallSnapshot (Figure
+// 13). Every message gets a response, even a stale one, because responses are the leader's only source of
+// information about this member's log. This file also detects that acknowledged entries were lost from a
+// disk.
 
 import { Panic, panic } from "#base";
 import { MessageType, RaftMessage, type Snapshot } from "#proto";
@@ -15,7 +17,7 @@ export function handleAppend(raft: Raft, m: RaftMessage): void {
   const answer = new RaftMessage(MessageType.AppResp, m.from);
   if (m.index <= log.committed) checkCommitted(log, m);
   if (m.index < log.committed) {
-    // A delayed or repeated append. The logs agree up to the commit index.
+    // This append is delayed or duplicated. The logs are known to match up to the commit index.
     answer.index = log.committed;
   } else {
     const last = log.maybeAppend(m.index, m.logTerm, entries, m.commit);
@@ -26,8 +28,9 @@ export function handleAppend(raft: Raft, m: RaftMessage): void {
 }
 
 /**
- * Rejects an append because the logs differ at m.index. The hint is the highest index where they may agree: terms never
- * fall along a log (§5.3), so the leader's log has no entry up to m.index with a term above m.logTerm.
+ * Rejects an append because the logs do not match at `m.index`. The hint is the highest index at which they
+ * might match. Terms never decrease along a log (§5.3), so the leader has no entry up to `m.index` with a
+ * term above `m.logTerm`, and this member's entries with such a term can be skipped.
  */
 function rejectAppend(raft: Raft, m: RaftMessage, answer: RaftMessage): void {
   const hint = raft.log.findConflictByTerm(Math.min(m.index, raft.log.lastIndex), m.logTerm);
@@ -38,7 +41,8 @@ function rejectAppend(raft: Raft, m: RaftMessage, answer: RaftMessage): void {
 }
 
 export function handleHeartbeat(raft: Raft, m: RaftMessage): void {
-  // The leader sends no commit index above what this member has acknowledged, so this cannot commit a wrong entry.
+  // The leader never sends a commit index above what this member has acknowledged, so this cannot commit a
+  // conflicting entry.
   const lastIndex = raft.log.lastIndex;
   if (m.commit > lastIndex) throw new LostEntries(m.commit, lastIndex);
   raft.log.commitTo(m.commit);
@@ -54,14 +58,17 @@ export function handleSnapshot(raft: Raft, m: RaftMessage): void {
   raft.send(answer);
 }
 
-/** Replaces log and configuration by those of the snapshot. @returns false if the snapshot brings nothing new */
+/**
+ * Replaces the log and the configuration with the snapshot's. Returns false if the snapshot was not
+ * installed.
+ */
 function restore(raft: Raft, snapshot: Snapshot): boolean {
   const { log } = raft;
   if (snapshot.index <= log.committed) return false;
   if (raft.role !== Role.Follower)
     panic("snapshot restored by a member that does not follow", { role: raft.role });
   const configuration = Configuration.fromConfState(snapshot.confState);
-  // A snapshot whose configuration lacks this member was sent by mistake.
+  // A snapshot whose configuration does not include this member was sent by mistake.
   if (!configuration.has(raft.id)) return false;
   if (log.term(snapshot.index) === snapshot.term) {
     // The log already has these entries; only the commit index was behind (Figure 13, step 6).
@@ -78,10 +85,11 @@ function restore(raft: Raft, snapshot: Snapshot): boolean {
 }
 
 /**
- * Raft is safe only while every member keeps what it has acknowledged. A disk that was replaced, or an old copy of one, breaks that. This error
- * and the next one are how a member notices it from a message of the leader. Both stop the member that notices.
+ * Thrown when the leader relies on entries that this member acknowledged but no longer has.
  *
- * Here the leader counts on entries of this member that its log does not have.
+ * Raft is safe only if every member retains what it has acknowledged. Replacing a disk or restoring an old
+ * copy of it violates that. This error and `ForgottenEntries` are the two ways in which a message from the
+ * leader can reveal such a loss. Both stop the member that detects it.
  */
 export class LostEntries extends Panic {
   constructor(acknowledged: number, lastIndex: number) {
@@ -92,7 +100,10 @@ export class LostEntries extends Panic {
   }
 }
 
-/** The leader has another entry where this member knows a committed one: the other members have forgotten acknowledged writes. */
+/**
+ * Thrown when the leader's log conflicts with an entry that this member knows to be committed, which means
+ * that the other members have lost acknowledged writes.
+ */
 export class ForgottenEntries extends Panic {
   constructor(index: number, term: number, leaderTerm: number) {
     super(
@@ -103,8 +114,8 @@ export class ForgottenEntries extends Panic {
 }
 
 /**
- * Compares the part of an append that lies at or below the commit index. A leader has every committed entry (§5.4.3), so a
- * difference there proves that a majority has lost one.
+ * Verifies the part of an append that is at or below the commit index. A leader has every committed entry
+ * (§5.4.3), so a mismatch there proves that a majority has lost one.
  */
 export function checkCommitted(log: RaftLog, m: RaftMessage): void {
   compare(log, m.index, m.logTerm);
@@ -116,6 +127,6 @@ export function checkCommitted(log: RaftLog, m: RaftMessage): void {
 
 function compare(log: RaftLog, index: number, leaderTerm: number): void {
   const term = log.term(index);
-  // Compacted entries have no term.
+  // The term of a compacted entry is unknown (negative), so it cannot be compared.
   if (term >= 0 && term !== leaderTerm) throw new ForgottenEntries(index, term, leaderTerm);
 }

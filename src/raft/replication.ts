@@ -1,7 +1,7 @@
-// Leaders' side of replication: what to send to each member, according to its progress (progress.ts), and the commit rule
-// (§5.3, §5.4.2).
+// The leader's side of log replication. It sends each member the appends, snapshots and heartbeats that its
+// progress calls for (progress.ts), and advances the commit index (§5.3, §5.4.2).
 //
-// Hot: one call per follower and batch of proposals, one per acknowledgement.
+// This is a hot path: it runs once per follower for each batch of proposals, and once per acknowledgement.
 
 import { EMPTY_BYTES } from "#base";
 import { MessageType, NO_ENTRIES, RaftMessage } from "#proto";
@@ -10,15 +10,17 @@ import { type Progress, ProgressState } from "./progress.js";
 import type { Raft } from "./raft.js";
 
 /**
- * Entries from the disk count so many times in the window of a member. One that is so far behind takes a whole window again and again, and the
- * leader serves no client while it reads and sends that: some 100 ms for 16 MiB.
+ * Entries that are read from disk count this many times their size against a follower's in-flight window. A
+ * follower that is so far behind consumes one full window after another, and the leader serves no clients
+ * while it reads and sends each one (about 100 ms for 16 MiB).
  */
 const DISK_WEIGHT = 4;
 
 /**
- * Raises the commit index to the highest index that a quorum has on disk, if the entry there is of the current term.
- * Entries of earlier terms are committed only together with a later one (§5.4.2, Figure 8).
- * @returns true if it rose
+ * Advances the commit index to the highest index that is durable on a quorum, provided that the entry at that
+ * index is from the current term. Entries from earlier terms are committed only indirectly, by a later entry
+ * (§5.4.2, Figure 8).
+ * @returns true if the commit index advanced
  */
 export function maybeCommit(raft: Raft): boolean {
   const { tracker } = raft;
@@ -29,7 +31,10 @@ export function maybeCommit(raft: Raft): boolean {
   return true;
 }
 
-/** Returns true if an entry of the current term is committed. Before that, a leader does not know the commit index (§8). */
+/**
+ * Returns true once an entry of the current term is committed. Until then, a new leader's commit index may be
+ * stale (§8).
+ */
 export function committedInCurrentTerm(raft: Raft): boolean {
   return raft.log.term(raft.log.committed) === raft.term;
 }
@@ -39,8 +44,9 @@ export function broadcastAppend(raft: Raft): void {
 }
 
 /**
- * Sends the next entries to a member, or a snapshot if they are compacted. Sends nothing while the member's flow is paused.
- * @param evenIfEmpty send an append without entries too, as a probe or to update the commit index
+ * Sends a member its next entries, or a snapshot if they have been compacted. Sends nothing while replication
+ * to the member is paused.
+ * @param evenIfEmpty also send an append that has no entries, as a probe or to update the commit index
  * @returns true if a message was sent
  */
 export function maybeSendAppend(raft: Raft, member: Progress, evenIfEmpty: boolean): boolean {
@@ -48,7 +54,8 @@ export function maybeSendAppend(raft: Raft, member: Progress, evenIfEmpty: boole
   const previous = member.next - 1;
   const previousTerm = raft.log.term(previous);
   if (previousTerm < 0) return maybeSendSnapshot(raft, member);
-  // With a full window only empty appends are sent. If everything in flight was lost, their answers restart the flow.
+  // When the in-flight window is full, only empty appends are sent. If everything in flight was lost, the
+  // responses to them restart replication.
   const full = member.state === ProgressState.Replicate && member.inflights.isFull();
   const entries = full ? NO_ENTRIES : raft.log.entriesFrom(member.next, raft.config.messageBytesMax);
   if (entries === undefined) return maybeSendSnapshot(raft, member);
@@ -66,7 +73,7 @@ export function maybeSendAppend(raft: Raft, member: Progress, evenIfEmpty: boole
 }
 
 function maybeSendSnapshot(raft: Raft, member: Progress): boolean {
-  // A snapshot is expensive, so the member must have answered lately.
+  // A snapshot is expensive, so send one only to a member that has responded recently.
   if (!member.recentActive) return false;
   const snapshot = raft.log.snapshot();
   if (snapshot === undefined || snapshot.index === 0) return false;
@@ -77,13 +84,14 @@ function maybeSendSnapshot(raft: Raft, member: Progress): boolean {
   return true;
 }
 
-/** Sends a heartbeat to each member, with the number of the newest waiting read. */
+/** Sends a heartbeat to every other member. It carries the sequence number of the newest waiting read. */
 export function broadcastHeartbeat(raft: Raft): void {
   const context = raft.reads.length === 0 ? EMPTY_BYTES : raft.reads.heartbeatContext();
   for (const member of raft.tracker.members) {
     if (member.id === raft.id) continue;
     const m = new RaftMessage(MessageType.Heartbeat, member.id);
-    // The member takes this index without a check, so it must not exceed what the member has acknowledged.
+    // The follower accepts this commit index without a log consistency check, so it must not exceed what the
+    // follower has acknowledged.
     m.commit = Math.min(member.match, raft.log.committed);
     m.context = context;
     raft.send(m);

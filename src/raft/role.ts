@@ -1,26 +1,30 @@
-// The four roles (Figure 4 of the paper; pre-candidate: thesis §9.6), and the results of calls into raft.
+// The four roles of a member (Figure 4 of the Raft paper, plus the pre-candidate of thesis §9.6), and the
+// result codes that calls into Raft return.
 
 export const Role = { Follower: 0, Candidate: 1, Leader: 2, PreCandidate: 3 } as const;
 export type Role = (typeof Role)[keyof typeof Role];
 
 export const ROLE_NAMES: readonly string[] = ["follower", "candidate", "leader", "pre-candidate"];
 
-/** The result of a call. None of them is a fault of this member. */
+/** The result of a call into Raft. None of these indicates a fault in this member. */
 export const StepResult = {
-  /** The message was processed. Ignoring it counts as processing. */
+  /** The message was processed, which includes deliberately ignoring it. */
   Ok: 0,
-  /** The proposal was not taken: there is no leader, a transfer is under way, or too much is uncommitted. */
+  /**
+   * The proposal was dropped: there is no leader, a leadership transfer is in progress, or too much data is
+   * uncommitted.
+   */
   ProposalDropped: 1,
-  /** A message that members send only to themselves came from the network. */
+  /** A message type that is only valid locally arrived from the network. */
   LocalMessage: 2,
-  /** A response came from a process that is no member. */
+  /** A response arrived from a sender that is not a member. */
   PeerNotFound: 3,
-  /** The fields do not fit the type. Nothing was changed. */
+  /** The message's fields are invalid for its type. No state was changed. */
   Malformed: 4,
 } as const;
 export type StepResult = (typeof StepResult)[keyof typeof StepResult];
 
-/** Texts of the results; etcd's, where it has one. */
+/** The message for each result. It matches etcd's wherever etcd has the same error. */
 export const STEP_RESULT_TEXTS: readonly string[] = [
   "ok",
   "raft proposal dropped",

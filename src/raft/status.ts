@@ -1,4 +1,4 @@
-// A copy of a member's state for status calls, metrics and debug endpoints.
+// Builds read-only copies of a member's Raft state for status calls, metrics and debug endpoints.
 
 import { type MemberId, NO_MEMBER } from "#proto";
 import type { Configuration } from "./configuration.js";
@@ -8,7 +8,7 @@ import { PROGRESS_STATE_NAMES, type ProgressState } from "./progress.js";
 import type { Raft } from "./raft.js";
 import { ROLE_NAMES, Role } from "./role.js";
 
-/** The part that is cheap enough for every request. */
+/** The part of the status that is cheap enough to build for every request. */
 export interface BasicStatus {
   readonly id: MemberId;
   readonly term: number;
@@ -19,7 +19,7 @@ export interface BasicStatus {
   readonly leader: MemberId;
   readonly role: Role;
   readonly isLearner: boolean;
-  /** Target of the leadership transfer under way, or NO_MEMBER. */
+  /** The target of the leadership transfer in progress, or NO_MEMBER. */
   readonly transferee: MemberId;
 }
 
@@ -38,7 +38,7 @@ export interface MemberStatus {
 
 export interface Status extends BasicStatus {
   readonly configuration: Configuration;
-  /** Per member, ascending by id; empty unless leading. */
+  /** The replication progress of each member, sorted by ID. Empty unless this member is the leader. */
   readonly members: readonly MemberStatus[];
 }
 
@@ -77,7 +77,7 @@ export function fullStatus(raft: Raft): Status {
   };
 }
 
-/** One line: role, term, and the fields of that role. */
+/** Formats the state as one line: the role, the term, the fields that are set, and the log. */
 export function describeRaft(raft: Raft): string {
   let text = `${describeMember(raft.id)} ${ROLE_NAMES[raft.role]} term=${raft.term}`;
   if (raft.vote !== NO_MEMBER) text += ` vote=${describeMember(raft.vote)}`;

@@ -1,5 +1,6 @@
-// What a member does with a tick and with a message. The rules about terms come first (§5.1: a newer term is adopted, a message
-// of an older one is ignored). follower.ts, candidate.ts and leader.ts handle messages of the current term.
+// The entry points of the Raft state machine: `tick` advances its logical clock, and `step` processes a
+// message. `step` first applies the rules about terms (§5.1): a higher term is adopted, and a message from a
+// lower term is ignored. It then dispatches to follower.ts, candidate.ts or leader.ts.
 
 import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { hup, repeatPreVote, stepCandidate } from "./candidate.js";
@@ -21,7 +22,7 @@ export function tick(raft: Raft): void {
   } else repeatPreVote(raft);
 }
 
-/** Processes one message. It belongs to raft from now on and must not change. */
+/** Processes one message. Raft takes ownership of it, so the caller must not modify it afterwards. */
 export function step(raft: Raft, m: RaftMessage): StepResult {
   if (m.term > raft.term) {
     if (!admitHigherTerm(raft, m)) return StepResult.Ok;
@@ -45,28 +46,35 @@ export function step(raft: Raft, m: RaftMessage): StepResult {
   return raft.role === Role.Follower ? stepFollower(raft, m) : stepCandidate(raft, m);
 }
 
-/** Handles a higher term. @returns false if the message is to be ignored */
+/**
+ * Handles a message with a higher term, adopting that term if required. Returns false if the message must be
+ * ignored.
+ */
 function admitHigherTerm(raft: Raft, m: RaftMessage): boolean {
   const asksForVote = m.type === MessageType.Vote || m.type === MessageType.PreVote;
   if (asksForVote && inLeaderLease(raft, m)) return false;
-  // A pre-vote asks about a term that no member has entered, and a granted one answers that. Neither changes the term.
+  // A pre-vote request, and a response that grants it, carry a future term that no member has entered yet.
+  // Neither changes this member's term.
   if (m.type === MessageType.PreVote) return true;
   if (m.type === MessageType.PreVoteResp && !m.reject) return true;
   raft.becomeFollower(m.term, isFromLeader(m.type) ? m.from : NO_MEMBER);
   return true;
 }
 
-/** Handles a message of an earlier term. It is ignored, except where the sender would never learn of the current term. */
+/**
+ * Handles a message from a lower term. It is ignored, unless the sender needs a response to learn the current
+ * term.
+ */
 function answerLowerTerm(raft: Raft, m: RaftMessage): void {
   if (m.type === MessageType.Heartbeat || m.type === MessageType.App) {
-    // Figure 2: the answer carries the current term. Without it a leader might never learn that its followers are in a
-    // later term: learners do not campaign, and with CheckQuorum or PreVote voters rarely do. (etcd answers only with one
-    // of these two.)
+    // Respond with the current term (Figure 2). Otherwise a stale leader might never learn that its followers
+    // are in a later term, because learners never campaign, and voters rarely do with CheckQuorum or PreVote.
+    // (etcd responds only if one of those two is enabled.)
     raft.send(new RaftMessage(MessageType.AppResp, m.from));
   } else if (m.type === MessageType.PreVote || m.type === MessageType.Vote) {
-    // Figure 2 again. A candidate with a lower term but a longer log must learn the term, or no leader could ever be
-    // elected: the configuration of the other candidate may be older, so that it does not ask this one for its vote.
-    // (etcd answers pre-votes only.)
+    // Respond with the current term here too. A candidate with a longer log but a lower term must learn the
+    // term, or no leader might ever be elected: the other candidate may have an older configuration and never
+    // ask this one for its vote. (etcd responds only to pre-votes.)
     const isPreVote = m.type === MessageType.PreVote;
     const answer = new RaftMessage(isPreVote ? MessageType.PreVoteResp : MessageType.VoteResp, m.from);
     answer.term = raft.term;

@@ -1,33 +1,44 @@
-// Raft's read access to the stable log. Raft never writes: new entries leave in a Ready (or in a StorageAppend message),
-// and the driver stores them once they are durable. Reads are synchronous, so an implementation keeps the entries that raft
-// may need in memory.
+// The interface through which Raft reads the durable part of its log. Raft never writes to it: new entries
+// are handed to the driver in a Ready (or a StorageAppend message), and the driver adds them once they are
+// durable. Reads are synchronous, so an implementation should keep the entries that Raft is likely to need in
+// memory.
 
 import type { ConfState, Entry, HardState, Snapshot } from "#proto";
 
-/** `term()` of an index that a snapshot has replaced. */
+/** Returned by `term()` for an index that has been compacted. */
 export const TERM_COMPACTED = -1;
-/** `term()` of an index past the end of the log. */
+/** Returned by `term()` for an index past the end of the log. */
 export const TERM_UNAVAILABLE = -2;
 
 export interface LogStorage {
-  /** Returns the saved hard state and the configuration of the saved snapshot. */
+  /** Returns the persisted hard state and the configuration of the persisted snapshot. */
   initialState(): { readonly hardState: HardState; readonly confState: ConfState };
-  /** Index of the first entry that `entries` can return. Without entries: one past the snapshot. */
+  /**
+   * Returns the first index that `entries` can return, or the snapshot index plus one if there are no
+   * entries.
+   */
   firstIndex(): number;
-  /** Index of the last entry. Without entries: that of the snapshot. */
+  /** Returns the index of the last entry, or the snapshot index if there are no entries. */
   lastIndex(): number;
   /**
-   * Term of the entry at `index`, defined on [firstIndex - 1, lastIndex]. The term before the first entry is needed for the
-   * consistency check of appends. Otherwise TERM_COMPACTED or TERM_UNAVAILABLE, which are negative.
+   * Returns the term of the entry at `index`, which must be in [firstIndex - 1, lastIndex]. The term of the
+   * entry before the first one is needed for the consistency check of appends. Outside that range, it returns
+   * TERM_COMPACTED or TERM_UNAVAILABLE, which are both negative.
    */
   term(index: number): number;
   /**
-   * Entries of [lo, hi): the longest prefix of at most `maxBytes` encoded bytes, but at least one entry. The array never
-   * changes. Undefined when `lo` has been compacted. `hi` is at most lastIndex + 1.
+   * Returns the longest prefix of [lo, hi) whose encoded size is at most `maxBytes`, but at least one entry.
+   * Returns undefined if `lo` has been compacted. `hi` must not exceed lastIndex + 1. The returned array must
+   * never be modified afterwards.
    */
   entries(lo: number, hi: number, maxBytes: number): readonly Entry[] | undefined;
-  /** Whether `entries` has to read this one from a disk. Absent if all are in memory. */
+  /**
+   * Returns true if `entries` would have to read this entry from disk. Omit it if all entries are in memory.
+   */
   isOnDisk?(index: number): boolean;
-  /** The latest snapshot. Undefined while there is none to send; raft asks again. Its index is never 0. */
+  /**
+   * Returns the latest snapshot, whose index is never 0, or undefined if none is available yet. Raft retries
+   * later.
+   */
   snapshot(): Snapshot | undefined;
 }

@@ -1,6 +1,7 @@
-// The leader's view of the cluster: the configuration in force, one Progress per member, and the votes of the current
-// election. It computes what a quorum decides: the commit index, the result of an election, and whether a quorum is still
-// connected. Members are visited in ascending order of id.
+// Tracks the cluster as the leader or a candidate sees it: the current configuration, the replication
+// progress of each member, and the votes of the current election. From these it derives the inputs to the
+// commit index, the election result, and whether a quorum is still responding. Members are always visited in
+// ascending ID order, which keeps runs deterministic.
 
 import { panic } from "#base";
 import type { MemberId } from "#proto";
@@ -12,11 +13,11 @@ const NONE: readonly MemberId[] = [];
 
 export class Tracker implements AckedIndexes {
   configuration = Configuration.EMPTY;
-  /** Progress of each member, ascending by id. */
+  /** The progress of each member, sorted by ID. */
   members: readonly Progress[] = [];
-  /** Answers in the current election: granted or not. */
+  /** The votes received in the current election. True means granted. */
   readonly votes = new Map<MemberId, boolean>();
-  /** The same by id. */
+  /** The same objects as `members`, keyed by ID. */
   readonly progress = new Map<MemberId, Progress>();
 
   constructor(
@@ -29,9 +30,10 @@ export class Tracker implements AckedIndexes {
   }
 
   /**
-   * Puts a configuration in force. Members that stay keep their progress. The leader probes new ones from the end of its
-   * log; they count as active, so that the next quorum check does not fail because of them.
-   * @param removed members that the change removed. One that it added again counts as new
+   * Switches to a new configuration. Existing members keep their progress. New members are probed from the
+   * end of the leader's log, and start as active so that they do not fail the next quorum check.
+   * @param removed the members that the change removed. If it also added one of them again, that one counts
+   *   as new.
    */
   switchTo(configuration: Configuration, lastIndex: number, removed: readonly MemberId[] = NONE): void {
     const problem = configuration.problem();
@@ -65,7 +67,7 @@ export class Tracker implements AckedIndexes {
     return this.configuration.voters.voteResult(this.votes);
   }
 
-  /** Returns true if a quorum has answered since the leader checked that last. */
+  /** Returns true if a quorum has responded since the leader's last check. */
   quorumActive(): boolean {
     const active = new Map<MemberId, boolean>();
     for (const member of this.members) if (!member.isLearner) active.set(member.id, member.recentActive);
@@ -76,7 +78,7 @@ export class Tracker implements AckedIndexes {
     return new Inflights(this.inflightMessagesMax, this.inflightBytesMax);
   }
 
-  /** The configuration, then one line per member. */
+  /** Formats the configuration, followed by one line per member. */
   describe(): string {
     const lines = this.members.map((member) => `${member.id.toString(16)}: ${member.describe()}`);
     return [this.configuration.describe(), ...lines].join("\n");

@@ -1,9 +1,10 @@
-// Answers to requests for votes and pre-votes, in any role (Figure 2, RequestVote RPC, receiver). A member gives one vote
-// per term, to the first candidate whose log is at least as up to date as its own. Every later leader therefore has all
-// committed entries (§5.4.1).
+// Decides whether to grant a vote or pre-vote, in any role (Figure 2, RequestVote RPC, receiver). A member
+// grants one vote per term, to the first candidate whose log is at least as up to date as its own. This
+// guarantees that every leader has all committed entries (§5.4.1).
 //
-// Learners vote too. A learner may have been promoted without knowing it yet, and its vote may be needed to elect the
-// leader that sends it the change. A candidate ignores votes of members that it does not count as voters.
+// Learners vote too. A learner may have been promoted without knowing it yet, and its vote may be needed to
+// elect the leader that will tell it so. A candidate ignores votes from members that it does not consider
+// voters.
 
 import { utf8Text } from "#base";
 import { MessageType, NO_MEMBER, RaftMessage } from "#proto";
@@ -11,12 +12,16 @@ import { isUpToDate } from "./log.js";
 import type { Raft } from "./raft.js";
 import { Role } from "./role.js";
 
-/** Context of a vote request that the present leader asked for. Members answer it although they have a leader. */
+/**
+ * The context of a vote request in a leadership transfer. Members respond to it even though they have a live
+ * leader.
+ */
 export const TRANSFER_CONTEXT = "CampaignTransfer";
 
 /**
- * Thesis §4.2.3: a member that received a message from a leader within the election timeout ignores requests for votes. A
- * removed or reconnected member therefore cannot depose a working leader.
+ * Returns true if a vote request must be ignored because this member has heard from a leader within the
+ * election timeout (thesis §4.2.3). This stops a removed or reconnected member from deposing a healthy
+ * leader.
  */
 export function inLeaderLease(raft: Raft, m: RaftMessage): boolean {
   if (!raft.config.checkQuorum || raft.leader === NO_MEMBER) return false;
@@ -24,7 +29,10 @@ export function inLeaderLease(raft: Raft, m: RaftMessage): boolean {
   return utf8Text(m.context) !== TRANSFER_CONTEXT;
 }
 
-/** Answers a request for a vote. Its term is not below the current one; for a real vote they are equal by now. */
+/**
+ * Responds to a vote or pre-vote request. The request's term is at least the current term; for a real vote,
+ * `step` has already made them equal.
+ */
 export function answerVoteRequest(raft: Raft, m: RaftMessage): void {
   if (raft.abstains) return;
   const isPreVote = m.type === MessageType.PreVote;
@@ -39,7 +47,8 @@ export function answerVoteRequest(raft: Raft, m: RaftMessage): void {
     isUpToDate(last, raft.required) &&
     !(isPreVote && goesFirst(raft, m));
   const answer = new RaftMessage(isPreVote ? MessageType.PreVoteResp : MessageType.VoteResp, m.from);
-  // A granted pre-vote carries the term that was asked for. The candidate would ignore the current, lower term as outdated.
+  // A granted pre-vote carries the requested term, because the candidate would discard a response with this
+  // member's lower term as stale.
   answer.term = granted ? m.term : raft.term;
   answer.reject = !granted;
   raft.send(answer);
@@ -49,9 +58,10 @@ export function answerVoteRequest(raft: Raft, m: RaftMessage): void {
 }
 
 /**
- * Two members that ask for pre-votes at the same moment would get them, split the votes, and wait for another election timeout. So the one
- * with the higher id refuses the other, unless their logs differ. It does so only in the tick in which it began: if it cannot win, it must
- * not stand in the way.
+ * Breaks the tie between two members that start a pre-vote at the same moment. Both would otherwise succeed,
+ * split the real vote, and wait for another election timeout. If their logs are equal, the member with the
+ * higher ID rejects the other. It does so only during the tick in which it started, so that it does not block
+ * the other member if it cannot win itself.
  */
 function goesFirst(raft: Raft, m: RaftMessage): boolean {
   if (raft.role !== Role.PreCandidate || raft.silentTicks > 0 || raft.id < m.from) return false;

@@ -1,18 +1,23 @@
-// Checks of messages from the network. Any process can send bytes to a peer port, so every field that raft relies on is
-// checked here, once. After this check an impossible value is a fault of this program, and panics.
+// Validates Raft messages that arrive from the network. Any process can send bytes to a peer port, so every
+// field that Raft relies on is checked once, here. After this check, an impossible value indicates a bug in
+// this code and causes a panic.
 
 import { type Entry, type MemberId, MessageType, NO_MEMBER, type RaftMessage, type Snapshot } from "#proto";
 import { Configuration } from "./configuration.js";
 import { isStorageThread } from "./messages.js";
 
-/** Highest term and index accepted. Real ones stay far below, and counting on from here stays exact. */
+/**
+ * The highest accepted term or index. Real values are far lower, and incrementing this one is still exact in
+ * a double.
+ */
 const NUMBER_MAX = 2 ** 52;
 
-/** @param self the member that received the message */
+/** Returns true if the message's fields are valid for its type. `self` is the ID of the receiving member. */
 export function isWellFormed(m: RaftMessage, self: MemberId): boolean {
   if (m.from === NO_MEMBER || isStorageThread(m.from) || m.term > NUMBER_MAX) return false;
   switch (m.type) {
-    // Followers forward these and keep the original sender. While members disagree about the leader, it may get them back.
+    // Followers forward these without changing the sender. While members disagree about who leads, a member
+    // can therefore receive its own message.
     case MessageType.Prop:
       return m.entries.length > 0;
     case MessageType.ReadIndex:
@@ -20,7 +25,7 @@ export function isWellFormed(m: RaftMessage, self: MemberId): boolean {
     case MessageType.TransferLeader:
       return true;
     default:
-      // Term 0 marks messages of a member to itself.
+      // Term 0 is reserved for local messages.
       return m.from !== self && m.term !== 0 && hasFields(m);
   }
 }
@@ -38,7 +43,10 @@ function hasFields(m: RaftMessage): boolean {
   }
 }
 
-/** Along a log, indexes have no gap and terms never fall. No term is above that of the leader that sends the entries. */
+/**
+ * Checks that the indexes are contiguous, that the terms never decrease, and that no term exceeds the sending
+ * leader's.
+ */
 function followOn(index: number, logTerm: number, entries: readonly Entry[], leaderTerm: number): boolean {
   let term = Math.max(1, logTerm);
   for (let i = 0; i < entries.length; i++) {
