@@ -1,14 +1,17 @@
-// Compaction. `compact` only decides: from then on reads below the revision are refused, and the next commit writes the
-// decision to disk. `step` deletes, called by the driver with pauses and commits in between: first
-// the key index, key by key, then the revision log, record by record from its start, deleting what the index does not
-// keep. On the way the log is hashed as it was before, for the comparison of members.
+// Compaction: deletes the history before a revision R, in small steps so that requests are not blocked.
 //
-// What stays: per key the newest revision <= R, if that is a put; every tombstone exactly at R, since a watch that
-// starts at R needs it; everything newer than R.
+// `compact` only schedules the work. From then on reads below R are rejected, and the next backend commit
+// persists the decision. The caller then calls `step` repeatedly, pausing and committing in between. The
+// steps first prune the key index, and then walk the revision log from the beginning and delete the records
+// that the index has dropped. The walk also hashes the log as it was before the compaction, so that members
+// can be compared for corruption.
 //
-// The mark `scheduledCompactRev` reaches the disk with or before the first delete, and `finishedCompactRev` with or
-// after the last one. After a crash anywhere the start finds the first mark, continues, and takes the current revision
-// to be at least the mark: the newest record may be one of those that were deleted.
+// Compaction retains each key's newest revision at or below R if that is a put, every tombstone exactly at R
+// (a watch that starts at R must see it), and everything above R.
+//
+// The `scheduledCompactRev` marker is committed no later than the first delete, and `finishedCompactRev` no
+// earlier than the last one. After a crash, the member finds the first marker and resumes. It also raises the
+// current revision to at least that marker, because the newest record may have been deleted.
 
 import { ErrCompacted, ErrFutureRev, type RpcError } from "#proto";
 import { type HashCache, RevisionHasher } from "./hash.js";
@@ -16,15 +19,15 @@ import { KeyCompaction } from "./keys/compaction.js";
 import { FINISHED_COMPACTION, SCHEDULED_COMPACTION, writeMark } from "./meta.js";
 import type { StoreState } from "./state.js";
 
-/** What a step has left behind. */
+/** The result of a compaction step, which tells the caller what to do next. */
 export const CompactionProgress = {
-  /** Nothing to do. */
+  /** No compaction is pending. */
   Idle: 0,
-  /** More to do: commit, pause, come again. */
+  /** Work remains. Commit, pause, and call `step` again. */
   More: 1,
-  /** A reader is still busy below the compaction revision: come again later. */
+  /** A reader is still reading below the compaction revision. Retry later. */
   Waiting: 2,
-  /** One compaction is done; another may be waiting. */
+  /** One compaction has finished. Another may be queued. */
   Finished: 3,
 } as const;
 export type CompactionProgress = (typeof CompactionProgress)[keyof typeof CompactionProgress];
@@ -38,14 +41,17 @@ class Job {
   constructor(
     readonly revision: number,
     readonly previousRevision: number,
-    /** Every record since the previous compaction will be hashed, so the hash means the same on every member. */
+    /**
+     * True if the hash will cover every record since the previous compaction, which makes it comparable
+     * across members.
+     */
     readonly hashIsWhole: boolean,
     readonly keys: KeyCompaction,
   ) {}
 }
 
 export class Compactor {
-  /** The revision up to which everything is deleted, -1 for none. */
+  /** The revision of the last finished compaction, or -1 if there was none. */
   finishedRevision = -1;
   private jobs: Job[] = [];
   private left = 0;
@@ -57,7 +63,10 @@ export class Compactor {
     private readonly hashes: HashCache,
   ) {}
 
-  /** Takes note that everything before `revision` may go. Durable with the backend's next commit. */
+  /**
+   * Schedules a compaction of the history before `revision`. The decision becomes durable with the next
+   * backend commit.
+   */
   compact(revision: number): RpcError | undefined {
     if (revision <= this.state.compactedRevision) return ErrCompacted;
     if (revision > this.state.currentRevision) return ErrFutureRev;
@@ -65,7 +74,10 @@ export class Compactor {
     return undefined;
   }
 
-  /** After a restart: takes over the marks that were found, and what was left undone. */
+  /**
+   * Restores the state from the two persisted markers after a restart, and reschedules an unfinished
+   * compaction.
+   */
   resume(finishedRevision: number, scheduledRevision: number): void {
     this.jobs = [];
     this.finishedRevision = finishedRevision;
@@ -74,8 +86,8 @@ export class Compactor {
   }
 
   /**
-   * Does a part of the pending work.
-   * @param budget keys of the index, or records of the log, to look at
+   * Does a limited amount of the pending work.
+   * @param budget the number of index keys, or of log records, to process
    */
   step(budget: number): CompactionProgress {
     const job = this.jobs[0];
@@ -141,7 +153,7 @@ export class Compactor {
   }
 }
 
-/** Whether a record counts for the hash that a compaction leaves; see hash.ts. */
+/** Returns true if a record is included in the hash of a compaction. hash.ts explains the rules. */
 function counts(job: Job, main: number, tombstone: boolean, readable: boolean): boolean {
   if (main > job.previousRevision) return true;
   if (main === job.previousRevision && tombstone) return false;

@@ -1,19 +1,23 @@
-// What a write may add to the database, as etcd estimates it before proposing. An estimate only: a put counts its key
-// and value and a fixed overhead; everything that frees space costs nothing.
+// Estimates how much a write would add to the database, for the quota check before it is proposed. The
+// formula is etcd's: a put costs its key, its value and a fixed overhead, and operations that free space cost
+// nothing.
 
 import { PutRequest, type PutShape, type RequestOp, TxnRequest } from "#proto";
 
-/** Overhead per key, in bytes: etcd's constant. */
+/** The overhead per key in bytes, the same constant as in etcd. */
 const KEY_OVERHEAD_BYTES = 256;
-/** What a new lease costs, in bytes. */
+/** The estimated size of a new lease in bytes. */
 export const LEASE_GRANT_COST = 64;
 
-/** Bytes a put is taken to cost. */
+/** Returns the estimated size of a put in bytes. */
 export function putCost(req: PutShape): number {
   return KEY_OVERHEAD_BYTES + req.keyLength + req.valueLength;
 }
 
-/** Bytes a transaction is taken to cost: its dearer branch, nested ones included. 0 for one that puts nothing. */
+/**
+ * Returns the estimated size in bytes of a transaction's larger branch, including nested transactions. It is
+ * 0 if there are no puts.
+ */
 export function txnCost(req: TxnRequest): number {
   return Math.max(branchCost(req.success), branchCost(req.failure));
 }

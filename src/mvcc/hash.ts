@@ -1,11 +1,15 @@
-// HashKV: a CRC-32C over the revision log up to a revision, by which members find out that they differ. It must agree
-// with etcd's to the byte. It starts with the bucket's name, "key", and takes in key and value of every record with
-// main <= R, in order. Of the records at or below the compaction revision C only those count that a read at
-// R would find, because the rest may or may not be deleted already on this member. If there is none of that kind, etcd
-// counts all that it has; once its compaction is done, these are the records that a read at C would find, so we count
-// those. A tombstone exactly at C never counts: old etcd versions delete it.
+// HashKV: a CRC-32C of the revision log up to a revision R, which members compare to detect corruption. It
+// must equal etcd's hash exactly.
 //
-// Hashes are computed in steps. While one is under way it holds back compactions past C.
+// The input is the bucket name, "key", followed by the key and value of every record with main <= R, in
+// order. Records at or below the compaction revision C are special, because a member may or may not have
+// deleted them yet:
+// - They are included only if a read at R would return them.
+// - If no key exists at R, etcd includes all the records that it still has. Once its compaction has finished,
+//   those are the records that a read at C would return, so we include those.
+// - A tombstone exactly at C is never included, because old etcd versions delete it.
+//
+// A hash is computed in steps. Compactions beyond C wait until it has finished.
 
 import { crc32c, EMPTY_BYTES, utf8 } from "#base";
 import { ErrCompacted, ErrFutureRev, type RpcError, writeRevisionKey } from "#proto";
@@ -15,7 +19,7 @@ import type { Pin, StoreState } from "./state.js";
 const BUCKET_NAME = utf8("key");
 const HASHES_KEPT = 10;
 
-/** The sum over the records, fed in order. */
+/** Accumulates the checksum of the records, which must be added in order. */
 export class RevisionHasher {
   sum: number;
   private readonly key = new Uint8Array(18);
@@ -33,13 +37,13 @@ export class RevisionHasher {
 /** One computed hash. */
 export interface RevisionHash {
   readonly hash: number;
-  /** The revision it covers. */
+  /** The last revision that the hash covers. */
   readonly revision: number;
-  /** The compaction revision it was computed under, -1 for none. */
+  /** The compaction revision at the time of the computation, or -1 if there was none. */
   readonly compactRevision: number;
 }
 
-/** The hashes of the last compactions, by which members are compared after the fact. */
+/** The hashes computed by the most recent compactions, retained so that members can be compared later. */
 export class HashCache {
   private readonly hashes: RevisionHash[] = [];
 
@@ -48,7 +52,7 @@ export class HashCache {
   }
 
   add(hash: RevisionHash): void {
-    this.hashes.push(hash); // compaction revisions only grow, so these are sorted
+    this.hashes.push(hash); // Compaction revisions only increase, so the array stays sorted.
     if (this.hashes.length > HASHES_KEPT) this.hashes.shift();
   }
 
@@ -56,13 +60,13 @@ export class HashCache {
     this.hashes.length = 0;
   }
 
-  /** Oldest first. */
+  /** Returns the hashes, oldest first. */
   all(): readonly RevisionHash[] {
     return this.hashes.slice();
   }
 }
 
-/** One HashKV request. `error` or, after `step` has returned true, `result` is set. */
+/** Computes one HashKV request in steps. When `step` returns true, either `result` or `error` is set. */
 export class HashReader implements Pin {
   error: RpcError | undefined = undefined;
   result: RevisionHash | undefined = undefined;
@@ -75,7 +79,7 @@ export class HashReader implements Pin {
   private nextSub = 0;
   private left = 0;
 
-  /** @param revision 0 for the current one */
+  /** @param revision the revision to hash up to, or 0 for the current one */
   constructor(
     private readonly state: StoreState,
     cache: HashCache,
@@ -84,7 +88,8 @@ export class HashReader implements Pin {
     this.pinnedRevision = state.compactedRevision;
     this.epoch = state.epoch;
     this.asOf = revision === 0 ? state.currentRevision : revision;
-    // Asked for by number, the hash that a compaction left comes first, even if a newer compaction has passed it.
+    // For an explicit revision, prefer the hash cached by a compaction, even if a later compaction has passed
+    // that revision.
     this.result = revision === 0 ? undefined : cache.find(revision);
     if (this.result !== undefined) return;
     if (revision > 0 && revision < state.compactedRevision) this.error = ErrCompacted;
@@ -99,7 +104,8 @@ export class HashReader implements Pin {
   step(recordsMax: number): boolean {
     if (this.result !== undefined || this.error !== undefined) return true;
     if (this.epoch !== this.state.epoch) {
-      this.error = ErrCompacted; // the store was replaced, and the history before that with it
+      // A snapshot has replaced the store, and the history that was being hashed is gone.
+      this.error = ErrCompacted;
       this.close();
       return true;
     }
@@ -115,7 +121,7 @@ export class HashReader implements Pin {
     return true;
   }
 
-  /** Must be called for a hash that is given up. */
+  /** Lets compaction proceed. The caller must call this if it abandons the computation. */
   close(): void {
     this.state.unpin(this);
   }

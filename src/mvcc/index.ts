@@ -1,5 +1,6 @@
-// mvcc: the multi-version store. Revisions, key index, ranges, transactions, compaction, hashes, watchers. Pure: storage
-// comes in as a `Backend`, time does not come in at all.
+// The mvcc module: etcd's multi-version key-value store, with its key index, range reads, transactions,
+// compaction, hashes and watchers. The module is pure: storage is injected as a `Backend`, and it never reads
+// a clock. See DESIGN.md.
 
 export { CompactionProgress } from "./compaction.js";
 export { LEASE_GRANT_COST, putCost, txnCost } from "./cost.js";

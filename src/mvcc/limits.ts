@@ -1,23 +1,34 @@
-// The bounds of one request. A transaction, and a delete that returns what it deletes, run in a single turn of the event loop and
-// build their answer in memory. So both the keys that they look at and the bytes that they answer with are bounded.
+// Limits on a single write request. A transaction, or a delete that returns the previous values, runs in one
+// event-loop iteration and builds its response in memory. Both the number of keys that it visits and the size
+// of its response must therefore be limited. write-size.ts enforces the limits.
 
 import { assert } from "#base";
 
-/** Keys that the comparisons and operations of a write may look at, all nesting included: up to 50 ms of work. */
+/**
+ * The number of keys that a write's comparisons and operations may visit, including nested ones. That is up
+ * to 50 ms of work.
+ */
 export const WRITE_KEYS_MAX = 1_000_000;
-/** A key counts as this many when its record is read too, and when the answer is sorted by values. */
+/** How many visits a key counts as when its record is read too, and when the results are sorted by value. */
 export const RECORD_COST = 10;
 export const VALUE_SORT_COST = 20;
-/** A put takes as long as looking at this many keys. It does not count for WRITE_KEYS_MAX. */
+/** A put takes about as long as visiting this many keys. Puts do not count toward WRITE_KEYS_MAX. */
 export const PUT_COST = 50;
-/** Comparisons and operations of a transaction, all nesting included. Each costs 5 µs if they are puts. */
+/**
+ * The number of comparisons and operations in a transaction, including nested ones. A put costs about 5 µs.
+ */
 const TXN_PARTS_MAX = 10_000;
-/** Bytes of a write's answer. */
+/** The maximum size of a write's response. */
 export const WRITE_ANSWER_BYTES_MAX = 64 * 1024 * 1024;
-/** A transaction with up to this many operations, each on a single key, is never near the limits and is not measured. */
+/**
+ * A transaction with at most this many single-key operations is far below the limits, so it is not measured.
+ */
 export const UNMEASURED_OPS = 16;
 
-/** @param opsMax --max-txn-ops. A transaction whose three lists are that long, with nothing nested, is always allowed. */
+/**
+ * Returns the limit on a transaction's comparisons and operations, given --max-txn-ops. A flat transaction
+ * whose three lists all have that length is always allowed.
+ */
 export function txnPartsMax(opsMax: number): number {
   return Math.max(TXN_PARTS_MAX, 3 * opsMax);
 }

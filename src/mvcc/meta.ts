@@ -1,8 +1,9 @@
-// Two marks in the `meta` bucket, under etcd's names: the revision of the last requested compaction, and that of the last
-// finished one. Each holds a revision in the form of the revision log's keys.
+// Reads and writes the two compaction markers in the `meta` bucket, under etcd's names: the revision of the
+// last requested compaction, and that of the last finished one. Both are encoded like the keys of the
+// revision log.
 //
-// The first mark is written before anything is deleted, the second when all is: a member that stops in between
-// continues at its next start.
+// The first marker is written before anything is deleted, and the second after the last delete. A member that
+// stops in between resumes the compaction at its next start.
 
 import { panic, readUint64BE, utf8 } from "#base";
 import { type Backend, writeRevisionKey } from "#proto";
@@ -11,7 +12,7 @@ export const SCHEDULED_COMPACTION = utf8("scheduledCompactRev");
 export const FINISHED_COMPACTION = utf8("finishedCompactRev");
 const MARK_BYTES = 17;
 
-/** The revision of a mark, -1 if it was never written. */
+/** Returns the revision in a marker, or -1 if the marker was never written. */
 export function readMark(backend: Backend, name: Uint8Array): number {
   const mark = backend.get("meta", name);
   if (mark === undefined) return -1;

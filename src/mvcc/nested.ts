@@ -1,16 +1,17 @@
-// Length-delimited messages whose length is known only once they are written. One byte is kept for the length; if it
-// needs more, the content moves up. Small messages, by far the most, never move.
+// Writes nested protobuf messages whose length is not known in advance. One byte is reserved for the length
+// prefix. If the length needs more, the content is shifted afterwards. Most messages are shorter than 128
+// bytes and never move.
 
 import { varintSize, type WireWriter } from "#base";
 
-/** Opens a message field. @returns a mark for `endMessage` */
+/** Starts a nested message field, and returns the position to pass to `endMessage`. */
 export function beginMessage(out: WireWriter, tag: number): number {
   out.byte(tag);
   out.byte(0);
   return out.length;
 }
 
-/** Closes the message field that `beginMessage` has opened. */
+/** Completes the field that `beginMessage` started, by writing its length. */
 export function endMessage(out: WireWriter, mark: number): void {
   const length = out.length - mark;
   const extra = varintSize(length) - 1;

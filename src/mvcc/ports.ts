@@ -1,9 +1,9 @@
-// The interfaces of the store to other modules, besides the backend.
+// The interfaces through which the store talks to the lease module and the watch hub without importing them.
 
 import type { LeaseId } from "#proto";
 import type { EventBatch } from "./watch/events.js";
 
-/** The leases, as the store sees them. Keys are valid only during the call: copy what you keep. */
+/** The store's view of the leases. A `key` buffer is valid only during the call, so copy it to retain it. */
 export interface Leases {
   exists(id: LeaseId): boolean;
   attach(id: LeaseId, key: Uint8Array): void;
@@ -12,7 +12,7 @@ export interface Leases {
 
 /** Receives the changes of every revision, in order, right after it was applied. */
 export interface EventSink {
-  /** False while no watcher would get the events: a revision may then come without them. */
+  /** False if no watcher is listening, in which case the store may deliver a revision without its events. */
   readonly wantsEvents: boolean;
   onEvents(batch: EventBatch): void;
 }

@@ -1,6 +1,7 @@
-// Results of a range in the order of something else than the key. They come in key order, are sorted in runs of a
-// bounded size while they come, and the runs are merged through a heap when the results go out: no step takes long,
-// however large the range. Equal elements stay in key order (etcd promises none, but sorts small results stably).
+// Sorts the results of a range by a field other than the key, without blocking the event loop. Results arrive
+// in key order and are sorted in fixed-size runs as they arrive. The runs are merged through a heap as the
+// results are read, so no single step is slow, however large the range. The sort is stable: equal elements
+// stay in key order. (etcd does not guarantee that, but does sort small results stably.)
 
 import { compareBytes, copyBytes } from "#base";
 
@@ -13,7 +14,7 @@ export class RangeSort {
   private readonly values: Uint8Array[] = [];
   private readonly runs: Uint32Array[] = [];
   private readonly nextInRun: number[] = [];
-  /** Heap of runs by their next element. */
+  /** A min-heap of run numbers, ordered by each run's next element. */
   private readonly heap: number[] = [];
   private runStart = 0;
 
@@ -28,7 +29,7 @@ export class RangeSort {
     this.add(main, sub);
   }
 
-  /** @param sortBy is copied */
+  /** Adds an element that is sorted by value. `sortBy` is copied. */
   addValue(sortBy: Uint8Array, main: number, sub: number): void {
     this.values.push(copyBytes(sortBy));
     this.add(main, sub);
@@ -52,7 +53,7 @@ export class RangeSort {
     for (let at = (this.heap.length >>> 1) - 1; at >= 0; at--) this.sink(at);
   }
 
-  /** The next element in order, -1 after the last. */
+  /** Returns the next element in sorted order, or -1 after the last one. */
   next(): number {
     if (this.heap.length === 0) return -1;
     const run = this.heap[0];

@@ -1,9 +1,9 @@
-// RangeStream: a range in several messages, all of the revision at which the first was read. The size of the next
-// message follows from the last one's: ten keys at first, then twice or half as many until messages are about as large
-// as a request may be. Range answers a range that has to be sorted.
+// Implements the RangeStream RPC, which returns a range in several messages, all at the revision of the first
+// one. The first message has ten keys. The count is then doubled or halved until a message is about as large
+// as the request size limit. Custom sort orders are not supported; they need a plain Range.
 //
-// A Range pins its revision. A stream does not, because a slow client would hold back compaction: when a compaction passes its
-// revision, it ends with the Compacted error, as in etcd.
+// Unlike a Range, a stream does not pin its revision, because a slow client would then block compaction. If a
+// compaction passes its revision, the stream fails with ErrCompacted, as in etcd.
 
 import { EMPTY_BYTES, varintSize, type WireWriter } from "#base";
 import {
@@ -31,7 +31,10 @@ import type { StoreState } from "./state.js";
 const FIRST_CHUNK_KEYS = 10;
 const TAG_KVS = 0x12;
 
-/** What RangeStream cannot do, as the text of an Unimplemented status; undefined if it can. */
+/**
+ * Returns the message for an Unimplemented status if RangeStream does not support the request, otherwise
+ * undefined.
+ */
 export function rangeStreamRefusal(req: RangeRequest): string | undefined {
   const byKey =
     req.sortOrder === SortOrder.None ||
@@ -43,21 +46,21 @@ export function rangeStreamRefusal(req: RangeRequest): string | undefined {
 
 export class RangeStream implements RangeSource {
   error: RpcError | undefined = undefined;
-  /** The newest revision when the stream began, which the header of its last message shows. */
+  /** The current revision when the stream started. It goes into the header of the last message. */
   private readonly headerRevision: number;
   private readonly req: RangeRequest;
   private readonly end: Uint8Array | undefined;
   private readonly cursor: KeyCursor;
   private readonly keysMax: number;
-  /** Keys for the next message; not positive means all. */
+  /** The number of keys for the next message. Zero or less means all of them. */
   private chunkKeys: number;
   private start: Uint8Array;
   private sent = 0;
   private more = false;
 
   /**
-   * @param req checked, not refused by `rangeStreamRefusal`, and in the order of the keys; copied
-   * @param chunkBytes the size that messages should have: --max-request-bytes
+   * @param req a validated request in key order that `rangeStreamRefusal` accepts. It is copied.
+   * @param chunkBytes the target message size, which is --max-request-bytes
    */
   constructor(
     private readonly state: StoreState,
@@ -76,7 +79,10 @@ export class RangeStream implements RangeSource {
     this.chunkKeys = Math.min(FIRST_CHUNK_KEYS, this.keysMax);
   }
 
-  /** Writes the body of the next RangeResponse, without header. @returns whether it is the last one, or `error` is set */
+  /**
+   * Writes the body of the next RangeResponse, without its header. Returns true if it is the last one, or if
+   * `error` is set.
+   */
   step(): boolean {
     const { req, state } = this;
     const current = state.currentRevision;
@@ -129,7 +135,10 @@ export class RangeStream implements RangeSource {
     writeTotals(this.out, this.more, count);
   }
 
-  /** etcd measures a response as it would look with a header of its own and the count of the keys it has seen. */
+  /**
+   * Adjusts the chunk size as etcd does, which measures each response as if it had its own header and a count
+   * of the keys seen.
+   */
   private sizeNextChunk(kvsBytes: number, keys: number): void {
     const seen = keys + (this.more ? 1 : 0);
     const bytes = kvsBytes + 3 + varintSize(this.headerRevision) + (this.more ? 2 : 0) + 1 + varintSize(seen);

@@ -1,15 +1,17 @@
-// Range: the keys of [key, range_end) as they were at one revision. Results go straight into a RangeResponse
-// body: stored KeyValue bytes are spliced in, never decoded, and keys_only is answered from the index alone. A read can
-// be taken in steps, so that a range of a million keys does not hold up other requests.
+// Implements Range: reads the keys in [key, range_end) as of one revision, and writes them directly into the
+// body of a RangeResponse. Stored KeyValue records are copied without being decoded, and keys_only is served
+// from the index alone. A read can run in steps, so that a range of a million keys does not block other
+// requests.
 //
-// A read in steps keeps to the revision at which it began. Writes in between do not show, because they are newer. A
-// compaction past that revision takes effect for new requests at once, but what it would delete stays until this read
-// is done or closed. If the whole store is replaced (a database image from the leader), the read continues in the new one, where
-// the revision has the same keys, or is compacted already. A read at the pace of its client does not hold up compaction:
-// one past its revision ends it.
+// A read in steps stays at the revision at which it started, so later writes are invisible to it. A
+// compaction beyond that revision applies to new requests immediately, but deletes nothing until this read
+// has finished or is closed. A read that is paced by its client does not block compaction, and fails instead.
+// If a snapshot from the leader replaces the store, the read continues in the new store, where its revision
+// either has the same keys or has been compacted.
 //
-// Limits, as etcd has them: with a sort order or with revision filters everything is read, then cut. An order of NONE
-// with a target other than KEY, though, cuts first (limit + 1 keys in key order), and sorts only those.
+// `limit` behaves as in etcd. With a sort order or revision filters, the whole range is read and the limit is
+// applied afterwards. With sort order NONE and a sort target other than KEY, however, only the first limit +
+// 1 keys in key order are read and sorted.
 
 import { copyBytes, EMPTY_BYTES, panic, type WireWriter } from "#base";
 import {
@@ -39,34 +41,34 @@ type Phase = (typeof Phase)[keyof typeof Phase];
 
 const scratch = new KeyValue();
 
-/** What reads a range in steps. */
+/** A range read that runs in steps. */
 export interface RangeSource {
-  /** Why the range cannot be read, or not any more. */
+  /** Set if the read was rejected, or if it failed later. */
   readonly error: RpcError | undefined;
-  /** @returns true when the range is read, or `error` is set */
+  /** Continues the read. Returns true when it is complete or `error` is set. */
   step(keysMax: number, bytesMax: number): boolean;
 }
 
-/** One Range request on its way through the store. Reused for reads that are taken in a single step. */
+/** Executes one Range request. Reads that complete in a single step reuse one instance. */
 export class RangeReader implements Pin, RangeSource {
   pinnedRevision = 0;
-  /** Set when the read has failed after `open`: its revision is compacted. */
+  /** Set if the read fails after `open`, because its revision has been compacted. */
   error: RpcError | undefined = undefined;
-  /** Keys that the last step has looked at. */
+  /** The number of keys that the last step visited. */
   visited = 0;
-  /** What is read. Key and range end belong to the caller of `open`. */
+  /** The request being read. Its key and range end buffers belong to the caller of `open`. */
   req = new RangeRequest();
   private out: WireWriter | undefined = undefined;
   private readonly cursor: KeyCursor;
   private phase: Phase = Phase.Done;
   private sort: RangeSort | undefined = undefined;
-  /** Keys that existed, whether or not they pass the filters. */
+  /** The number of keys in the range so far, whether or not they pass the filters. */
   private count = 0;
-  /** Keys that passed the filters. */
+  /** The number of keys that have passed the filters. */
   private passed = 0;
   private written = 0;
   private more = false;
-  /** Keys to stop the walk after; Infinity when all are needed. */
+  /** The scan stops once this many keys have passed the filters. Infinity if all keys are needed. */
   private walkLimit = 0;
   private filtered = false;
   private paused = false;
@@ -81,9 +83,10 @@ export class RangeReader implements Pin, RangeSource {
   }
 
   /**
-   * Starts a read; `step` does it.
-   * @param req stays as it is until the read is done
-   * @param current the revision that counts as the newest: inside a transaction that has written, its own
+   * Starts a read. Call `step` to execute it.
+   * @param req must not be modified until the read is complete
+   * @param current the revision to treat as the latest. Inside a transaction that has written, this is the
+   *   transaction's own revision.
    */
   open(req: RangeRequest, out: WireWriter, current: number): RpcError | undefined {
     const { state } = this;
@@ -106,8 +109,8 @@ export class RangeReader implements Pin, RangeSource {
   }
 
   /**
-   * Goes on until about `keysMax` keys were visited or `bytesMax` bytes written, and pauses.
-   * @returns true when the response body is complete (or `error` is set)
+   * Continues until about `keysMax` keys have been visited or `bytesMax` bytes written, and then pauses.
+   * @returns true when the response body is complete or `error` is set
    */
   step(keysMax: number, bytesMax: number): boolean {
     if (this.paused) this.wake();
@@ -124,7 +127,10 @@ export class RangeReader implements Pin, RangeSource {
     return true;
   }
 
-  /** Lets the key index change before the next step. Until `close`, compaction waits for this read. */
+  /**
+   * Allows the key index to change before the next step. If `holdsCompaction` is set, compaction waits until
+   * `close`.
+   */
   pause(): void {
     if (this.phase === Phase.Done) return;
     this.cursor.suspend();
@@ -133,7 +139,7 @@ export class RangeReader implements Pin, RangeSource {
     if (this.holdsCompaction) this.state.pin(this);
   }
 
-  /** Ends the read, finished or not. Must be called for a read that is given up. */
+  /** Releases the read, whether or not it is complete. The caller must call this if it abandons the read. */
   close(): void {
     if (this.paused) this.state.unpin(this);
     this.paused = false;
@@ -146,7 +152,8 @@ export class RangeReader implements Pin, RangeSource {
     const { req } = this;
     if (req.rangeEnd.length === 0 && !req.countOnly) return this.readSingle();
     const byKey = req.sortTarget === SortTarget.Key;
-    const descending = byKey && req.sortOrder === SortOrder.Descend && !req.countOnly; // counts go upwards
+    // Counting works only in ascending order.
+    const descending = byKey && req.sortOrder === SortOrder.Descend && !req.countOnly;
     this.cursor.index = this.state.index;
     this.cursor.isBrief = byKey && !req.keysOnly && !this.filtered;
     this.cursor.seek(req.key, endOf(req.key, req.rangeEnd), this.pinnedRevision, descending);
@@ -164,7 +171,7 @@ export class RangeReader implements Pin, RangeSource {
     if (req.sortOrder !== SortOrder.None || this.filtered) this.walkLimit = Number.POSITIVE_INFINITY;
   }
 
-  /** One small piece of work. @returns how many keys it looked at */
+  /** Does one small unit of work, and returns the number of keys that it visited. */
   private advance(): number {
     if (this.phase === Phase.Count) return this.countNext();
     if (this.phase === Phase.Merge) this.writeNextSorted();
@@ -196,7 +203,7 @@ export class RangeReader implements Pin, RangeSource {
       const key = this.fromIndex() ? this.state.index.entries.keyView(cursor.ref) : EMPTY_BYTES;
       this.write(cursor.revision.main, cursor.revision.sub, key, cursor.revision);
     }
-    // The limit is reached: the rest only counts.
+    // The limit has been reached, so the remaining keys only need to be counted.
     if (this.passed === this.walkLimit) this.walked();
   }
 
@@ -216,7 +223,7 @@ export class RangeReader implements Pin, RangeSource {
     }
   }
 
-  /** The walk is over: because of the range's end, or because of the limit, after which only counting is left. */
+  /** Moves on to sorting or counting after the scan has reached the end of the range or the limit. */
   private walked(): void {
     const { req, sort } = this;
     if (sort !== undefined) {
@@ -268,13 +275,14 @@ export class RangeReader implements Pin, RangeSource {
       writeBareKey(out, key, revision.created, main, revision.version, NO_LEASE);
     } else {
       const kv = readRecord(readStored(this.state, main, sub), scratch);
-      // Sorted by value, the result comes from the records and has the lease; otherwise from the index, without.
+      // Only results that are sorted by value include the lease. The other keys-only results omit it, as if
+      // they came from the index.
       const lease = req.sortTarget === SortTarget.Value ? kv.lease : NO_LEASE;
       writeBareKey(out, kv.key, kv.createRevision, kv.modRevision, kv.version, lease);
     }
   }
 
-  /** Why the revision cannot be read any more. */
+  /** Returns an error if the read's revision is no longer available. */
   private refusal(): RpcError | undefined {
     if (this.pinnedRevision > this.state.currentRevision) return ErrFutureRev;
     return this.pinnedRevision < this.state.compactedRevision ? ErrCompacted : undefined;
@@ -290,13 +298,16 @@ export class RangeReader implements Pin, RangeSource {
   }
 }
 
-/** The exclusive end of a range. A range_end of "\0" asks for all keys from `key` on: undefined. */
+/**
+ * Returns the exclusive end of a range, or undefined if range_end is "\0", which means all keys from `key`
+ * on.
+ */
 export function endOf(key: Uint8Array, rangeEnd: Uint8Array): Uint8Array | undefined {
   if (rangeEnd.length === 0) return successorOf(key);
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? undefined : rangeEnd;
 }
 
-/** The first key after `key`. */
+/** Returns the smallest key that is greater than `key`. */
 export function successorOf(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
@@ -322,7 +333,7 @@ function passes(req: RangeRequest, revision: KeyRevision): boolean {
   );
 }
 
-/** A copy of the request that owns its bytes. */
+/** Returns a deep copy of the request. */
 export function ownedRange(req: RangeRequest): RangeRequest {
   const copy = Object.assign(new RangeRequest(), req);
   copy.key = copyBytes(req.key);
@@ -330,7 +341,7 @@ export function ownedRange(req: RangeRequest): RangeRequest {
   return copy;
 }
 
-/** The record of a revision that the index knows. Valid until the next call on the backend. */
+/** Reads the record of a revision that is in the index. The buffer is valid until the next backend call. */
 export function readStored(state: StoreState, main: number, sub: number): Uint8Array {
   const record = state.backend.readRevision(main, sub);
   if (record === undefined) panic("a revision of the index is missing in the backend", { main, sub });

@@ -1,5 +1,6 @@
-// The bytes of a record in the revision log: an mvccpb.KeyValue, for a tombstone with the key alone. They are encoded
-// once, on put, and never again: reads splice them into responses, events share them.
+// Encodes and decodes the records of the revision log. A record is an encoded mvccpb.KeyValue; a tombstone
+// contains only the key. Each record is encoded once, when it is written. Reads copy those bytes into
+// responses, and watch events share them.
 
 import { WireReader, WireWriter } from "#base";
 import { KeyValue, type LeaseId, NO_LEASE } from "#proto";
@@ -12,10 +13,13 @@ const TAG_VERSION = 0x20;
 const TAG_VALUE = 0x2a;
 const TAG_LEASE = 0x30;
 
-/** The buffer that is kept for the next record: for requests of the default size. */
+/**
+ * The largest encoding buffer that is retained between records. It is enough for the default request size
+ * limit.
+ */
 const BUFFER_BYTES_MAX = 2 * 1024 * 1024;
 
-/** Encodes records. Each is valid until the next one is encoded. */
+/** Encodes records into a reused buffer. Each result is valid only until the next call. */
 export class RecordWriter {
   private readonly out = new WireWriter();
 
@@ -42,7 +46,7 @@ export class RecordWriter {
     return this.written();
   }
 
-  /** As `WireWriter.view`, which makes a Buffer of a Buffer and takes several times as long. */
+  /** Equivalent to `WireWriter.view`, but several times faster, because it does not create a Buffer. */
   private written(): Uint8Array {
     return new Uint8Array(this.out.buf.buffer, 0, this.out.length);
   }
@@ -51,17 +55,17 @@ export class RecordWriter {
 const reader = new WireReader();
 const NOTHING = new KeyValue().value;
 
-/** The value inside a record, as a view into it. */
+/** Returns a view of the value in a record. */
 export function valueOfRecord(record: Uint8Array): Uint8Array {
   return fieldOfRecord(record, TAG_VALUE);
 }
 
-/** The key inside a record, as a view into it. */
+/** Returns a view of the key in a record. */
 export function keyOfRecord(record: Uint8Array): Uint8Array {
   return fieldOfRecord(record, TAG_KEY);
 }
 
-/** The revision that created the key of a record; 0 for a tombstone. */
+/** Returns the create revision in a record, or 0 for a tombstone. */
 export function createRevisionOfRecord(record: Uint8Array): number {
   reader.reset(record, 0, record.length);
   while (!reader.done) {
@@ -82,7 +86,7 @@ function fieldOfRecord(record: Uint8Array, wanted: number): Uint8Array {
   return record.subarray(0, 0);
 }
 
-/** Decodes a record into `into`, whose fields are all set. Key and value are views into it. */
+/** Decodes a record into `into`, overwriting every field. The key and value are views of the record. */
 export function readRecord(record: Uint8Array, into: KeyValue): KeyValue {
   const r = reader;
   r.reset(record, 0, record.length);
@@ -102,7 +106,7 @@ export function readRecord(record: Uint8Array, into: KeyValue): KeyValue {
   return into;
 }
 
-/** What the key index needs to know of a record. Filled anew by each `read`. */
+/** The fields of a record that the key index needs. Each `read` overwrites them. */
 export class RecordHead {
   keyStart = 0;
   keyEnd = 0;

@@ -1,10 +1,11 @@
-// Start: the key index is rebuilt from the revision log, in one pass over the backend. A member that was stopped in order has kept its index,
-// if that is large; then the revisions are not read.
+// Rebuilds the store's in-memory state at startup or after a snapshot is installed. The key index is built in
+// one pass over the revision log, unless the member saved it during a graceful shutdown (which it does only
+// for a large index).
 //
-// The current revision must never be lower than before the restart, or a revision would be given out twice. The newest
-// record alone does not tell: compaction at the current revision may have deleted it, and the crash may have come
-// before that was noted as finished. So the compaction marks count as well; the first of them is written before
-// anything is deleted.
+// The current revision must never be lower than before the restart, or a revision would be assigned twice.
+// The newest record is not enough to determine it: a compaction at the current revision may have deleted that
+// record, and the member may have crashed before the compaction was marked as finished. Both compaction
+// markers therefore count too. The first one is written before anything is deleted.
 
 import type { Compactor } from "./compaction.js";
 import { KeyIndex } from "./keys/key-index.js";
@@ -14,16 +15,21 @@ import type { Leases } from "./ports.js";
 import { RecordHead } from "./record.js";
 import type { StoreState } from "./state.js";
 
-/** Tells apart the indexes of different builds. To be raised with every change of what the index has in memory. */
+/** The version of the saved index format. Increment it whenever the index's memory layout changes. */
 const LAYOUT = 4;
 
-/** The memory of the index, and what else a start would learn from the revisions. */
+/**
+ * Yields the index's memory, together with the other values that startup would compute from the revision log.
+ */
 export function* saveIndex({ index, logSpace, currentRevision }: StoreState): Generator<ArrayBufferView> {
   yield Float64Array.of(LAYOUT, logSpace, currentRevision);
   yield* index.save();
 }
 
-/** Rebuilds everything that is kept in memory from `state.backend`. @param kept what `saveIndex` gave for this very content */
+/**
+ * Rebuilds all in-memory state from `state.backend`.
+ * @param kept the output of `saveIndex` for exactly this backend content, if available
+ */
 export function restoreState(
   state: StoreState,
   compactor: Compactor,
@@ -41,7 +47,10 @@ export function restoreState(
   state.index.forEachLeased((key, lease) => leases.attach(lease, key));
 }
 
-/** @returns the current revision, or undefined if no index was kept, or one of another build */
+/**
+ * Loads a saved index and returns the current revision. Returns undefined if there is none, or if its layout
+ * version differs.
+ */
 function loadIndex(state: StoreState, kept: readonly ArrayBuffer[] | undefined): number | undefined {
   if (kept === undefined) return undefined;
   const pieces = new Pieces(kept);
@@ -52,7 +61,10 @@ function loadIndex(state: StoreState, kept: readonly ArrayBuffer[] | undefined):
   return currentRevision;
 }
 
-/** @returns the main revision of the newest record, 0 if there is none */
+/**
+ * Builds the index from the revision log. Returns the main revision of the newest record, or 0 if there are
+ * no records.
+ */
 function restoreIndex(state: StoreState): number {
   const { index } = state;
   const head = new RecordHead();

@@ -1,16 +1,17 @@
-// Memory for the key index: blocks of 8-byte units cut from large slabs, so that a million keys are a few objects to the garbage
-// collector instead of millions. A block is named by a `ref`, a 32-bit number: the slab in the upper 10 bits, the unit offset inside it in
-// the lower 22. Ref 0 is "none".
+// The slab allocator for the key index. It carves blocks of 8-byte units out of large ArrayBuffers, so that a
+// million keys are only a few objects to the garbage collector. A block is addressed by a 32-bit `ref`, with
+// the slab number in the upper 10 bits and the unit offset in the lower 22. Ref 0 means "none".
 //
-// A slab is so large that malloc maps it apart from its heap. Its pages take memory only when they are first used, and what a load leaves
-// behind in the heap can go back to the system: no slab lies above it.
+// A slab is large enough that malloc serves it with a separate mmap. Its pages use no memory until they are
+// touched, and it never sits at the top of malloc's heap, where it would prevent the heap from shrinking
+// after a burst of load.
 //
-// Sizes are rounded up to a class: exact up to 64 units, then eight classes per doubling (at most an eighth is lost).
-// A freed block goes onto the free list of its class and is handed out again, last in first out. Blocks never merge
-// and memory never goes back to the system: the index of a store grows to its high-water mark and stays there. A block
-// of more than half a slab gets a slab of its own, which does go back when it is freed.
+// Sizes are rounded up to a size class. Classes are exact up to 64 units; above that there are eight per
+// power of two, so at most an eighth is wasted. A freed block goes onto the LIFO free list of its class.
+// Blocks are never coalesced and slabs are not returned to the OS, so the index stays at its high-water mark.
+// The exception is a block larger than half a slab, which gets a dedicated slab that is released with it.
 //
-// A block's content is whatever its last owner left; the code that allocates it writes every field.
+// Blocks are not zeroed, so the caller must initialize every field.
 
 import { panic } from "#base";
 import type { Pieces } from "./keys/pieces.js";
@@ -19,13 +20,13 @@ const UNIT_BITS = 22;
 const SLAB_UNITS = 1 << UNIT_BITS; // 32 MiB
 const OFFSET_MASK = SLAB_UNITS - 1;
 const SLABS_MAX = 1 << (32 - UNIT_BITS);
-/** The first slabs are small: a test cluster has many stores with few keys. */
+/** The first slabs are small, because a test cluster has many stores with few keys. */
 const SMALL_SLABS_UNITS = [1 << 12, 1 << 15];
 const EXACT_CLASSES = 64;
 const CLASSED_UNITS_MAX = SLAB_UNITS / 2;
 const CLASS_COUNT = EXACT_CLASSES + 1 + 8 * (UNIT_BITS - 1 - 6);
 
-/** One piece of memory under three views. */
+/** One ArrayBuffer with three typed views. */
 export class Slab {
   readonly units: number;
   readonly f64: Float64Array;
@@ -46,16 +47,16 @@ export function offsetOf(ref: number): number {
 }
 
 export class Slabs {
-  /** By slab number; public, because every access to a block begins here. */
+  /** Indexed by slab number. It is public because every access to a block starts here. */
   readonly slabs: Slab[] = [];
-  /** Bytes that were ever in a block, without those that went back to the system. */
+  /** The bytes that have ever been carved into blocks, minus those of released dedicated slabs. */
   bytesReserved = 0;
-  /** Bytes in blocks that are handed out, rounding included. */
+  /** The bytes in currently allocated blocks, including rounding. */
   bytesUsed = 0;
   private readonly free = new Uint32Array(CLASS_COUNT);
   private emptySlots: number[] = [];
   private current = 0;
-  private next = 1; // unit 0 of slab 0 stays unused, which keeps ref 0 free for "none"
+  private next = 1; // Unit 0 of slab 0 is never used, so that ref 0 can mean "none".
 
   constructor() {
     this.addSlab(SMALL_SLABS_UNITS[0]);
@@ -86,7 +87,7 @@ export class Slabs {
     return this.slabs[ref >>> UNIT_BITS];
   }
 
-  /** A block of at least `units`; its content is undefined. */
+  /** Allocates an uninitialized block of at least `units` units. */
   allocate(units: number): number {
     if (units > CLASSED_UNITS_MAX) return this.allocateAlone(units);
     const sizeClass = classOf(units);
@@ -97,7 +98,7 @@ export class Slabs {
     return ref;
   }
 
-  /** Takes a block back. @param units what it was allocated with */
+  /** Frees a block. `units` must be the size that was passed to `allocate`. */
   release(ref: number, units: number): void {
     if (units > CLASSED_UNITS_MAX) return this.releaseAlone(ref, units);
     const sizeClass = classOf(units);
@@ -123,7 +124,7 @@ export class Slabs {
     return ref >>> 0;
   }
 
-  /** Cuts what is left of the current slab into blocks for the free lists. */
+  /** Splits the unused remainder of the current slab into blocks and puts them on the free lists. */
   private shelveRest(): void {
     let rest = this.slabs[this.current].units - this.next;
     while (rest > 0) {
@@ -160,7 +161,7 @@ export class Slabs {
 
 const EMPTY_SLAB = new Slab(new ArrayBuffer(0));
 
-/** The smallest class that holds `units`. */
+/** Returns the smallest size class that can hold `units`. */
 function classOf(units: number): number {
   if (units <= EXACT_CLASSES) return units;
   const exponent = 31 - Math.clz32(units - 1); // 2^exponent < units <= 2^(exponent + 1)
@@ -168,7 +169,7 @@ function classOf(units: number): number {
   return EXACT_CLASSES + (exponent - 6) * 8 + ((units - (1 << exponent) + (1 << step) - 1) >>> step);
 }
 
-/** Units of a block of the class. */
+/** Returns the block size of a class, in units. */
 function classUnits(sizeClass: number): number {
   if (sizeClass <= EXACT_CLASSES) return sizeClass;
   const above = sizeClass - EXACT_CLASSES - 1;

@@ -1,17 +1,20 @@
-// What all parts of the store share: the two revisions, the key index, the backend, and the readers that compaction
-// has to wait for.
+// The state that all parts of the store share: the current and compacted revisions, the key index, the
+// backend, and the readers that compaction must wait for.
 
 import type { Backend } from "#proto";
 import { KeyRevision } from "./keys/history.js";
 import { KeyIndex } from "./keys/key-index.js";
 import { keyOfRecord } from "./record.js";
 
-/** A read that takes several turns and needs its revision to stay readable. */
+/**
+ * A read that spans several event-loop iterations, and whose revision must not be compacted until it
+ * finishes.
+ */
 export interface Pin {
   readonly pinnedRevision: number;
 }
 
-/** Plain counters, read at scrape time. */
+/** Counters that are read when metrics are scraped. */
 export class StoreCounters {
   puts = 0;
   deletes = 0;
@@ -22,14 +25,17 @@ export class StoreCounters {
 }
 
 export class StoreState {
-  /** The newest revision; an empty store is at 1. */
+  /** The latest revision. An empty store is at revision 1. */
   currentRevision = 1;
-  /** Reads below this revision are refused; -1 when nothing was ever compacted. */
+  /** Reads below this revision are rejected. It is -1 if the store has never been compacted. */
   compactedRevision = -1;
   index = new KeyIndex();
-  /** Bytes that the revision log would take without free space: what `backend.spaceOf` says of all records. */
+  /** The size of the revision log without fragmentation: the sum of `backend.spaceOf` over all records. */
   logSpace = 0;
-  /** Counts how often the store was rebuilt; what was read before belongs to another store. */
+  /**
+   * Incremented whenever the state is rebuilt, so that a paused reader can detect that the store was
+   * replaced.
+   */
   epoch = 0;
   readonly counters = new StoreCounters();
   private readonly pins = new Set<Pin>();
@@ -37,7 +43,9 @@ export class StoreState {
 
   constructor(public backend: Backend) {}
 
-  /** True if a read at `atRevision` finds the record that the log has at (main, sub). */
+  /**
+   * Returns true if the record at (main, sub) is the one that a read of its key at `atRevision` would return.
+   */
   isReadable(atRevision: number, main: number, sub: number, record: Uint8Array): boolean {
     const { index, revision } = this;
     const isThere = index.get(keyOfRecord(record), atRevision, revision);
@@ -52,7 +60,10 @@ export class StoreState {
     this.pins.delete(reader);
   }
 
-  /** True if a reader still reads below `revision`, so that compaction at it may not remove anything yet. */
+  /**
+   * Returns true if a reader is still reading below `revision`, in which case a compaction at that revision
+   * must wait.
+   */
   isPinnedBelow(revision: number): boolean {
     for (const pin of this.pins) if (pin.pinnedRevision < revision) return true;
     return false;

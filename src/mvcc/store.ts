@@ -1,11 +1,11 @@
-// The store: etcd's multi-version key space. Every write makes a new revision; every revision since the last compaction
-// can be read. This class is the way in; the parts are in files of their own.
+// The public interface of etcd's multi-version key-value store. Every write creates a new revision, and every
+// revision since the last compaction can be read. This class delegates to the other files of the module.
 //
-// Writes come from the raft log, one entry at a time, and must end the same way on every member: their outcome depends
-// on the entry, on this state and on the leases, and on nothing else. A refusal is part of that outcome. Whether
-// a request waits for the response (`out`) may change what is read, never what is written or refused.
+// Writes come from the Raft log, one entry at a time, and must be deterministic: the outcome, including any
+// rejection, depends only on the entry, the store's state and the leases. Whether a client is waiting for the
+// response (`out`) may affect what is read, but never what is written or rejected.
 //
-// Response bodies are written without the outer header, whose fields only the API layer knows.
+// Response bodies are written without their header, because only the API layer knows its fields.
 
 import type { WireWriter } from "#base";
 import type { Backend, DeleteRangeRequest, PutRequest, RangeRequest, RpcError, TxnRequest } from "#proto";
@@ -25,17 +25,20 @@ import { WriteTxn } from "./write-txn.js";
 
 export interface StoreOptions {
   readonly leases: Leases;
-  /** What a single write may cost; the tests' are smaller. */
+  /** Overrides the limits on a single write. Tests use smaller ones. */
   readonly limits?: WriteLimits;
 }
 
-/** The outcome of a write. The store has one, and fills it anew with each call. */
+/** The outcome of a write. The store reuses one instance, so it is valid only until the next write. */
 export class ApplyResult {
-  /** Why the write was refused; it has then changed nothing. Or why its answer cannot be sent: see `writeRefusal`. */
+  /**
+   * Set if the write was rejected and changed nothing, or if it took effect but its response is too large
+   * (see `writeRefusal`).
+   */
   error: RpcError | undefined = undefined;
-  /** For the response header: the revision of the write, or the current one if it changed nothing. */
+  /** The revision for the response header: that of the write, or the current one if nothing changed. */
   revision = 0;
-  /** Keys deleted by a DeleteRange. */
+  /** The number of keys that a DeleteRange deleted. */
   deleted = 0;
   /** Whether the comparisons of a Txn held. */
   succeeded = false;
@@ -65,25 +68,31 @@ export class Store implements History {
     this.compactor = new Compactor(this.state, this.hashes);
   }
 
-  /** Sends the changes of every later revision to `sink`: the watch hub, which is made from this store. */
+  /**
+   * Registers the watch hub to receive the changes of all later revisions. This is a separate call because
+   * the hub is constructed from the store.
+   */
   publishTo(sink: EventSink): void {
     this.write.sink = sink;
   }
 
-  /** Rebuilds the state in memory from the backend: at start, or from another one after a snapshot was installed. The
-   *  leases must be there already; keys are attached to them. @param keptIndex what `saveIndex` gave for the same content */
+  /**
+   * Rebuilds the in-memory state from the backend, either at startup or from a new backend after a snapshot
+   * was installed. The leases must be restored first, because keys are attached to them.
+   * @param keptIndex the output of `saveIndex` for the same backend content, if available
+   */
   restore(backend: Backend = this.state.backend, keptIndex?: readonly ArrayBuffer[]): void {
     this.state.backend = backend;
     this.hashes.clear();
     restoreState(this.state, this.compactor, this.leases, keptIndex);
   }
 
-  /** Views of the key index, for `restore`. They change with the next write. */
+  /** Returns views of the key index's memory for a later `restore`. The next write invalidates them. */
   saveIndex(): Iterable<ArrayBufferView> {
     return saveIndex(this.state);
   }
 
-  /** See `KeyIndex`. */
+  /** See `KeyIndex.isSparse`. */
   get isIndexSparse(): boolean {
     return this.state.index.isSparse;
   }
@@ -92,17 +101,17 @@ export class Store implements History {
     return this.state.currentRevision;
   }
 
-  /** Reads below this revision are refused; -1 when nothing was ever compacted. */
+  /** Reads below this revision are rejected. It is -1 if the store has never been compacted. */
   get compactedRevision(): number {
     return this.state.compactedRevision;
   }
 
-  /** The revision up to which compaction has deleted everything, -1 for none. */
+  /** The revision of the last finished compaction, or -1 if there was none. */
   get finishedCompactRevision(): number {
     return this.compactor.finishedRevision;
   }
 
-  /** Bytes that all revisions would take in a database without free space. */
+  /** The bytes that all revisions would occupy in a fully defragmented database. */
   get logSpace(): number {
     return this.state.logSpace;
   }
@@ -111,24 +120,29 @@ export class Store implements History {
     return this.state.counters;
   }
 
-  /** Keys that exist at the current revision. */
+  /** The number of keys that exist at the current revision. */
   get keyCount(): number {
     return this.state.index.liveKeys;
   }
 
-  /** Why a write is too large to be proposed: it would look at too many keys, or its answer would be too long. When only what was
-   *  written since makes the answer too long, the write takes effect and its client gets the same error. */
+  /**
+   * Returns an error if a write must not be proposed, because it would visit too many keys or its response
+   * would be too large. If the response becomes too large only because of writes made after this check, the
+   * write takes effect and its client gets the same error.
+   */
   writeRefusal(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
     return this.size.refusal(req);
   }
 
-  /** How long it takes to apply the write that `writeRefusal` has looked at last, in keys; at most about WRITE_KEYS_MAX unless the write
-   *  is made of puts. 0 for one that is too small to be measured. */
+  /**
+   * The estimated cost, in key visits, of applying the write that `writeRefusal` measured last. It is at most
+   * about WRITE_KEYS_MAX, plus the cost of any puts, and 0 if the write was too small to be measured.
+   */
   get writeCost(): number {
     return this.size.cost;
   }
 
-  /** Applies a Put. @param out gets the response body; undefined if no request waits for it */
+  /** Applies a Put. The response body is written to `out`, which is undefined if no client is waiting. */
   applyPut(req: PutRequest, out: WireWriter | undefined): ApplyResult {
     const found = this.state.index.find(req.key);
     const error = this.txns.putRefusal(req, found);
@@ -139,7 +153,7 @@ export class Store implements History {
     return this.applied();
   }
 
-  /** Applies a DeleteRange. @param out as for `applyPut` */
+  /** Applies a DeleteRange. `out` is as for `applyPut`. */
   applyDeleteRange(req: DeleteRangeRequest, out: WireWriter | undefined): ApplyResult {
     this.write.begin(out);
     const deleted = this.write.deleteRange(req, out);
@@ -150,7 +164,7 @@ export class Store implements History {
     return result;
   }
 
-  /** Applies a Txn, or runs one that only reads. @param out as for `applyPut` */
+  /** Applies a Txn, or executes a read-only one. `out` is as for `applyPut`. */
   applyTxn(req: TxnRequest, out: WireWriter | undefined): ApplyResult {
     this.write.begin(out);
     const error = this.txns.run(req, out);
@@ -163,7 +177,7 @@ export class Store implements History {
     return result;
   }
 
-  /** Deletes the keys of a revoked lease, all in one revision. Keys that do not exist are passed over. */
+  /** Deletes the keys of a revoked lease in a single revision. Keys that do not exist are skipped. */
   applyDeleteKeys(keys: readonly Uint8Array[]): ApplyResult {
     this.write.begin(undefined);
     for (const key of keys) this.write.deleteKey(key);
@@ -173,7 +187,7 @@ export class Store implements History {
     return result;
   }
 
-  /** Answers a Range without a pause. For the header: `currentRevision`. */
+  /** Executes a Range in one step. Use `currentRevision` for the response header. */
   range(req: RangeRequest, out: WireWriter): RpcError | undefined {
     this.state.counters.ranges++;
     const error = this.reader.open(req, out, this.state.currentRevision);
@@ -182,17 +196,20 @@ export class Store implements History {
   }
 
   /**
-   * Starts a Range that is answered in steps; `reader.error` is set if it is refused. `out` belongs to the reader
-   * until it is done. The header's revision is the current one at this call. Step it until it is done, or close it:
-   * compaction waits for it.
+   * Starts a Range that runs in steps. If it is rejected, `reader.error` is set. The reader owns `out` until
+   * it is done, and the response header must carry the revision that is current at this call. The caller must
+   * either step the reader to completion or close it, because compaction waits for it.
    */
   openRange(req: RangeRequest, out: WireWriter): RangeReader {
     this.state.counters.ranges++;
     return this.openReader(new RangeReader(this.state), req, out);
   }
 
-  /** As `openRange`, for a read at the pace of a client. Compaction does not wait for it: one past its revision ends it with
-   *  ErrCompacted. @param isRepeated whether the range was read and counted before */
+  /**
+   * Like `openRange`, for a read that is paced by a client. Compaction does not wait for it; a compaction
+   * beyond its revision makes it fail with ErrCompacted.
+   * @param isRepeated true if this range was already read once and counted in the metrics
+   */
   openSlowRange(req: RangeRequest, out: WireWriter, isRepeated: boolean): RangeReader {
     if (!isRepeated) this.state.counters.ranges++;
     return this.openReader(new RangeReader(this.state, false), req, out);
@@ -204,28 +221,28 @@ export class Store implements History {
     return reader;
   }
 
-  /** Starts a RangeStream. @param chunkBytes the size that messages should have */
+  /** Starts a RangeStream whose messages are about `chunkBytes` large. */
   openRangeStream(req: RangeRequest, chunkBytes: number, out: WireWriter): RangeStream {
     this.state.counters.ranges++;
     return new RangeStream(this.state, req, chunkBytes, out);
   }
 
-  /** Decides a compaction; the work is done by `compactionStep`. */
+  /** Schedules a compaction. `compactionStep` does the work. */
   compact(revision: number): RpcError | undefined {
     return this.compactor.compact(revision);
   }
 
-  /** Does a part of the pending compaction work. @param budget keys or records to look at */
+  /** Does part of the pending compaction work, processing about `budget` keys or records. */
   compactionStep(budget: number): CompactionProgress {
     return this.compactor.step(budget);
   }
 
-  /** Starts a HashKV, to be computed in steps. @param revision 0 for the current one */
+  /** Starts a HashKV that is computed in steps. A `revision` of 0 means the current revision. */
   hashKv(revision: number): HashReader {
     return new HashReader(this.state, this.hashes, revision);
   }
 
-  /** Hashes left by the last compactions, oldest first. */
+  /** Returns the hashes computed by the most recent compactions, oldest first. */
   compactionHashes(): readonly RevisionHash[] {
     return this.hashes.all();
   }

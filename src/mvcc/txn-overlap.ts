@@ -1,15 +1,20 @@
-// A branch of a transaction may not put a key twice, nor put a key that it also deletes: the outcome would depend on
-// the order of operations within one revision. The success and the failure list are looked at separately.
+// Rejects transactions with duplicate keys. A branch may not put a key twice, or put a key that it also
+// deletes, because the outcome would depend on the order of operations within one revision. The success and
+// failure branches are checked separately.
 //
-// The rule is etcd's, order and all. For one list: first its own deletes are collected. Then its nested transactions,
-// one after the other: the puts of both branches are checked against the puts and deletes collected so far, then
-// added, and afterwards their deletes are added; the two branches of one nested transaction never run together and do
-// not clash. At last the list's own puts are checked against everything. So a put in one nested transaction and a
-// delete in a later one go through, while the reverse order does not. Another oddity is kept: a delete of "everything
-// from a key on" (range_end "\0") is taken literally, as an empty range, and clashes with nothing.
+// The algorithm reproduces etcd's, including its dependence on order. For each list of operations:
+// 1. Collect the list's own deletes.
+// 2. For each nested transaction in turn, check the puts of both branches against the puts and deletes
+//    collected so far, and then add its puts and deletes. Its two branches never both run, so they cannot
+//    conflict with each other.
+// 3. Check the list's own puts against everything collected.
 //
-// Keys are compared as latin-1 strings, which sort like their bytes. Sets are joined smaller into larger, because
-// deep nesting would otherwise make this quadratic in the size of the request.
+// As a result, a put in one nested transaction followed by a delete in a later one is accepted, but the
+// reverse order is not. Another etcd quirk is preserved too: an open-ended delete (range_end "\0") is
+// interpreted literally, as an empty range, and conflicts with nothing.
+//
+// Keys are compared as Latin-1 strings, which sort like their bytes. The smaller set is always merged into
+// the larger one, because deep nesting would otherwise take quadratic time.
 
 import { latin1Text } from "#base";
 import {
@@ -28,7 +33,9 @@ export function checkOverlaps(req: TxnRequest): RpcError | undefined {
   return undefined;
 }
 
-/** Settles the usual case without any set: one operation that is not a transaction, or ranges besides it. */
+/**
+ * A fast path that needs no sets: a conflict is impossible with at most one write and no nested transaction.
+ */
 function mayOverlap(ops: readonly RequestOp[]): boolean {
   let writes = 0;
   for (const op of ops) {
@@ -43,7 +50,7 @@ class Footprint {
   deletes = new KeyIntervals();
 }
 
-/** What a list of operations puts and deletes; undefined if it clashes with itself. */
+/** Returns the keys that a list of operations puts and deletes, or undefined if the list has a conflict. */
 function footprint(ops: readonly RequestOp[]): Footprint | undefined {
   const all = new Footprint();
   all.deletes = KeyIntervals.of(ops);
@@ -77,7 +84,7 @@ function intersects(a: Set<string>, b: Set<string>): boolean {
   return false;
 }
 
-/** Joins two sets; both are used up. */
+/** Merges two sets. Neither argument may be used afterwards. */
 function union(a: Set<string>, b: Set<string>): Set<string> {
   const [small, large] = a.size < b.size ? [a, b] : [b, a];
   for (const key of small) large.add(key);
@@ -130,7 +137,7 @@ class KeyIntervals {
     return all;
   }
 
-  /** Adds an interval that starts at or after all others. */
+  /** Adds an interval whose start is at or after the start of all others. */
   private append(start: string, end: string): void {
     const last = this.ends.length - 1;
     if (last >= 0 && start <= this.ends[last]) {

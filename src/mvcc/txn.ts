@@ -1,10 +1,12 @@
-// Transactions. Three passes over the request, and only the last one writes:
+// Executes transactions atomically. It makes three passes over the request, and only the last one writes:
 //
-//   1. decide: every comparison, those of nested transactions on the chosen path too, against the state before the
-//      whole transaction. The decisions are kept in the order in which execution will ask for them.
-//   2. check: every operation on the chosen path, so that nothing can fail once something is written. This must not
-//      depend on who executes: a member that has no client waiting skips the ranges' results, not their checks.
-//   3. execute: all writes into one revision; reads see what was written before them.
+// 1. Decide: evaluate every comparison, including those of nested transactions on the chosen path, against
+//    the state before the transaction. The results are recorded in the order in which the later passes need
+//    them.
+// 2. Check: validate every operation on the chosen path, so that nothing can fail after the first write. This
+//    must give the same result on every member, so a member on which no client is waiting still validates the
+//    ranges, although it does not read them.
+// 3. Execute: make all writes in one revision. Reads see the writes that precede them.
 
 import { compareBytes, EMPTY_BYTES, panic, type WireWriter } from "#base";
 import {
@@ -36,7 +38,7 @@ import type { WriteTxn } from "./write-txn.js";
 const TAG_SUCCEEDED = 0x10;
 const TAG_RESPONSES = 0x1a;
 export class TxnRunner {
-  /** Decisions, outer transactions before those nested in them. */
+  /** The branch chosen for each transaction (true means success), in pre-order. */
   private readonly path: boolean[] = [];
   private pathAt = 0;
   private readonly revision = new KeyRevision();
@@ -53,9 +55,9 @@ export class TxnRunner {
   }
 
   /**
-   * Runs a transaction between `write.begin()` and `write.end()`.
-   * @param out gets the body of the TxnResponse; undefined if no request waits for it
-   * @returns why the transaction was refused as a whole; then nothing was written
+   * Runs a transaction. Call it between `write.begin()` and `write.end()`.
+   * @param out receives the body of the TxnResponse; undefined if no client is waiting
+   * @returns an error if the transaction was rejected, in which case nothing was written
    */
   run(req: TxnRequest, out: WireWriter | undefined): RpcError | undefined {
     this.path.length = 0;
@@ -131,15 +133,21 @@ export class TxnRunner {
     return undefined;
   }
 
-  /** Unlike a Range of its own, a range in a transaction may not ask for a negative revision (it counts as compacted). */
+  /**
+   * Unlike in a standalone Range, a negative revision does not mean the latest one here. It counts as
+   * compacted.
+   */
   private checkRange(req: RangeRequest): RpcError | undefined {
     if (req.revision === 0) return undefined;
     if (req.revision > this.state.currentRevision) return ErrFutureRev;
     return req.revision < this.state.compactedRevision ? ErrCompacted : undefined;
   }
 
-  /** A put is refused when it is applied for an unknown lease, or to keep the value or lease of a missing key.
-   *  @param found `index.find(req.key)` */
+  /**
+   * Returns an error if a put refers to an unknown lease, or asks to keep the value or lease of a key that
+   * does not exist.
+   * @param found the result of `index.find(req.key)`
+   */
   putRefusal(req: PutRequest, found: number): RpcError | undefined {
     if (req.lease !== NO_LEASE && !this.leases.exists(req.lease)) return ErrLeaseNotFound;
     if ((req.ignoreValue || req.ignoreLease) && !this.state.index.isLive(found)) return ErrKeyNotFound;
@@ -150,13 +158,13 @@ export class TxnRunner {
     const succeeded = this.path[this.pathAt++];
     out?.boolField(TAG_SUCCEEDED, succeeded);
     for (const op of succeeded ? req.success : req.failure) {
-      // An answer that is too long is not sent, but everything is written.
+      // Once the response is too large to send, stop building it, but still make all the writes.
       if (out === undefined || this.write.room(out) < 0) this.perform(op, undefined);
       else this.answer(op, out);
     }
   }
 
-  /** Appends a ResponseOp: the response to `op`, behind a header with the revision after it. */
+  /** Executes `op` and appends its ResponseOp, whose header carries the revision after the operation. */
   private answer(op: RequestOp, out: WireWriter): void {
     const mark = beginMessage(out, TAG_RESPONSES);
     const response = beginMessage(out, responseTag(op));
@@ -170,7 +178,8 @@ export class TxnRunner {
     const { main, readRevision } = this.write;
     if (op instanceof PutRequest) return main;
     if (op instanceof DeleteRangeRequest) return this.write.wouldDelete(op) ? main : readRevision;
-    return op instanceof RangeRequest ? readRevision : 0; // a nested header is there, but empty
+    // The header of a nested transaction is present but empty.
+    return op instanceof RangeRequest ? readRevision : 0;
   }
 
   private perform(op: RequestOp, out: WireWriter | undefined): void {
@@ -189,7 +198,7 @@ export class TxnRunner {
   }
 }
 
-/** The field of ResponseOp for the response to an operation. */
+/** Returns the tag of the ResponseOp field that holds the response to `op`. */
 function responseTag(op: RequestOp): number {
   if (op instanceof RangeRequest) return 0x0a;
   if (op instanceof PutRequest) return 0x12;
@@ -205,7 +214,10 @@ function isTxn(op: RequestOp): op is TxnRequest {
   );
 }
 
-/** A missing key has no value that could be compared; its numbers are all 0. */
+/**
+ * Evaluates a comparison for a key that does not exist. A value comparison always fails, and all numeric
+ * fields count as 0.
+ */
 function holdsForMissing(compare: Compare): boolean {
   switch (compare.target) {
     case CompareTarget.Value:
@@ -221,7 +233,10 @@ function holdsForMissing(compare: Compare): boolean {
   }
 }
 
-/** @param order negative, zero or positive as the key's property is below, at or above what the client named */
+/**
+ * Applies the comparison operator. `order` is negative, zero or positive if the key's field is less than,
+ * equal to or greater than the operand.
+ */
 function outcome(compare: Compare, order: number): boolean {
   switch (compare.result) {
     case CompareResult.Equal:
@@ -233,11 +248,12 @@ function outcome(compare: Compare, order: number): boolean {
     case CompareResult.Less:
       return order < 0;
     default:
-      return true; // etcd lets an unknown operator pass
+      return true; // etcd treats an unknown operator as true.
   }
 }
 
-// A target without its own union field compares with zero. The field numbers are those of Compare.target_union.
+// If the operand that is set does not match the target, the target is compared with zero. The numbers are the
+// protobuf field numbers of Compare.target_union.
 
 function wantedNumber(compare: Compare): number {
   switch (compare.target) {
@@ -262,14 +278,15 @@ function orderOf(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** True if the transaction can only read: both branches hold ranges alone (a nested transaction counts as a write). */
+/** Returns true if both branches contain only ranges. A nested transaction counts as a write. */
 export function isTxnReadOnly(req: TxnRequest): boolean {
   return req.success.every(isRange) && req.failure.every(isRange);
 }
 
 /**
- * True if no part of the transaction needs the leader: all of it are serializable ranges. A transaction
- * without operations asks for no serializable answer: its comparisons must hold now.
+ * Returns true if the transaction can be served without contacting the leader, because all its operations are
+ * serializable ranges. A transaction without operations has not opted into stale reads, so its comparisons
+ * must be linearizable.
  */
 export function isTxnSerializable({ success, failure }: TxnRequest): boolean {
   if (success.length + failure.length === 0) return false;

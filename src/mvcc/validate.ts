@@ -1,6 +1,6 @@
-// What is refused before it is proposed, in the order in which etcd checks: a request with two faults gets the same
-// error from both. Pure functions of the request: every member would decide the same, so only the member that the
-// client talks to looks.
+// Validates KV requests before they are proposed. The checks run in the same order as etcd's, so that a
+// request with two problems gets the same error from both. They depend only on the request, so only the
+// member that receives it needs to run them.
 
 import {
   type Compare,
@@ -45,9 +45,10 @@ export function checkDelete(req: DeleteRangeRequest): RpcError | undefined {
 }
 
 /**
- * Checks a transaction: number of operations, each comparison and operation, then puts and deletes of the same key.
- * @param opsMax --max-txn-ops: bounds the longest of the three lists; a nested transaction gets what its parent's
- *   longest list leaves over
+ * Checks a transaction: first the number of operations, then each comparison and operation, and finally
+ * duplicate keys.
+ * @param opsMax --max-txn-ops, which limits the longest of the three lists. A nested transaction's limit is
+ *   its parent's limit minus the length of the parent's longest list.
  */
 export function checkTxn(req: TxnRequest, opsMax: number): RpcError | undefined {
   return checkTxnOps(req, opsMax) ?? checkOverlaps(req);

@@ -1,9 +1,10 @@
-// How much a write would cost, found out before it is proposed. Once it is in the log every member has to apply it, so it can only
-// be refused here.
+// Measures how many keys a write would visit and how large its response would be, before it is proposed. This
+// is the only chance to reject an oversized write, because every member must apply it once it is in the Raft
+// log.
 //
-// Both branches of each transaction are measured, at the newest revision of this member. The result therefore holds whichever
-// branch is taken. Only keys written in the moment before the write is applied can make its answer longer; WriteTxn stops
-// building the answer then.
+// Both branches of each transaction are measured at this member's latest revision, so the result holds
+// whichever branch runs. Only keys that are written between the measurement and the apply can make the
+// response larger. In that case `WriteTxn` stops building the response.
 
 import { EMPTY_BYTES, WireWriter } from "#base";
 import {
@@ -24,14 +25,14 @@ import { PUT_COST, RECORD_COST, UNMEASURED_OPS, VALUE_SORT_COST, type WriteLimit
 import { endOf, RangeReader } from "./range.js";
 import type { StoreState } from "./state.js";
 
-/** Bytes of an answer measured at a time; the buffer is then used again. */
+/** The response is measured in chunks of this size, which reuse one buffer. */
 const SLICE_BYTES = 256 * 1024;
 
 export class WriteSize {
   private readonly cursor: KeyCursor;
   private readonly reader: RangeReader;
   private readonly out = new WireWriter(1024);
-  /** Keys looked at so far, weighted. */
+  /** The keys visited so far, weighted by their cost. */
   private keys = 0;
   private puts = 0;
 
@@ -43,12 +44,15 @@ export class WriteSize {
     this.reader = new RangeReader(state);
   }
 
-  /** How long it takes to apply what was measured last, in keys looked at; 0 for a write that is too small to be measured. */
+  /**
+   * The estimated cost, in key visits, of applying the last measured write. It is 0 if the write was too
+   * small to be measured.
+   */
   get cost(): number {
     return this.keys + this.puts * PUT_COST;
   }
 
-  /** Why the write must not be proposed; undefined if it may. */
+  /** Returns an error if the write exceeds a limit and must not be proposed. */
   refusal(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
     this.keys = 0;
     this.puts = 0;
@@ -86,11 +90,12 @@ export class WriteSize {
     return op.prevKv ? this.rangeBytes(rangeOf(op.key, EMPTY_BYTES, true)) : 0;
   }
 
-  /** What the range would be answered with, or the part of it that passes a limit. */
+  /** Returns the size of the range's response. It stops counting as soon as a limit is exceeded. */
   private rangeBytes(req: RangeRequest): number {
     const { limits, out, reader } = this;
     out.reset();
-    if (reader.open(req, out, this.state.currentRevision) !== undefined) return 0; // it is refused when it is applied
+    // An invalid revision is rejected later, when the write is applied.
+    if (reader.open(req, out, this.state.currentRevision) !== undefined) return 0;
     const cost = costOfKey(req);
     let bytes = 0;
     for (let isDone = false; !isDone && this.keys <= limits.keys && bytes <= limits.answerBytes; ) {
@@ -128,7 +133,10 @@ function rangeOf(key: Uint8Array, rangeEnd: Uint8Array, withRecords: boolean): R
   return range;
 }
 
-/** Settles the usual case without reading anything: a few operations, each on a single key. */
+/**
+ * A fast path that reads nothing: true for a few single-key operations, or a delete that returns at most one
+ * value.
+ */
 function isSmall(req: TxnRequest | DeleteRangeRequest): boolean {
   if (req instanceof DeleteRangeRequest) return !req.prevKv || req.rangeEnd.length === 0;
   const ops = req.compare.length + req.success.length + req.failure.length;

@@ -1,9 +1,10 @@
-// One revision in the making: puts and deletes that share a main revision and take sub revisions in order. A
-// revision that changed nothing does not exist. Nothing here can fail: whatever may be refused was checked before the
-// first write.
+// Builds one revision: a series of puts and deletes that share a main revision and get consecutive sub
+// revisions. If nothing changes, no revision is created. Nothing here can fail, because the request was fully
+// validated before the first write.
 //
-// Order within a change: the old record is read before the index forgets where it is; the index is changed; the record
-// is appended; the lease learns of the key. The events of the revision go to the watchers when it is complete.
+// Each change proceeds in this order: read the previous record while the index still points to it, update the
+// index, append the new record, and update the leases. The revision's events go to the watchers when it is
+// complete.
 
 import type { WireWriter } from "#base";
 import {
@@ -25,7 +26,7 @@ const TAG_PUT_PREV_KV = 0x12;
 const TAG_DELETED = 0x10;
 const TAG_DELETE_PREV_KVS = 0x1a;
 
-/** A change as the watchers get it. The record is shared; the key is a part of it, cut out when it is read. */
+/** A change as it is passed to watchers. The key is sliced out of the shared record on demand. */
 class RecordEvent implements StoreEvent {
   constructor(
     readonly type: EventType,
@@ -40,13 +41,13 @@ class RecordEvent implements StoreEvent {
 }
 
 export class WriteTxn {
-  /** The revision that the changes get. */
+  /** The main revision being built. */
   main = 0;
-  /** Changes made so far. */
+  /** The number of changes so far, which is also the next sub revision. */
   changes = 0;
   /** Receives the changes of every revision; set by `Store.publishTo`. */
   sink: EventSink | undefined = undefined;
-  /** Once the answer is this long, no more is added to it. */
+  /** The length of the output buffer beyond which the response is too large. */
   private answerEnd = 0;
   private events: StoreEvent[] = [];
   private readonly records = new RecordWriter();
@@ -61,19 +62,25 @@ export class WriteTxn {
     this.cursor = new KeyCursor(state.index);
   }
 
-  /** Opens the next revision. @param out gets the answer, if a client waits for it */
+  /** Starts the next revision. `out` receives the response, if a client is waiting for one. */
   begin(out: WireWriter | undefined): void {
     this.main = this.state.currentRevision + 1;
     this.changes = 0;
     this.answerEnd = out === undefined ? 0 : out.length + this.answerBytesMax;
   }
 
-  /** Bytes that may still be added to the answer; negative when it is too long to be sent. */
+  /**
+   * Returns how many bytes may still be added to the response. It is negative if the response is already too
+   * large.
+   */
   room(out: WireWriter): number {
     return this.answerEnd - out.length;
   }
 
-  /** Takes back an answer that is too long. What was written stays. @returns the error that the client gets instead */
+  /**
+   * If the response is too large, discards it and returns the error to send instead. The writes remain in
+   * effect.
+   */
   tooLong(out: WireWriter | undefined): RpcError | undefined {
     if (out === undefined || this.room(out) >= 0) return undefined;
     const error = messageTooLarge(this.answerBytesMax - this.room(out), this.answerBytesMax);
@@ -81,12 +88,12 @@ export class WriteTxn {
     return error;
   }
 
-  /** The revision that reads see at this point: with what was written so far, within the same transaction too. */
+  /** The revision at which reads inside this transaction run, so that they see its earlier writes. */
   get readRevision(): number {
     return this.changes > 0 ? this.main : this.main - 1;
   }
 
-  /** Closes the revision: it becomes current, unless nothing was changed. */
+  /** Completes the revision and makes it the current one, unless nothing has changed. */
   end(): void {
     if (this.changes === 0) return;
     this.state.currentRevision = this.main;
@@ -97,8 +104,9 @@ export class WriteTxn {
   }
 
   /**
-   * @param found `index.find(req.key)`
-   * @param out gets the body of the PutResponse (prev_kv), if a request waits for it
+   * Puts a key.
+   * @param found the result of `index.find(req.key)`
+   * @param out receives the body of the PutResponse (prev_kv), if a client is waiting
    */
   put(req: PutRequest, found: number, out: WireWriter | undefined): void {
     const { backend, counters, index } = this.state;
@@ -126,8 +134,8 @@ export class WriteTxn {
   }
 
   /**
-   * Deletes every live key of a range.
-   * @param out gets the body of the DeleteRangeResponse (deleted, prev_kvs), if a request waits for it
+   * Deletes every live key in a range.
+   * @param out receives the body of the DeleteRangeResponse (deleted, prev_kvs), if a client is waiting
    * @returns the number of keys deleted
    */
   deleteRange(req: DeleteRangeRequest, out: WireWriter | undefined): number {

@@ -1,18 +1,22 @@
-// Records that the start has read from the log and not sorted yet. Each becomes a block as if its key were new. The blocks are
-// looked up in the hash table in groups, so that the processor waits for several cache misses at once.
+// Buffers the records that are read from the revision log at startup, until they are merged into the key
+// index. Each record first gets its own block, as if its key were new. The blocks are then looked up in the
+// hash table in batches, so that the CPU can overlap their cache misses.
 
 const BATCH = 64;
 
 export class KeyArrivals {
-  /** Blocks that are not looked up yet, with the hashes of their keys. */
+  /** The blocks that have not been looked up yet. `hashes` has the hashes of their keys. */
   readonly refs = new Uint32Array(BATCH);
   readonly hashes = new Uint32Array(BATCH);
   readonly scratch = new Uint32Array(BATCH);
   count = 0;
-  /** The keys that were new, in the order in which they came; undefined once they are put in order. */
+  /**
+   * The refs of all distinct keys, in order of arrival. Undefined once they have been sorted into the ordered
+   * keys.
+   */
   keys: RefList | undefined = new RefList();
 
-  /** True if the batch is full now. */
+  /** Adds a block to the batch, and returns true if the batch is now full. */
   push(ref: number, hash: number): boolean {
     this.refs[this.count] = ref;
     this.hashes[this.count] = hash;
@@ -20,7 +24,7 @@ export class KeyArrivals {
   }
 }
 
-/** A growing list of refs. */
+/** A growable array of refs. */
 class RefList {
   private refs = new Uint32Array(1024);
   private count = 0;
@@ -34,7 +38,7 @@ class RefList {
     this.refs[this.count++] = ref;
   }
 
-  /** The refs, in the order in which they came. */
+  /** Returns the refs in insertion order. */
   view(): Uint32Array {
     return this.refs.subarray(0, this.count);
   }

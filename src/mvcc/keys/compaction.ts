@@ -1,12 +1,13 @@
-// Compaction of the key index in slices: leaf by leaf through the ordered keys, so that the smallest slice is some
-// 127 keys. Between slices keys may come and go; the walk remembers the first key of the next leaf. A key may
-// be visited twice, which changes nothing, and a key created meanwhile has nothing to compact.
+// Compacts the key index incrementally, so that requests can run in between. It walks the ordered keys leaf
+// by leaf, so the smallest step is one leaf of up to 127 keys. Keys may be added or removed between steps, so
+// the walk remembers the first key of the next leaf instead of a position. Visiting a key twice is harmless,
+// and a key that was created in the meantime has nothing to compact.
 
 import { copyBytes, EMPTY_BYTES } from "#base";
 import type { KeyIndex } from "./key-index.js";
 
 export class KeyCompaction {
-  /** Some key keeps a revision at or below the compaction's. */
+  /** True if any key has retained a revision at or below the compaction revision. */
   keptAny = false;
   private nextKey: Uint8Array = EMPTY_BYTES;
   private done = false;
@@ -28,7 +29,7 @@ export class KeyCompaction {
     for (let visited = 0; visited < keysMax && position < order.leafCount; ) {
       visited += order.keyCount(position);
       this.compactLeaf(position);
-      // A leaf that was joined with its right neighbour has new keys: it is done again.
+      // A leaf that was merged with its right neighbour has gained keys, so process it again.
       if (!order.tidy(position)) position++;
     }
     this.done = position >= order.leafCount;
@@ -38,7 +39,7 @@ export class KeyCompaction {
 
   private compactLeaf(position: number): void {
     const { index } = this;
-    // Backwards, because a removal moves the keys after it.
+    // Iterate backwards, because removing a key shifts the keys after it.
     for (let slot = index.order.keyCount(position) - 1; slot >= 0; slot--) {
       const gone = index.compactKey(index.order.refAt(position, slot), this.revision);
       if (index.keptOlder) this.keptAny = true;

@@ -1,20 +1,21 @@
-// A walk over the keys of a range as they were at one revision, in either direction, and the count of such a range.
+// Iterates over the keys of a range as they were at one revision, in either direction, or counts them.
 //
-// Positions in the ordered keys hold only while the index is not changed. A walk that has to let other work run in between calls
-// `suspend()` first and `resume()` afterwards; it continues after the last key it has visited, whether or not that key is still there.
+// A position in the ordered keys is valid only while the index is unchanged. A caller that lets other work
+// run must call `suspend()` before and `resume()` afterwards. Iteration then continues after the last visited
+// key, even if that key has been removed.
 
 import { compareBytes, copyBytes, EMPTY_BYTES } from "#base";
 import { KeyRevision } from "./history.js";
 import type { KeyIndex } from "./key-index.js";
 
 export class KeyCursor {
-  /** The key that `next` has found. */
+  /** The ref of the key that `next` found. */
   ref = 0;
-  /** Whether `revision` needs no create revision and version. */
+  /** Set this if the caller does not need the create revision and version in `revision`. */
   isBrief = false;
-  /** The newest revision of that key, as of the revision that is read. */
+  /** The found key's latest revision as of the revision being read. */
   readonly revision = new KeyRevision();
-  /** Keys that the last `countLeaf` had to look at. */
+  /** The number of keys that the last `countLeaf` call had to examine. */
   lookedAt = 0;
   private start: Uint8Array = EMPTY_BYTES;
   private end: Uint8Array | undefined = undefined;
@@ -22,19 +23,23 @@ export class KeyCursor {
   private descending = false;
   private words: Uint32Array = NO_WORDS;
   private base = 0;
-  // The rest of the current leaf is [low, high); the rest of the range are the leaves up to (or down to) `lastLeaf`.
+  // The unvisited slots of the current leaf are [low, high). The rest of the range is in the following (or,
+  // when descending, preceding) leaves, through `lastLeaf`.
   private low = 0;
   private high = 0;
   private leaf = 0;
   private lastLeaf = 0;
   private lastBound = 0;
   private visited = 0;
-  /** The near end of the range is a key that was visited already. */
+  /** True if the bound at which iteration resumes is a key that has already been visited. */
   private started = false;
 
   constructor(public index: KeyIndex) {}
 
-  /** Goes to the begin of [start, end), or to its end if `descending`. The bytes must stay as they are. */
+  /**
+   * Positions the cursor at the start of [start, end), or at its end if `descending`. The caller must not
+   * modify the two buffers afterwards.
+   */
   seek(start: Uint8Array, end: Uint8Array | undefined, atRevision: number, descending: boolean): void {
     this.start = start;
     this.end = end;
@@ -44,12 +49,13 @@ export class KeyCursor {
     this.position();
   }
 
-  /** Goes to the next key that existed at the revision. False at the end. */
+  /** Advances to the next key that existed at the revision. Returns false at the end of the range. */
   next(): boolean {
     const index = this.index;
     for (;;) {
       while (this.low < this.high) {
-        const ref = this.words[this.base + (this.descending ? this.high-- : ++this.low)]; // the length comes first
+        // Word 0 of a leaf is its key count, so slot i is at word i + 1.
+        const ref = this.words[this.base + (this.descending ? this.high-- : ++this.low)];
         this.visited = ref;
         if (index.resolve(ref, this.atRevision, this.revision, this.isBrief)) {
           this.ref = ref;
@@ -60,7 +66,10 @@ export class KeyCursor {
     }
   }
 
-  /** Counts the keys of the rest of one leaf; -1 at the end. Ascending only. */
+  /**
+   * Counts the remaining keys of one leaf, or returns -1 at the end of the range. Works only in ascending
+   * order.
+   */
   countLeaf(): number {
     this.lookedAt = 1;
     while (this.low === this.high) if (!this.nextLeaf()) return -1;
@@ -80,7 +89,7 @@ export class KeyCursor {
     return count;
   }
 
-  /** Call before the index may change. */
+  /** Saves the position as a key. Call this before the index may change. */
   suspend(): void {
     if (this.visited === 0) return;
     this.started = true;
@@ -89,7 +98,7 @@ export class KeyCursor {
     else this.start = key;
   }
 
-  /** Call after the index may have changed. */
+  /** Finds the saved position again. Call this after the index may have changed. */
   resume(): void {
     this.position();
   }
@@ -98,7 +107,7 @@ export class KeyCursor {
     const { order } = this.index;
     while (this.leaf !== this.lastLeaf) {
       this.leaf += this.descending ? -1 : 1;
-      // Queues and events leave whole leaves of deleted keys behind until the next compaction.
+      // Workloads such as queues leave whole leaves of deleted keys until the next compaction. Skip those.
       const isDead = order.liveCount(this.leaf) === 0 && this.atRevision >= order.changedAt(this.leaf);
       if (isDead) continue;
       this.enterLeaf();
@@ -115,7 +124,7 @@ export class KeyCursor {
     this.high = !this.descending && this.leaf === this.lastLeaf ? this.lastBound : this.words[this.base];
   }
 
-  /** Finds both ends of what is left of the range. */
+  /** Locates both ends of the remaining range. */
   private position(): void {
     const order = this.index.order;
     this.visited = 0;

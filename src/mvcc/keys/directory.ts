@@ -1,21 +1,26 @@
-// The directory of the ordered keys: all leaves in key order, each with the ref of its first key. One flat array: ten
-// million keys are some 110,000 leaves; a split then moves at most 1.8 MB of directory, once in some sixty inserts, which
-// is cheaper than further levels would be.
+// The root level of the ordered keys (order.ts): all leaves in key order, each with the ref of its first key.
+// It is one flat array. Ten million keys need about 110,000 leaves, so a split moves at most 1.8 MB about
+// once in sixty inserts, which is cheaper than maintaining more tree levels.
 //
-// Keys lie scattered in memory, and every one that a search looks at is a cache miss. So the directory also has, per
-// leaf, six bytes of its first key as a number: those after the bytes that all first keys share, zeros where the key
-// ends. Only first keys with the same six bytes are compared themselves. When a key comes that shares fewer bytes, all
-// numbers are recomputed. That happens at most once for each shared byte, since `shared` never grows.
+// Keys are scattered in memory, so each key that a search compares is a cache miss. To avoid most of those,
+// the directory stores a numeric tag for each leaf: the six bytes of its first key that follow the prefix
+// common to all first keys, padded with zeros. Full keys are compared only when tags are equal. If a new
+// first key shortens the common prefix, all tags are recomputed. `shared`, the length of that prefix, never
+// grows, so this happens at most once per byte of it.
 //
-// Invariants: `shared` <= the bytes that the first keys of all leaves share; numbers ascend, not strictly.
+// Invariants: `shared` is at most the length of the common prefix of all first keys, and tags never decrease
+// from one position to the next.
 
 import type { KeyEntries } from "./entry.js";
 import type { Pieces } from "./pieces.js";
 
 export class LeafDirectory {
-  /** Leaves; positions are [0, count). */
+  /** The number of leaves. Valid positions are [0, count). */
   count = 0;
-  /** Result of `find`: bytes in which the key is known to agree with the first key of the leaf that was found. */
+  /**
+   * Set by `find`: how many leading bytes the key is known to share with the first key of the leaf that was
+   * found.
+   */
   matched = 0;
   private leaves = new Uint32Array(16);
   private firsts = new Uint32Array(16);
@@ -35,7 +40,8 @@ export class LeafDirectory {
   }
 
   /**
-   * The last leaf whose first key is not after `key`; the first leaf if there is none. Not for an empty directory.
+   * Returns the position of the last leaf whose first key is <= `key`, or 0 if there is none. The directory
+   * must not be empty.
    * @param hint a position to try first
    */
   find(key: Uint8Array, hint: number): number {
@@ -70,10 +76,10 @@ export class LeafDirectory {
     this.setFirst(position, first);
   }
 
-  /** The leaf at a position begins with another key. */
+  /** Records that the leaf at `position` has a new first key. */
   setFirst(position: number, first: number): void {
     this.firsts[position] = first;
-    // The keys between two first keys share at least what these do.
+    // Any key between two others shares at least their common prefix, so comparing with one end is enough.
     const other = position === 0 ? this.firsts[this.count - 1] : this.firsts[0];
     const shared = this.entries.sharedBytes(first, other, this.shared);
     if (shared === this.shared) this.tags[position] = this.entries.sixBytes(first, shared);
@@ -87,7 +93,7 @@ export class LeafDirectory {
     this.count--;
   }
 
-  /** Grows the directory to hold `count` leaves. */
+  /** Grows the directory so that it can hold `leaves` leaves. */
   reserve(leaves: number): void {
     if (leaves > this.leaves.length) this.grow(leaves);
   }
@@ -106,7 +112,10 @@ export class LeafDirectory {
     this.tags = pieces.numbers();
   }
 
-  /** `from` is the first position whose number is not below `tag`: the first one whose first key is after `key`. */
+  /**
+   * Returns the first position whose first key is greater than `key`. `from` must be the first position whose
+   * tag is >= `tag`.
+   */
   private findAmongEqual(key: Uint8Array, tag: number, from: number): number {
     const { tags, count } = this;
     let low = from;
@@ -138,7 +147,7 @@ export class LeafDirectory {
   }
 }
 
-/** Four bytes of the key from `at` on as a big-endian number; zeros where it ends. */
+/** Returns four bytes of the key, starting at `at`, as a big-endian number padded with zeros. */
 export function fourBytesOf(key: Uint8Array, at: number): number {
   const a = at < key.length ? key[at] : 0;
   const b = at + 1 < key.length ? key[at + 1] : 0;

@@ -1,19 +1,23 @@
-// One block of slab memory per key: its newest main revision and its bytes. What most keys have in common, which were put once and have
-// no lease, is not written down; the others have a second block with the details.
+// The memory layout of a key in the index. Each key has one block of slab memory (in 8-byte units) with its
+// newest main revision and its bytes. Most keys were written once and have no lease, so their other fields
+// have default values that are not stored. The remaining keys have a second block with those details.
 //
-//   unit  content
+//   unit  key block
 //   0     f64  main revision of the newest change
-//   1     u32  ref of the details, 0 for none    u32  (key length in bytes << 2) | (sub revision is not 0) << 1 | tombstone
+//   1     u32  ref of the details block, or 0
+//         u32  (key length in bytes << 2) | ((sub revision is not 0) << 1) | tombstone
 //   2..   key bytes
 //
-//   unit  details                                                                         without them
-//   0     f64  create revision of the newest generation; 0 for a tombstone                 the main revision
-//   1     f64  version in that generation; 0 for a tombstone                               1
-//   2     u32  (sub revision << 1) | tombstone    u32  lease slot, 0 for none              0, 0
-//   3     u32  ref of the older revisions, 0 for none    u32  unused                       0
+//   unit  details block                                                      default
+//   0     f64  create revision of the newest generation; 0 for a tombstone   the main revision
+//   1     f64  version within that generation; 0 for a tombstone             1
+//   2     u32  (sub revision << 1) | tombstone                               0
+//         u32  lease slot, or 0                                              0
+//   3     u32  ref of the older revisions, or 0                              0
+//         u32  unused
 //
-// The ref of the first block is the identity of the key for as long as the index holds it. A ref may not be kept across
-// calls that can remove keys: the block may belong to another key by then.
+// The ref of the key block identifies the key for as long as it is in the index. Do not hold a ref across a
+// call that can remove keys, because the block may be reused for another key.
 
 import { assert } from "#base";
 import { offsetOf, Slabs } from "../slabs.js";
@@ -28,15 +32,15 @@ const FLAG_BITS = 2;
 
 export class KeyEntries {
   readonly memory = new Slabs();
-  /** Bytes that the last `compare` found equal. */
+  /** The length of the common prefix that the last `compare` call found. */
   matched = 0;
 
-  /** A block for `key` with no revision yet. */
+  /** Allocates a block for `key`, without a revision. */
   create(key: Uint8Array): number {
     return this.createFrom(key, 0, key.length);
   }
 
-  /** A block for the key `source[from, to)` with no revision yet. */
+  /** Allocates a block for the key `source[from, to)`, without a revision. */
   createFrom(source: Uint8Array, from: number, to: number): number {
     const length = to - from;
     assert(length < 2 ** (32 - FLAG_BITS), "a key of a gigabyte");
@@ -80,8 +84,10 @@ export class KeyEntries {
   }
 
   /**
-   * Negative, zero or positive as the block's key sorts before, with or after `key`.
-   * @param from bytes known to be equal already; the search through sorted keys saves most of its work that way
+   * Returns a negative number, zero or a positive number if the block's key sorts before, equal to or after
+   * `key`.
+   * @param from the number of leading bytes already known to be equal. Skipping them saves most of the work
+   *   in a search through sorted keys.
    */
   compare(ref: number, key: Uint8Array, from: number): number {
     const slab = this.memory.slabOf(ref);
@@ -96,7 +102,7 @@ export class KeyEntries {
     return i < shared ? bytes[start + i] - key[i] : length - key.length;
   }
 
-  /** Four bytes of the key from `from` on as a big-endian number; zeros where it ends. */
+  /** Returns four bytes of the key, starting at `from`, as a big-endian number padded with zeros. */
   fourBytes(ref: number, from: number): number {
     const slab = this.memory.slabOf(ref);
     const at = offsetOf(ref);
@@ -110,12 +116,12 @@ export class KeyEntries {
     return ((a << 24) | (b << 16) | (c << 8) | d) >>> 0;
   }
 
-  /** Six bytes of the key from `from` on as a big-endian number; zeros where it ends. */
+  /** Returns six bytes of the key, starting at `from`, as a big-endian number padded with zeros. */
   sixBytes(ref: number, from: number): number {
     return this.fourBytes(ref, from) * 0x10000 + (this.fourBytes(ref, from + 4) >>> 16);
   }
 
-  /** The number of first bytes that two keys share, up to `max`. */
+  /** Returns the length of the common prefix of two keys, up to `max`. */
   sharedBytes(a: number, b: number, max: number): number {
     const slabA = this.memory.slabOf(a);
     const slabB = this.memory.slabOf(b);
@@ -130,7 +136,9 @@ export class KeyEntries {
     return i;
   }
 
-  /** Negative or positive as the key of block `a` sorts before or after that of block `b`. */
+  /**
+   * Returns a negative or positive number if the key of block `a` sorts before or after that of block `b`.
+   */
   compareKeys(a: number, b: number): number {
     const lengthA = this.keyLength(a);
     const lengthB = this.keyLength(b);
@@ -142,7 +150,7 @@ export class KeyEntries {
     return this.memory.slabOf(ref).f64[offsetOf(ref)];
   }
 
-  /** The newest revision of the key. */
+  /** Reads the key's newest revision into `into`. */
   read(ref: number, into: KeyRevision): void {
     const { f64, u32 } = this.memory.slabOf(ref);
     const at = offsetOf(ref);
@@ -165,7 +173,7 @@ export class KeyEntries {
     return (this.memory.slabOf(ref).u32[offsetOf(ref) * 2 + 3] & TOMBSTONE) !== 0;
   }
 
-  /** The sub revision; most are 0, which is known without the details. */
+  /** Returns the sub revision. It is usually 0, which a flag reveals without reading the details block. */
   sub(ref: number): number {
     const hasSub = (this.memory.slabOf(ref).u32[offsetOf(ref) * 2 + 3] & HAS_SUB) !== 0;
     return hasSub ? this.detailWord(ref, 4) >>> 1 : 0;
@@ -179,7 +187,7 @@ export class KeyEntries {
     return this.detailWord(ref, 6);
   }
 
-  /** Puts a revision in the place of the newest one. Of a tombstone `created` and `version` are 0. */
+  /** Overwrites the key's newest revision. For a tombstone, `created` and `version` must be 0. */
   write(ref: number, { main, sub, tombstone, created, version }: KeyRevision): void {
     const slab = this.memory.slabOf(ref);
     const at = offsetOf(ref);
@@ -217,7 +225,7 @@ export class KeyEntries {
     this.memory.slabOf(details).u32[offsetOf(details) * 2 + word] = value;
   }
 
-  /** The details of a key, made if it has none. */
+  /** Returns the ref of the key's details block, allocating one if necessary. */
   private withDetails(ref: number): number {
     const found = this.details(ref);
     if (found !== 0) return found;

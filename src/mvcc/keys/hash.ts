@@ -1,14 +1,16 @@
-// Exact lookup of a key: extendible hashing (Fagin, Nievergelt, Pippenger and Strong, 1979). The upper bits of the
-// hash choose a segment through a directory; the lower bits choose a slot, and collisions go to the next slots. A
-// segment that fills up doubles until it has 16 Ki slots, then splits in two by one more upper bit. So the table never
-// moves more than one segment at once, and growing to any size never holds up a request.
+// The hash table for point lookups in the key index. It uses extendible hashing (Fagin, Nievergelt, Pippenger
+// and Strong, 1979): the high bits of the hash select a segment through a directory, the low bits select a
+// slot, and collisions are resolved by linear probing. A full segment doubles until it has 16 Ki slots, and
+// after that splits in two on the next high bit. The table never rehashes more than one segment at a time, so
+// growing it never stalls a request.
 //
-// A slot is two words: the hash and the ref of the key's block, so that a lookup reads other keys' blocks only when
-// all 32 bits of the hash are the same.
+// A slot is two words, the hash and the ref of the key's block. A lookup therefore reads another key's block
+// only if all 32 bits of the hash are equal.
 //
-// A client cannot make it slow by choosing keys: a key that finds no free slot within PROBES_MAX steps stays out of the
-// table and its segment is marked. Lookups that miss in a marked segment are settled by the ordered keys, which hold
-// everything. Honest keys never get there.
+// A client cannot slow the table down by choosing colliding keys (hash flooding). A key that finds no free
+// slot within PROBES_MAX probes is left out, and its segment is marked as overflowed. A lookup that misses in
+// such a segment falls back to the ordered keys, which contain every key. This does not happen with ordinary
+// keys.
 
 import type { KeyEntries } from "./entry.js";
 import type { Pieces } from "./pieces.js";
@@ -18,24 +20,24 @@ const SEGMENT_SLOTS_MAX = 1 << 14;
 /** Together with the 14 bits of the slot this uses all 32 bits of the hash. */
 const DEPTH_MAX = 18;
 const PROBES_MAX = 128;
-/** Most keys are found within so many steps. */
+/** Most keys are found within this many probes. */
 const TOUCHED_PROBES = 4;
 
-/** The lookup found nothing, and the key may still exist: ask the ordered keys. */
+/** The lookup missed, but the key may still exist. The caller must search the ordered keys. */
 export const UNSETTLED = -1;
 
 class Segment {
   readonly slotCount: number;
   readonly mask: number;
-  /** Keys in the table; at most 5/8 of the slots. */
+  /** The number of keys in this segment, at most 5/8 of its slots. */
   count = 0;
-  /** A key that belongs here was left out. */
+  /** True if a key that belongs in this segment was left out. */
   overflowed = false;
 
   constructor(
-    // [hash, ref] pairs; ref 0 is an empty slot
+    // [hash, ref] pairs. A ref of 0 marks an empty slot.
     readonly slots: Uint32Array,
-    /** Upper hash bits that all keys of this segment share. */
+    /** The number of high hash bits that all keys in this segment share. */
     readonly depth: number,
   ) {
     this.slotCount = slots.length / 2;
@@ -57,14 +59,15 @@ class Segment {
     this.overflowed = true;
   }
 
-  /** Empties a slot and moves later keys of the same chain back, so that no chain has a hole. */
+  /** Empties a slot and shifts later keys of the same probe sequence back, so that no sequence has a gap. */
   removeAt(slot: number): void {
     const slots = this.slots;
     const mask = this.mask;
     let hole = slot;
     for (let next = (hole + 1) & mask; slots[next * 2 + 1] !== 0; next = (next + 1) & mask) {
       const home = slots[next * 2] & mask;
-      if (((next - home) & mask) < ((next - hole) & mask)) continue; // it would land before its home
+      // Skip a key that would be moved to before its home slot.
+      if (((next - home) & mask) < ((next - hole) & mask)) continue;
       slots[hole * 2] = slots[next * 2];
       slots[hole * 2 + 1] = slots[next * 2 + 1];
       hole = next;
@@ -76,9 +79,9 @@ class Segment {
 
 export class KeyTable {
   private directory: Segment[];
-  /** log2 of the directory's length; at least 1, since a shift by 32 is none. */
+  /** log2 of the directory's length. It is at least 1, because in JavaScript a shift by 32 does nothing. */
   private depth = 1;
-  /** What `touch` read; kept so that no compiler can leave the reads out. */
+  /** The result of `touch`'s reads, stored so that the compiler cannot optimize them away. */
   touched = 0;
 
   constructor(private readonly entries: KeyEntries) {
@@ -86,7 +89,7 @@ export class KeyTable {
     this.directory = [first, first];
   }
 
-  /** The key's ref, 0 when it does not exist, or UNSETTLED. @param hash `hashBytes(key)` */
+  /** Returns the key's ref, 0 if the key does not exist, or UNSETTLED. `hash` must be `hashBytes(key)`. */
   find(key: Uint8Array, hash: number): number {
     const segment = this.directory[hash >>> (32 - this.depth)];
     const slots = segment.slots;
@@ -101,7 +104,7 @@ export class KeyTable {
     return segment.overflowed ? UNSETTLED : 0;
   }
 
-  /** As `find`, for the key of a block that is not in the table. @param hash of the key's bytes */
+  /** Like `find`, but takes the key from a block that is not in the table. `hash` is the hash of that key. */
   findSame(ref: number, hash: number): number {
     const { entries } = this;
     const { slots, mask, overflowed } = this.directory[hash >>> (32 - this.depth)];
@@ -118,9 +121,9 @@ export class KeyTable {
   }
 
   /**
-   * Reads what lookups of these hashes will read, so that they find it in the cache. Within each loop no read depends on another, so the processor
-   * waits for many at once.
-   * @param refs is written over
+   * Prefetches into the CPU cache the memory that lookups of these hashes will read. Within each loop no read
+   * depends on another, so the CPU can overlap many cache misses.
+   * @param refs scratch space, which is overwritten
    */
   touch(hashes: Uint32Array, count: number, refs: Uint32Array): void {
     const { directory, entries } = this;
@@ -155,7 +158,7 @@ export class KeyTable {
     segment.insert(hash, ref);
   }
 
-  /** Removes a key; one that was left out of the table is not there to be removed. */
+  /** Removes a key. Does nothing if the key was left out of the table. */
   remove(hash: number, ref: number): void {
     const segment = this.directory[hash >>> (32 - this.depth)];
     let slot = hash & segment.mask;
@@ -187,14 +190,17 @@ export class KeyTable {
     }
   }
 
-  /** Every segment once: it has 2^(depth of the directory - its own) places in a row. */
+  /**
+   * Yields each segment once. A segment occupies 2^(directory depth - segment depth) consecutive directory
+   * entries.
+   */
   private *segments(): Generator<Segment> {
     for (let at = 0; at < this.directory.length; at += 1 << (this.depth - this.directory[at].depth)) {
       yield this.directory[at];
     }
   }
 
-  /** Doubles or splits the segment; false when neither is possible. */
+  /** Doubles or splits the segment. Returns false if neither is possible. */
   private makeRoom(segment: Segment, hash: number): boolean {
     if (segment.slotCount < SEGMENT_SLOTS_MAX) {
       const bigger = emptySegment(segment.slotCount * 2, segment.depth);
@@ -212,12 +218,12 @@ export class KeyTable {
     return true;
   }
 
-  /** Points the directory's lower and upper half of `segment`'s places to `low` and `high`. */
+  /** Points the lower half of the segment's directory entries to `low`, and the upper half to `high`. */
   private replace(segment: Segment, hash: number, low: Segment, high: Segment): void {
     const places = 1 << (this.depth - segment.depth);
     const first = (hash >>> (32 - this.depth)) & ~(places - 1);
     for (let i = 0; i < places; i++) this.directory[first + i] = i < places / 2 ? low : high;
-    // A key that was left out stays out: its ref is known only to the ordered keys.
+    // A key that was left out cannot be inserted now, because only the ordered keys know its ref.
     if (segment.overflowed) low.overflowed = high.overflowed = true;
   }
 
@@ -247,7 +253,10 @@ function copySlots(from: Segment, low: Segment, high: Segment, bit: number): voi
   }
 }
 
-/** A 32-bit hash of the bytes: multiply-rotate over four bytes a step, then avalanche (MurmurHash3's constants). */
+/**
+ * Returns a 32-bit hash of the bytes. It multiplies and rotates four bytes at a time and ends with an
+ * avalanche step, using MurmurHash3's constants.
+ */
 export function hashBytes(bytes: Uint8Array, start = 0, end = bytes.length): number {
   let h = end - start;
   let i = start;

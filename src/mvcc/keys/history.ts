@@ -1,19 +1,21 @@
-// The older revisions of keys that have more than one: everything but the newest, which lives in the key's own block.
-// A key's list is a chain of blocks, newest first; inside a block revisions ascend. Blocks double up to 16 Ki cells,
-// then a new one is put in front, so that an append moves at most 256 KiB and is O(1) on average, for a key with a
-// million revisions too. A lookup walks the chain and searches one block by halves.
+// Stores the older revisions of a key, that is, all except the newest one, which is in the key's own block.
+// They form a linked list of blocks, newest block first. Within a block each revision is a cell, in ascending
+// order. A block doubles until it has 16 Ki cells, and then a new block is added at the head. An append
+// therefore copies at most 256 KiB and is amortized O(1), even for a key with a million revisions. A lookup
+// follows the list and does a binary search in one block.
 //
 //   unit     content
-//   0        u32 ref of the next older block, 0 for none    u32 cells that fit
-//   1        u32 first cell in use                          u32 end of the cells in use
+//   0        u32 ref of the next older block, or 0      u32 capacity in cells
+//   1        u32 first cell in use                      u32 end of the cells in use
 //   2        f64 create revision of the first cell in use, if that is a put
 //   3        f64 version of the first cell in use, if that is a put
 //   4 + 2i   f64 main revision of cell i
-//   5 + 2i   u32 (sub revision << 1) | tombstone            u32 cell at which its generation began, or NOT_HERE
+//   5 + 2i   u32 (sub revision << 1) | tombstone        u32 cell where its generation starts, or NOT_HERE
 //
-// Versions and create revisions are not stored per cell. A generation (the life of a key from its creation to its
-// tombstone) that began in this block starts at version 1 in a cell that we know; one that began earlier continues
-// from the first cell. Compaction only ever drops the oldest revisions of a key, so what remains has no gaps.
+// Versions and create revisions are derived instead of being stored in each cell. A generation is the life of
+// a key from its creation to its tombstone. If it starts in this block, its first cell has version 1. If it
+// started earlier, it continues from the numbers stored for the first cell in use. This works because
+// compaction removes only a key's oldest revisions, and so leaves no gaps.
 
 import { offsetOf, type Slab, type Slabs } from "../slabs.js";
 
@@ -21,7 +23,7 @@ const HEADER_UNITS = 4;
 const BLOCK_UNITS_MAX = 1 << 15;
 const NOT_HERE = 0xffffffff;
 
-/** A revision of a key, as lookups report it. Reused by its owner from call to call. */
+/** One revision of a key, as filled in by lookups. Callers reuse the object to avoid allocations. */
 export class KeyRevision {
   main = 0;
   sub = 0;
@@ -34,9 +36,9 @@ export class KeyHistory {
   constructor(private readonly memory: Slabs) {}
 
   /**
-   * Appends a revision newer than all others of the list.
-   * @param list ref of the list, 0 for an empty one
-   * @returns the list's ref from now on
+   * Appends a revision, which must be newer than all others in the list.
+   * @param list the ref of the list, or 0 for an empty one
+   * @returns the list's new ref
    */
   push(list: number, { main, sub, tombstone, created, version }: KeyRevision): number {
     const block = list === 0 ? this.createBlock(6, 0) : this.withRoom(list);
@@ -54,11 +56,11 @@ export class KeyHistory {
     if (tombstone) u32[cellAt * 2 + 3] = NOT_HERE;
     else if (version === 1) u32[cellAt * 2 + 3] = cell;
     else if (cell === u32[at * 2 + 2]) u32[cellAt * 2 + 3] = NOT_HERE;
-    else u32[cellAt * 2 + 3] = u32[cellAt * 2 - 1]; // the cell before is a put of the same generation
+    else u32[cellAt * 2 + 3] = u32[cellAt * 2 - 1]; // The previous cell is a put of the same generation.
     return block;
   }
 
-  /** Finds the newest revision with main <= `atRevision`. False when there is none. */
+  /** Finds the newest revision with main <= `atRevision`. Returns false if there is none. */
   find(list: number, atRevision: number, into: KeyRevision): boolean {
     for (let block = list; block !== 0; ) {
       const slab = this.memory.slabOf(block);
@@ -74,9 +76,9 @@ export class KeyHistory {
   }
 
   /**
-   * Drops everything older than the newest revision with main <= `revision`, and that one too if it is a tombstone
-   * older than `revision`.
-   * @returns the list's ref from now on, 0 when nothing is left
+   * Drops everything older than the newest revision with main <= `revision`. That revision is dropped too if
+   * it is a tombstone below `revision`.
+   * @returns the list's new ref, or 0 if the list is now empty
    */
   dropBefore(list: number, revision: number): number {
     let newer = 0;
@@ -95,7 +97,7 @@ export class KeyHistory {
     return list;
   }
 
-  /** Main revision of the oldest revision of a list that is not empty. */
+  /** Returns the main revision of the oldest cell. The list must not be empty. */
   oldestMain(list: number): number {
     for (let block = list; ; ) {
       const slab = this.memory.slabOf(block);
@@ -117,7 +119,10 @@ export class KeyHistory {
     }
   }
 
-  /** Visits every revision of a list, oldest first. For tests and `describe()`, not for requests. */
+  /**
+   * Visits every revision in a list, oldest first. It is meant for tests and debugging, not for serving
+   * requests.
+   */
   forEach(list: number, visit: (main: number, sub: number, tombstone: boolean) => void): void {
     if (list === 0) return;
     const slab = this.memory.slabOf(list);
@@ -130,7 +135,7 @@ export class KeyHistory {
     }
   }
 
-  /** The oldest block of what remains, `block`, loses its cells below `revision`. */
+  /** Drops the cells that compaction at `revision` removes from `block`, the oldest remaining block. */
   private cut(list: number, newer: number, block: number, revision: number): number {
     const slab = this.memory.slabOf(block);
     const at = offsetOf(block);
@@ -156,7 +161,10 @@ export class KeyHistory {
     return list;
   }
 
-  /** The head of the list with room for one more cell: itself, a copy of it, or a new block in front of it. */
+  /**
+   * Returns a head block with space for one more cell: `block` itself, a copy of it, or a new block linked in
+   * front of it.
+   */
   private withRoom(block: number): number {
     const slab = this.memory.slabOf(block);
     const at = offsetOf(block);
@@ -169,7 +177,7 @@ export class KeyHistory {
     return this.createBlock(64, block);
   }
 
-  /** Gives memory back when less than a quarter of the block is in use. */
+  /** Moves the cells to a smaller block if at most a quarter of this one is in use. */
   private shrink(block: number): number {
     const slab = this.memory.slabOf(block);
     const at = offsetOf(block);
@@ -206,7 +214,7 @@ export class KeyHistory {
     to.f64[toAt + 3] = from.f64[fromAt + 3];
     const source = fromAt + HEADER_UNITS + first * 2;
     const target = toAt + HEADER_UNITS;
-    // As bytes: a pair of u32 read as a double might be a NaN, whose bits a copy may change.
+    // Copy as integers. A pair of u32 that is read as a double might be a NaN, whose bits a copy may change.
     to.u32.set(from.u32.subarray(source * 2, (source + count * 2) * 2), target * 2);
     if (first > 0) {
       for (let i = 0; i < count; i++) {
@@ -224,12 +232,15 @@ function unitsOf(slab: Slab, at: number): number {
   return HEADER_UNITS + slab.u32[at * 2 + 1] * 2;
 }
 
-/** Block sizes: 1, 2, 6, 14, 30 … cells, so that a block is a power of two of units. */
+/**
+ * Returns the next block size. Blocks hold 1, 2, 6, 14, 30 … cells, so all but the first size are a power of
+ * two in units.
+ */
 function nextUnits(units: number): number {
   return units === 6 ? 8 : units * 2;
 }
 
-/** The last cell with main <= `atRevision`; the caller has seen that the first one is. */
+/** Returns the last cell with main <= `atRevision`. The caller has checked that the first cell qualifies. */
 function searchCells(slab: Slab, at: number, atRevision: number): number {
   const cells = at + HEADER_UNITS;
   let low = slab.u32[at * 2 + 2];

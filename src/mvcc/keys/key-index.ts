@@ -1,13 +1,19 @@
-// The key index: every key that has any revision left, in memory, with all its revisions. Values are in
-// the backend under their revision; the index says which revision a key had when.
+// The in-memory key index, which maps every key to all of its uncompacted revisions. Values are stored in the
+// backend by revision, so a read first asks this index which revision the key had at the requested time.
 //
-// Five parts: `KeyEntries` (a block of memory per key with its bytes and newest revision), `KeyHistory` (older
-// revisions), `KeyTable` (exact lookup), `OrderedKeys` (ranges and counts), `LeaseSlots` (lease per key). This class
-// keeps them in step. Invariants: a key is in the ordered keys as long as it has an entry; revisions of a key ascend;
-// `liveKeys` and the leaf counts of the ordered keys are what a walk over all entries would find.
+// This class keeps five structures consistent with each other:
+// - `KeyEntries` has one memory block per key, with its bytes and its newest revision.
+// - `KeyHistory` has the older revisions.
+// - `KeyTable` serves point lookups.
+// - `OrderedKeys` serves range scans and counts.
+// - `LeaseSlots` maps keys to their leases.
 //
-// Compaction at R keeps, per key, the newest revision <= R unless that is a tombstone older than R, and all newer
-// ones. Nothing that a read at R or later can see changes, so it can go key by key while requests run.
+// Invariants: every key that has an entry is in the ordered keys; the revisions of a key are strictly
+// increasing; `liveKeys` and the per-leaf counts equal what a scan of all entries would find.
+//
+// Compaction at R retains each key's newest revision <= R, unless that is a tombstone below R, and all later
+// revisions. It changes nothing that a read at R or later can see, so it can proceed key by key while
+// requests are served.
 
 import { panic } from "#base";
 import { type LeaseId, NO_LEASE } from "#proto";
@@ -22,23 +28,26 @@ import type { Pieces } from "./pieces.js";
 export class KeyIndex {
   readonly entries = new KeyEntries();
   readonly order = new OrderedKeys(this.entries);
-  /** Keys whose newest revision is not a tombstone. */
+  /** The number of live keys, meaning those whose newest revision is not a tombstone. */
   liveKeys = 0;
-  /** Keys with any revision left. */
+  /** The number of keys that have any revision left, including deleted keys. */
   keys = 0;
-  /** The revision that the last `put` or `tombstone` has made. */
+  /** The revision created by the last `put` or `tombstone` call. */
   readonly newest = new KeyRevision();
-  /** Set by `compactKey`: something of the key at or below the revision remains. */
+  /** Set by `compactKey`: true if the key still has a revision at or below the compaction revision. */
   keptOlder = false;
   private readonly table = new KeyTable(this.entries);
   private readonly history = new KeyHistory(this.entries.memory);
   private readonly leases = new LeaseSlots();
-  /** One that is taken in at start. */
+  /** Scratch space for the record being loaded at startup. */
   private readonly record = new KeyRevision();
-  /** While the index is restored. */
+  /** Defined only between `beginRestore` and `endRestore`. */
   private arrivals: KeyArrivals | undefined = undefined;
 
-  /** The key's ref, 0 if the index has no such key. Valid until a key is removed, that is, until compaction runs. */
+  /**
+   * Returns the key's ref, or 0 if it is not in the index. The ref is valid until the next compaction step,
+   * which may remove keys.
+   */
   find(key: Uint8Array, hash = hashBytes(key)): number {
     const ref = this.table.find(key, hash);
     if (ref !== UNSETTLED) return ref;
@@ -56,15 +65,15 @@ export class KeyIndex {
     return slot === 0 ? NO_LEASE : this.leases.id(slot);
   }
 
-  /** What `key` was at `atRevision`. False if it did not exist then. */
+  /** Reads the revision that `key` had at `atRevision`. Returns false if the key did not exist then. */
   get(key: Uint8Array, atRevision: number, into: KeyRevision): boolean {
     const ref = this.find(key);
     return ref !== 0 && this.resolve(ref, atRevision, into);
   }
 
   /**
-   * What the key of `ref` was at `atRevision`. False if it did not exist then.
-   * @param isBrief leaves out create revision and version, which may cost a cache miss
+   * Like `get`, for a key whose ref is known.
+   * @param isBrief skips the create revision and version, whose lookup may cost a cache miss
    */
   resolve(ref: number, atRevision: number, into: KeyRevision, isBrief = false): boolean {
     const { entries } = this;
@@ -97,7 +106,7 @@ export class KeyIndex {
     newest.sub = sub;
     newest.tombstone = false;
     if (wasDead) newest.created = main;
-    newest.version++; // a tombstone has version 0
+    newest.version++; // A tombstone has version 0, so a recreated key starts at 1.
     entries.write(found, newest);
     if (wasDead) this.noteLife(found, 1, main);
     if (lease !== NO_LEASE || entries.leaseSlot(found) !== 0) this.setLease(found, lease);
@@ -118,14 +127,17 @@ export class KeyIndex {
     if (this.entries.leaseSlot(ref) !== 0) this.setLease(ref, NO_LEASE);
   }
 
-  /** To be called on an empty index; then only `restore` until `endRestore`, which puts the keys in order. */
+  /**
+   * Starts a bulk load of an empty index. Until `endRestore` sorts the keys, only `restore` may be called.
+   */
   beginRestore(): void {
     this.arrivals = new KeyArrivals();
   }
 
   /**
-   * Takes in one record of the revision log at start; records come in ascending order. Create revision and version are
-   * those of the record: earlier ones of the key may be compacted away. The key is `bytes[start, end)`.
+   * Loads one record of the revision log at startup. Records must arrive in ascending order. The key is
+   * `bytes[start, end)`. The create revision and version come from the record, because the key's earlier
+   * records may have been compacted.
    */
   restore(
     bytes: Uint8Array,
@@ -160,13 +172,13 @@ export class KeyIndex {
     this.arrivals = undefined;
   }
 
-  /** Its memory, for `load`. Valid until the index changes. */
+  /** Yields views of the index's memory, for a later `load`. They are valid until the index changes. */
   *save(): Generator<ArrayBufferView> {
     yield Float64Array.of(this.keys, this.liveKeys);
     for (const part of this.parts) yield* part.save();
   }
 
-  /** Takes over what `save` has shown; to be called on an empty index. */
+  /** Loads the memory that `save` produced. The index must be empty. */
   load(pieces: Pieces): void {
     [this.keys, this.liveKeys] = pieces.numbers();
     for (const part of this.parts) part.load(pieces);
@@ -196,7 +208,9 @@ export class KeyIndex {
     return false;
   }
 
-  /** Removes a key that `compactKey` declared gone, found at the given position of the ordered keys. */
+  /**
+   * Removes the key at the given position in the ordered keys, after `compactKey` has returned true for it.
+   */
   removeAt(position: number, slot: number): void {
     const ref = this.order.refAt(position, slot);
     this.order.removeAt(position, slot);
@@ -216,13 +230,19 @@ export class KeyIndex {
     }
   }
 
-  /** Most of the memory belongs to keys that are gone. An index that is made again takes less. */
+  /**
+   * True if most of the index's memory belonged to keys that have been removed, so that a rebuilt index would
+   * be smaller.
+   */
   get isSparse(): boolean {
     const { bytesUsed, bytesReserved } = this.entries.memory;
     return bytesUsed < bytesReserved / 2;
   }
 
-  /** All revisions of a key, oldest first, as `main.sub` with a `t` for tombstones; for tests and debugging. */
+  /**
+   * Formats a key's revisions for tests and debugging, oldest first, as `main.sub` with a `t` after
+   * tombstones.
+   */
   describeKey(ref: number): string {
     let text = "";
     this.history.forEach(this.entries.older(ref), (main, sub, tombstone) => {
@@ -261,12 +281,16 @@ export class KeyIndex {
     arrivals.count = 0;
   }
 
-  /** Looks up the key of a block that holds one record: the block becomes the key's, or its content goes there. */
+  /**
+   * Adds the record in block `ref`. If its key is new, the block becomes the key's entry. Otherwise the
+   * record is merged into the existing entry.
+   */
   private takeArrival(arrivals: KeyArrivals, ref: number, hash: number): void {
     const { entries, table } = this;
     let found = table.findSame(ref, hash);
     if (found === UNSETTLED) {
-      // Only the ordered keys know. From here on it goes key by key.
+      // Only the ordered keys can settle this lookup, so build them now and insert the remaining keys one by
+      // one.
       this.orderArrivals(arrivals);
       found = this.find(entries.keyView(ref), hash);
     }
@@ -279,7 +303,7 @@ export class KeyIndex {
     if (live) this.liveKeys++;
   }
 
-  /** The record in block `ref` becomes the newest revision of `found`. */
+  /** Makes the record in block `ref` the newest revision of the key `found`, and frees the block. */
   private merge(ref: number, found: number): void {
     const { entries, leases, newest, record } = this;
     entries.read(ref, record);
@@ -297,7 +321,10 @@ export class KeyIndex {
     arrivals.keys = undefined;
   }
 
-  /** Moves the newest revision to the older ones, to make place for (main, sub). Leaves it in `newest`. */
+  /**
+   * Moves the key's newest revision into its history, to make way for (main, sub). A copy remains in
+   * `newest`.
+   */
   private retire(ref: number, main: number, sub: number): void {
     const { entries, newest } = this;
     entries.read(ref, newest);
@@ -308,7 +335,8 @@ export class KeyIndex {
 
   private noteLife(ref: number, change: number, main: number): void {
     this.liveKeys += change;
-    if (this.arrivals?.keys !== undefined) return; // found out when they are put in order
+    // During a bulk load, the per-leaf counts are computed when the keys are sorted.
+    if (this.arrivals?.keys !== undefined) return;
     if (!this.order.locate(this.entries.keyView(ref)))
       panic("a key is missing from the ordered keys", { main });
     this.order.noteLife(this.order.leafAt, change, main);

@@ -1,5 +1,6 @@
-// Which lease a key has, in one 32-bit word per key: a slot number, 0 for none. Few leases have many keys each, so ids
-// are kept once per lease, with a count of the keys that use the slot.
+// Interns lease IDs, so that a key needs only a 32-bit slot number (0 for no lease) instead of a 64-bit ID.
+// Typically many keys share few leases. Each slot is reference counted, and is reused when its last key is
+// gone.
 
 import { type LeaseId, NO_LEASE } from "#proto";
 import type { Pieces } from "./pieces.js";
@@ -10,7 +11,7 @@ export class LeaseSlots {
   private users: number[] = [0];
   private readonly free: number[] = [];
 
-  /** No key has a lease. */
+  /** True if no key has a lease. */
   get isEmpty(): boolean {
     return this.slotOf.size === 0;
   }
@@ -20,7 +21,7 @@ export class LeaseSlots {
     return this.ids[slot];
   }
 
-  /** The slot of a lease, with one user more. */
+  /** Returns the slot of a lease, and increments its reference count. */
   acquire(lease: LeaseId): number {
     if (lease === NO_LEASE) return 0;
     let slot = this.slotOf.get(lease);
@@ -48,7 +49,7 @@ export class LeaseSlots {
     }
   }
 
-  /** One user less; the last one frees the slot. */
+  /** Decrements a slot's reference count, and frees the slot at zero. */
   release(slot: number): void {
     if (slot === 0 || --this.users[slot] > 0) return;
     this.slotOf.delete(this.ids[slot]);

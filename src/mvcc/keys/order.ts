@@ -1,23 +1,23 @@
-// All keys in order: a B+tree of height two. A leaf holds up to 127 refs of key blocks in key order; above is one flat
-// directory of leaves (directory.ts).
+// All keys in sorted order, for range scans and counts: a B+tree with two levels. A leaf holds up to 127 refs
+// of key blocks, and the root is a flat directory of leaves (directory.ts).
 //
 //   word       content of a leaf
 //   0          number of keys
 //   1 .. 127   refs of the keys' blocks
-//   128        bytes that all keys of the leaf are known to share
-//   129 ..     per key its next four bytes, as a big-endian number, zeros where the key ends
+//   128        length of the prefix that all keys in the leaf are known to share
+//   129 ..     each key's tag: its four bytes after that prefix, big-endian, padded with zeros
 //
-// The four bytes mostly tell the keys of a leaf apart, so that a search looks at few keys themselves; they lie scattered
-// in memory, and each is a cache miss. A search also tries the leaf of the one before it first.
+// Keys are scattered in memory, so each one that a search compares is a cache miss. The tags usually
+// distinguish the keys in a leaf, which leaves few full comparisons. A search also tries the leaf of the
+// previous search first.
 //
-// Each leaf also knows how many of its keys are live (their newest revision is not a tombstone), and the last revision
-// at which one of them came to life or died. So a count adds up leaves instead of visiting keys, at the newest revision
-// and at any older one after which the leaf's keys stayed the same. Rewriting a live key changes nothing here, and
-// does not touch this structure at all.
+// Each leaf records how many of its keys are live (their newest revision is not a tombstone), and the last
+// revision at which one of them was created or deleted. A count at that revision or any later one can add up
+// leaves instead of visiting keys. Overwriting a live key does not touch this structure.
 //
-// At start all keys are there before any is looked for. They are sorted and the leaves are filled one after the other.
+// At startup all keys are known before the first search, so they are sorted once and bulk loaded.
 //
-// Positions (`leafAt`, `slotAt`, set by `locate`) are valid until the next insert or remove.
+// The positions that `locate` sets (`leafAt` and `slotAt`) are valid until the next insert or removal.
 
 import { fourBytesOf, LeafDirectory } from "./directory.js";
 import type { KeyEntries } from "./entry.js";
@@ -28,34 +28,42 @@ const LEAF_BITS = 8;
 const LEAF_WORDS = 1 << LEAF_BITS;
 const SHARED_AT = LEAF_WORDS / 2;
 const LEAF_KEYS_MAX = SHARED_AT - 1;
-/** Keys that stay when a leaf is split. */
+/** The number of keys that stay in the left leaf after a split. */
 const LEFT_KEYS = (LEAF_KEYS_MAX + 1) >>> 1;
-/** A leaf with fewer keys is joined with its neighbour if both together fill no more than three quarters of one. */
+/**
+ * A leaf with fewer keys than this is merged with its neighbour, if together they fill at most three quarters
+ * of a leaf.
+ */
 const MERGE_BELOW = 32;
-/** Keys per leaf when many are put in at once: the first one that comes later should not have to split its leaf. */
+/**
+ * The keys per leaf in a bulk load. It leaves some slack, so that the next insert does not split the leaf.
+ */
 const BUILD_KEYS = 104;
 const CHUNK_LEAVES_BITS = 6; // 64 KiB
 const CHUNK_LEAVES = 1 << CHUNK_LEAVES_BITS;
 
 export class OrderedKeys {
-  /** Result of `locate`: directory position of the leaf. */
+  /** Set by `locate`: the directory position of the leaf. */
   leafAt = 0;
-  /** Result of `locate`: index of the key in that leaf, or where it would go (may be one past the last). */
+  /**
+   * Set by `locate`: the key's slot in that leaf, or the slot where it would be inserted (possibly one past
+   * the last).
+   */
   slotAt = 0;
   private readonly chunks: Uint32Array[] = [];
-  private liveOf = new Uint32Array(16); // by leaf, not by position
-  private changedOf = new Float64Array(16); // by leaf
+  private liveOf = new Uint32Array(16); // Indexed by leaf number, not by directory position.
+  private changedOf = new Float64Array(16); // Indexed by leaf number.
   private freeLeaves: number[] = [];
   private leavesMade = 0;
   private readonly directory: LeafDirectory;
-  /** Result of `locate`: bytes that the key shares with the first one of the leaf. */
+  /** Set by `locate`: the length of the prefix that the key shares with the leaf's first key. */
   private matchedFirst = 0;
 
   constructor(private readonly entries: KeyEntries) {
     this.directory = new LeafDirectory(entries);
   }
 
-  /** Leaves in use; directory positions are [0, leafCount). */
+  /** The number of leaves in use. Valid directory positions are [0, leafCount). */
   get leafCount(): number {
     return this.directory.count;
   }
@@ -70,7 +78,10 @@ export class OrderedKeys {
     return this.chunks[leaf >>> CHUNK_LEAVES_BITS][((leaf & (CHUNK_LEAVES - 1)) << LEAF_BITS) + 1 + slot];
   }
 
-  /** The memory that holds a leaf; its length is at `leafStart`, its refs follow. Valid until the next insert. */
+  /**
+   * Returns the chunk that contains a leaf. The key count is at `leafStart`, followed by the refs. Valid
+   * until the next insert.
+   */
   leafMemory(position: number): Uint32Array {
     return this.chunks[this.directory.leafAt(position) >>> CHUNK_LEAVES_BITS];
   }
@@ -79,17 +90,20 @@ export class OrderedKeys {
     return (this.directory.leafAt(position) & (CHUNK_LEAVES - 1)) << LEAF_BITS;
   }
 
-  /** Live keys of a leaf as of its last change. */
+  /** Returns the number of live keys in a leaf. */
   liveCount(position: number): number {
     return this.liveOf[this.directory.leafAt(position)];
   }
 
-  /** A main revision after which no key of the leaf came to life or died. */
+  /** Returns a main revision after which no key in the leaf was created or deleted. */
   changedAt(position: number): number {
     return this.changedOf[this.directory.leafAt(position)];
   }
 
-  /** Finds `key`, or the place where it belongs. Sets `leafAt` and `slotAt`. True when the key is there. */
+  /**
+   * Sets `leafAt` and `slotAt` to the position of `key`, or to where it would be inserted. Returns true if
+   * the key exists.
+   */
   locate(key: Uint8Array): boolean {
     const { directory, entries } = this;
     this.slotAt = 0;
@@ -99,7 +113,7 @@ export class OrderedKeys {
     }
     const position = directory.find(key, this.leafAt);
     this.leafAt = position;
-    // The leaf is read before the key, so that the processor waits for both at once.
+    // Read the leaf before comparing the key, so that the CPU can overlap the two cache misses.
     const words = this.leafMemory(position);
     const leaf = this.leafStart(position);
     const shared = words[leaf + SHARED_AT];
@@ -107,20 +121,21 @@ export class OrderedKeys {
     this.matchedFirst = entries.matched;
     if (order >= 0) return order === 0;
     if (this.matchedFirst < shared) {
-      // The key comes after the first one and differs in what all keys of the leaf share: it comes after all of them.
+      // The key is greater than the first key and differs within the leaf's common prefix, so it is greater
+      // than all keys in the leaf.
       this.slotAt = words[leaf];
       return false;
     }
     return this.searchLeaf(words, leaf, key, shared);
   }
 
-  /** Adds a key that is not there; it counts as live since `main` if `live`. */
+  /** Inserts a key that is not present yet. If `live`, it counts as live from revision `main` on. */
   insert(key: Uint8Array, ref: number, live: boolean, main: number): void {
     this.locate(key);
     const isFull = this.leafCount > 0 && this.keyCount(this.leafAt) === LEAF_KEYS_MAX;
     if (this.leafCount === 0) this.addLeaf(0, ref);
     else if (isFull && this.slotAt === LEAF_KEYS_MAX && this.leafAt === this.leafCount - 1) {
-      // Keys that arrive in order leave full leaves behind them.
+      // Start a new leaf instead of splitting, so that keys inserted in ascending order produce full leaves.
       this.addLeaf(++this.leafAt, ref);
     } else {
       if (isFull) this.split(ref);
@@ -129,7 +144,7 @@ export class OrderedKeys {
     if (live) this.noteLife(this.leafAt, 1, main);
   }
 
-  /** Puts many keys in at once, when there are none yet. Their newest revisions are there already. Sorts `refs`. */
+  /** Bulk loads an empty tree. The keys' newest revisions must already be written. Sorts `refs` in place. */
   build(refs: Uint32Array): void {
     sortRefs(this.entries, refs);
     this.directory.reserve(Math.ceil(refs.length / BUILD_KEYS));
@@ -138,7 +153,7 @@ export class OrderedKeys {
     }
   }
 
-  /** A key of the leaf at `position` came to life (+1) or died (-1) at revision `main`. */
+  /** Records that a key in the leaf at `position` was created (+1) or deleted (-1) at revision `main`. */
   noteLife(position: number, change: number, main: number): void {
     const leaf = this.directory.leafAt(position);
     this.liveOf[leaf] += change;
@@ -155,7 +170,10 @@ export class OrderedKeys {
     if (slot === 0 && count > 0) this.directory.setFirst(position, words[1]);
   }
 
-  /** After removals: drops an empty leaf, joins a sparse one with its right neighbour. True if a leaf went away. */
+  /**
+   * Rebalances after removals: drops an empty leaf, or merges a sparse one with its right neighbour. Returns
+   * true if a leaf was removed.
+   */
   tidy(position: number): boolean {
     const words = this.leafWords(position);
     const count = words[0];
@@ -212,7 +230,7 @@ export class OrderedKeys {
     if (this.slotAt === 0) this.directory.setFirst(this.leafAt, ref);
   }
 
-  /** Adds a leaf with these keys, in order, to the end. */
+  /** Appends a leaf with the given keys, which must be sorted. */
   private buildLeaf(refs: Uint32Array): void {
     const { entries } = this;
     const position = this.leafCount;
@@ -220,12 +238,12 @@ export class OrderedKeys {
     const words = this.leafWords(position);
     words.set(refs, 1);
     words[0] = refs.length;
-    // The short loop first: in it the processor waits for several cache misses at once.
+    // Run this tight loop before `retag`, because in it the CPU can overlap the cache misses on the keys.
     let live = 0;
     let changed = 0;
     for (let i = 0; i < refs.length; i++) {
       if (!entries.isTombstone(refs[i])) live++;
-      // The key came to life no later than this. To find out when would be one more cache miss.
+      // This is an upper bound on when the key was created. The exact revision would cost another cache miss.
       changed = Math.max(changed, entries.main(refs[i]));
     }
     this.liveOf[leaf] = live;
@@ -233,7 +251,7 @@ export class OrderedKeys {
     this.retag(words);
   }
 
-  /** Finds the key among those of a leaf that it shares the first `shared` bytes with. */
+  /** Searches a leaf for a key that has the leaf's common prefix, which is `shared` bytes long. */
   private searchLeaf(words: Uint32Array, leaf: number, key: Uint8Array, shared: number): boolean {
     const entries = this.entries;
     const tags = leaf + SHARED_AT + 1;
@@ -246,7 +264,7 @@ export class OrderedKeys {
       else high = middle;
     }
     high = words[leaf];
-    // Keys with the same four bytes are rare and lie together; the search doubles its steps to their end.
+    // Keys with equal tags are rare and adjacent. Find the end of their run by exponential search.
     let step = 1;
     while (low + step < high && words[tags + low + step] === wanted) step *= 2;
     high = Math.min(high, low + step);
@@ -265,7 +283,7 @@ export class OrderedKeys {
     return false;
   }
 
-  /** Finds out what all keys of a leaf share, and writes their four bytes. */
+  /** Recomputes a leaf's common prefix and the tags of its keys. */
   private retag(words: Uint32Array): void {
     this.tag(words, this.entries.sharedBytes(words[1], words[words[0]], Number.POSITIVE_INFINITY));
   }
@@ -283,7 +301,9 @@ export class OrderedKeys {
     return this.leafMemory(position).subarray(start, start + LEAF_WORDS);
   }
 
-  /** Splits the full leaf at `leafAt` and moves the position to the half where the located key belongs. */
+  /**
+   * Splits the full leaf at `leafAt`, and moves the position to the half in which the located key belongs.
+   */
   private split(ref: number): void {
     const position = this.leafAt;
     const left = this.directory.leafAt(position);
@@ -307,7 +327,7 @@ export class OrderedKeys {
     }
   }
 
-  /** A new leaf with one key. @returns its number */
+  /** Creates a leaf that contains one key, and returns its leaf number. */
   private addLeaf(position: number, ref: number): number {
     const leaf = this.freeLeaves.pop() ?? this.leavesMade++;
     if (leaf >>> CHUNK_LEAVES_BITS === this.chunks.length) {

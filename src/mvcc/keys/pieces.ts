@@ -1,7 +1,11 @@
-// The memory of the key index in pieces. A member that stops can save them, so that its next start need not read every revision.
-// Each part has a `save`, which gives views of its memory, and a `load`, which takes them back in the same order.
+// Reads back a saved key index. A member can save the index's memory as a sequence of buffers when it shuts
+// down, so that its next start need not read every revision. Each part of the index has a `save` method that
+// yields views of its memory, and a `load` method that consumes them in the same order.
 
-/** The memory that `save` has shown, read back: every piece has a buffer of its own, which the index goes on to use. */
+/**
+ * A reader over the saved buffers. Each must be a separate ArrayBuffer, because the index adopts it without
+ * copying.
+ */
 export class Pieces {
   private readonly buffers: Iterator<ArrayBuffer>;
 

@@ -1,11 +1,14 @@
-// Sorts the refs of many keys at once, for the start, where a search per key would cost more than everything else.
+// Sorts key refs for the bulk load at startup, where inserting the keys one by one would dominate the startup
+// time.
 //
-// A group of keys is sorted by what follows the bytes that all of them share: seven bytes and how many of these the key
-// has, as one 64-bit number, by radix (least significant byte first; bytes in which all agree are passed over). Keys
-// that are still the same form smaller groups, which are sorted in the same way further on. So the cost does not depend
-// on where the keys begin to differ. Small groups are sorted by insertion.
+// Each key in a group gets a 64-bit tag: the seven bytes after the group's common prefix, followed by how
+// many of those bytes the key has. The group is sorted by tag with an LSD radix sort that skips the bytes on
+// which all tags agree. Keys with equal tags form smaller groups, which are sorted in the same way on their
+// next bytes. The cost therefore does not depend on the length of the common prefix. Small groups use
+// insertion sort.
 //
-// The number ends with the count so that a key comes before those that continue with zero bytes. No two keys are equal.
+// The tag ends with the byte count so that a key sorts before longer keys that continue with zero bytes. All
+// keys are distinct.
 
 import type { KeyEntries } from "./entry.js";
 
@@ -18,7 +21,7 @@ export function sortRefs(entries: KeyEntries, refs: Uint32Array): void {
   new RefSorter(entries, refs).sort();
 }
 
-/** Refs with the numbers that they are sorted by. */
+/** Refs together with their 64-bit tags, split into high and low words. */
 class TaggedRefs {
   readonly high: Uint32Array;
   readonly low: Uint32Array;
@@ -39,7 +42,10 @@ class RefSorter {
   private readonly tagged: TaggedRefs;
   private readonly spare: TaggedRefs;
   private readonly next = new Uint32Array(256);
-  /** Groups to be sorted: start, end, and bytes known to be shared. A list, since recursion could go too deep. */
+  /**
+   * The groups still to be sorted, as (start, end, known prefix length) triples. Recursion could overflow the
+   * stack.
+   */
   private readonly groups: number[] = [];
 
   constructor(
@@ -85,7 +91,7 @@ class RefSorter {
     }
   }
 
-  /** The number of bytes that all keys of a group share; at least `known`. */
+  /** Returns the length of a group's common prefix, which is at least `known`. */
   private sharedBytes(start: number, end: number, known: number): number {
     const { refs } = this.tagged;
     const first = refs[start];
@@ -96,7 +102,7 @@ class RefSorter {
     return shared;
   }
 
-  /** Writes the numbers of a group. True if they ascend already. */
+  /** Computes the tags of a group. Returns true if they are already in order. */
   private tag(start: number, end: number, shared: number): boolean {
     const { entries } = this;
     const { refs, high, low } = this.tagged;
@@ -128,7 +134,10 @@ class RefSorter {
     if (from !== this.tagged) this.tagged.copyFrom(from, start, end);
   }
 
-  /** Sets `next` to where the first item with each digit goes. False if all items have the same one. */
+  /**
+   * Sets `next` to the output position of the first item with each digit. Returns false if all items have the
+   * same digit.
+   */
   private countDigits(digits: Uint32Array, shift: number, start: number, end: number): boolean {
     const { next } = this;
     next.fill(0);

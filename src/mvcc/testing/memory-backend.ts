@@ -1,4 +1,5 @@
-// A backend for this module's tests: sorted arrays, nothing durable. `committed` clones stand for what a crash leaves.
+// An in-memory backend for this module's tests, built on sorted arrays. Tests simulate a crash by cloning it
+// at each commit and restarting from the clone.
 
 import { compareBytes, copyBytes, equalBytes, hexOf } from "#base";
 import type { Backend, BucketName, RevisionVisitor, RevisionWalker } from "#proto";
@@ -41,7 +42,7 @@ export class TestBackend implements Backend {
   }
 
   walkRevisions(visit: RevisionWalker): void {
-    // Somewhere inside a larger buffer, as a page of a file gives it.
+    // Embed each record in a larger buffer, as a database page would.
     for (const { main, sub, tombstone, value } of this.rows) {
       const bytes = new Uint8Array(value.length + 5);
       bytes.set(value, 3);
@@ -72,7 +73,7 @@ export class TestBackend implements Backend {
     return valueLength;
   }
 
-  /** A copy, as it would be found after a crash right after a commit. */
+  /** Returns a copy, which represents what would survive a crash right after a commit. */
   clone(): TestBackend {
     const copy = new TestBackend();
     copy.rows = this.rows.slice();

@@ -1,5 +1,5 @@
-// The simplest possible key index, to compare the real one with: a sorted array of keys, each with every revision
-// it ever had, and a compaction revision. Nothing is ever deleted; what compaction hides is worked out at each read.
+// A reference model that tests compare with the real key index: a sorted array of keys, each with every
+// revision that it has ever had. Nothing is deleted; `remaining` computes what a compaction would leave.
 
 import { compareBytes } from "#base";
 
@@ -49,7 +49,10 @@ export class NaiveIndex {
       .map(({ key }) => key);
   }
 
-  /** What of a key compaction at `revision` leaves, as `KeyIndex.describeKey` prints it. */
+  /**
+   * Returns the revisions of a key that survive a compaction at `revision`, in the format of
+   * `KeyIndex.describeKey`.
+   */
   remaining(key: Uint8Array, revision: number): string {
     const found = this.keys.find((each) => compareBytes(each.key, key) === 0);
     const all = found?.revisions ?? [];

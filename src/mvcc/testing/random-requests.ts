@@ -1,5 +1,6 @@
-// Random requests for a few keys, so that they meet: every option, revisions that are past, compacted or to come, and now and then a request
-// that no server takes. For tests in which two must answer alike: a store and its model, or a server and etcd.
+// Generates random KV requests for differential tests, in which a store is compared with its model or a
+// server with etcd. The requests use only a few keys, so that they interact. They cover every option, and
+// past, compacted and future revisions. A few of them are deliberately invalid.
 
 import { create } from "@bufbuild/protobuf";
 import { compareBytes, type Random, utf8 } from "#base";
@@ -7,13 +8,16 @@ import { rpcpb } from "#proto";
 
 export interface Choice {
   readonly keys: readonly Uint8Array[];
-  /** What puts name; some may not be there. */
+  /** The lease IDs that puts use. Some may not exist. */
   readonly leases: readonly bigint[];
-  /** Written now and then, beside short texts. */
+  /** Values that are occasionally written instead of short strings. */
   readonly values?: readonly Uint8Array[];
-  /** Only what decides who may send a request: keys, ranges and leases. */
+  /** Generate only the fields that matter for authorization: keys, ranges and leases. */
   readonly isPlain?: boolean;
-  /** The order of equal elements is compared too. Without it, no list depends on that order unless it is the whole answer. */
+  /**
+   * Set this if both sides sort equal elements in the same order. Otherwise no request is generated whose set
+   * of results depends on that order.
+   */
   readonly isExact?: boolean;
 }
 
@@ -21,7 +25,7 @@ const NOTHING = new Uint8Array(0);
 const FROM_KEY = new Uint8Array(1);
 
 export class RandomRequests {
-  /** The present revision and the last compaction, as far as the caller knows them. */
+  /** The current revision and the compaction revision, as far as the caller knows them. */
   revision = 1;
   compacted = 0;
   private values = 0;
@@ -39,14 +43,20 @@ export class RandomRequests {
     return this.random.below(n) === 0;
   }
 
-  /** A single key, a range, everything from a key on, and now and then a range that ends before it begins. */
+  /**
+   * Returns a single key, a range, an open-ended range, or occasionally a range whose end is before its
+   * start.
+   */
   keyRange(): { key: Uint8Array; rangeEnd: Uint8Array } {
     const ends = [this.key(), this.key()];
     if (!this.oneIn(50)) ends.sort(compareBytes);
     return { key: ends[0], rangeEnd: this.pick([NOTHING, NOTHING, ends[1], ends[1], FROM_KEY]) };
   }
 
-  /** One that is kept, or one that no server can answer for. */
+  /**
+   * Returns either a readable revision or an edge case: negative, in the future, or at or below the
+   * compaction revision.
+   */
   otherRevision(): bigint {
     const { random, revision, compacted } = this;
     const kept = compacted + 1 + random.below(Math.max(1, revision - compacted));
@@ -54,7 +64,7 @@ export class RandomRequests {
     return BigInt(this.oneIn(2) ? this.pick(odd) : kept);
   }
 
-  /** @param isAlone whether it is not a part of a transaction */
+  /** @param isAlone false if the range is part of a transaction */
   range(isAlone = true): rpcpb.RangeRequest {
     const { random } = this;
     const isExact = this.choice.isExact === true;
@@ -96,7 +106,7 @@ export class RandomRequests {
     return create(rpcpb.DeleteRangeRequestSchema, { ...range, prevKv: this.oneIn(3) });
   }
 
-  /** @param depth how deep further transactions may be nested in it */
+  /** @param depth how many more levels of transactions may be nested */
   txn(depth: number): rpcpb.TxnRequest {
     const some = <T>(most: number, make: () => T): T[] =>
       Array.from({ length: this.random.below(most + 1) }, make);
@@ -111,7 +121,7 @@ export class RandomRequests {
     });
   }
 
-  /** A request of any kind, as a part of a transaction. */
+  /** Returns an operation of any kind, for use in a transaction. */
   operation(depth: number) {
     const kind = this.random.below(depth === 0 ? 9 : 12);
     if (kind < 3) return { case: "requestRange", value: this.range(false) } as const;
@@ -140,7 +150,7 @@ export class RandomRequests {
     return utf8(kind < 8 ? String(this.random.below(5)) : `v${this.values++}`);
   }
 
-  /** 0 now and then, which means none. */
+  /** Returns a recent revision or, half of the time, 0 (which means none). */
   private nearRevision(): bigint {
     if (this.oneIn(2)) return 0n;
     return BigInt(Math.max(0, this.revision - this.random.below(4 * this.choice.keys.length)));

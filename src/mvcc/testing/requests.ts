@@ -1,13 +1,14 @@
-// Requests and responses of the store as text, for the scenarios and for failures of the property tests.
+// Parses store requests from text and formats responses as text, for the scenario files and for the failure
+// output of property tests.
 //
 //   get <key> [<end>] [rev=N] [limit=N] [sort=[-]target] [keys] [count] [minmod= maxmod= mincreate= maxcreate=N]
 //   put <key> [<value>] [lease=N] [prev] [ignore_value] [ignore_lease]
 //   del <key> [<end>] [prev]
-//   txn                          and below it, indented:
+//   txn                          followed by these lines, indented:
 //     if <key> [<end>] <version|create|mod|value|lease> <=|!=|<|>> <operand>
-//     then  /  else              and below them, indented further, operations
+//     then  /  else              each followed by operations, indented further
 //
-// `*` as an end stands for "\0", from the key on; `""` for nothing.
+// As a range end, `*` stands for "\0" (all keys from the given one on). `""` is the empty string.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { printable, utf8 } from "#base";
@@ -27,7 +28,7 @@ import {
 
 type Options = Map<string, string>;
 
-/** The words of a line: plain ones, and `name=value` or bare flags after them. */
+/** Splits the words of a line into positional arguments and options (`name=value` or bare flags). */
 function split(words: readonly string[], plainMax: number): { plain: Uint8Array[]; options: Options } {
   const plain: Uint8Array[] = [];
   const options: Options = new Map();
@@ -149,7 +150,10 @@ function parseOps(lines: readonly string[]): RequestOp[] {
   });
 }
 
-/** Cuts lines into those of the outermost indentation with what is indented below each. */
+/**
+ * Groups lines into blocks: each line at the outermost indentation, together with the lines indented below
+ * it.
+ */
 function blocks(lines: readonly string[]): { words: string[]; below: string[] }[] {
   const indentOf = (line: string) => line.length - line.trimStart().length;
   const outer = Math.min(...lines.map(indentOf));

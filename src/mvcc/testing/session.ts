@@ -1,5 +1,5 @@
-// A store on a test backend, with leases and a listener for events, driven by lines of text. A crash loses everything since the last
-// commit.
+// Runs the commands of the scenario files against a store with a test backend, fake leases and an event
+// listener. A simulated crash loses everything since the last `commit` command.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { printable, utf8, WireWriter } from "#base";
@@ -153,7 +153,7 @@ export class Session implements EventSink {
     return resultText(error) || `rev ${revision}\n${txnText(out.view())}`;
   }
 
-  /** A transaction as a member applies it whose client is elsewhere. */
+  /** Applies a transaction as a member does on which no client is waiting. */
   private applyElsewhere(below: string[]): string {
     const { error, revision } = this.store.applyTxn(parseTxn(below), undefined);
     return resultText(error) || `rev ${revision}\n`;
@@ -172,7 +172,7 @@ export class Session implements EventSink {
     return "";
   }
 
-  /** Starts the store anew with smaller limits for a single write. */
+  /** Restarts the store with smaller limits on a single write. */
   private limitWrites(keys: number, answerBytes: number): string {
     this.limits = { keys, answerBytes };
     this.start();
@@ -195,7 +195,7 @@ export class Session implements EventSink {
     return [...this.leases.keys].map(([id, keys]) => `${id}: ${[...keys].sort().join(" ")}\n`).join("");
   }
 
-  /** Does all the compaction work there is. */
+  /** Runs compaction steps until the work is finished or has to wait for a reader. */
   finish(): string {
     for (;;) {
       const progress = this.store.compactionStep(3);
@@ -216,7 +216,7 @@ export class Session implements EventSink {
     return this.status();
   }
 
-  /** A snapshot arrives: the last committed state, in the place of this one. */
+  /** Simulates installing a snapshot, by replacing the current state with the last committed one. */
   private install(): string {
     this.backend = this.committed.clone();
     this.store.restore(this.backend);
@@ -314,14 +314,14 @@ export class Session implements EventSink {
     return `${rangeText(streamOut.view())}${isLast ? `done at ${this.streamRevision}\n` : ""}`;
   }
 
-  /** Deletes one record behind the store's back. */
+  /** Deletes a record directly from the backend, to simulate corruption. */
   private erase(main: number, sub: number): string {
     this.backend.deleteRevision(main, sub);
     return "";
   }
 }
 
-/** The arguments of a del, or the lines below a txn. */
+/** Parses a write: the arguments of a `del`, or the lines below a `txn`. */
 function parseWrite(args: readonly string[], below: readonly string[]): TxnRequest | DeleteRangeRequest {
   return args.length > 0 ? parseDelete(args) : parseTxn(below);
 }

@@ -1,11 +1,13 @@
-// Catching up: watchers whose cursor is in the past are fed from the revision log until they have reached the hub's
-// revision and join the synced ones. It goes in slices. A slice takes the stream whose turn it is, starts at the oldest
-// cursor among its watchers, reads a bounded stretch of the log once, and serves every lagging watcher of every stream
-// whose cursor lies in that stretch; so watchers that crawl through the same past soon share their reads. Streams take
-// turns, and one whose queue is full is left out until its client has read: it costs nothing meanwhile but its cursors.
+// Feeds lagging watchers from the revision log until they reach the hub's revision and become synced.
 //
-// A slice ends between two revisions, never within one, and each watcher gets what it found there as one response. Watchers that
-// found the same events share it, so it is encoded once.
+// The work is done in slices, so that it does not delay other requests. Streams are served round-robin. A
+// slice starts at the oldest cursor among the watchers of the next stream, reads a limited section of the log
+// once, and serves every lagging watcher, on any stream, whose cursor lies in that section. Watchers that
+// replay the same history therefore soon share their reads. A stream whose queue is full is skipped until its
+// client reads, and meanwhile costs only the memory of its cursors.
+//
+// A slice always ends on a revision boundary, and each watcher receives its events from the slice as one
+// response. Watchers that get the same events share the response, so it is encoded only once.
 
 import { slotsOf } from "#base";
 import { keyOfRecord } from "../record.js";
@@ -17,14 +19,14 @@ import { type BaseStream, VARIANTS, type Watcher, type WatcherGroup } from "./wa
 import type { WatcherIndex } from "./watcher-index.js";
 
 export class CatchUp {
-  /** Streams with lagging watchers and room, in order of their turns. */
+  /** The streams that have lagging watchers and space in their queue, in round-robin order. */
   private readonly streams = new Set<BaseStream>();
 
-  // The slice being read.
+  // The state of the slice being read.
   private readonly events: SharedEvent[] = [];
   private readonly groups: WatcherGroup[] = [];
   private readonly touched: Watcher[] = [];
-  /** The last response for each variant of watchers. */
+  /** The most recent response for each watcher variant, so that it can be shared. */
   private readonly responses: (Response | undefined)[] = slotsOf(VARIANTS, undefined);
   /** The hub's revision. */
   private revision = 0;
@@ -38,7 +40,7 @@ export class CatchUp {
 
   constructor(
     private readonly history: History,
-    /** All lagging watchers by what they watch. */
+    /** All lagging watchers, indexed by the keys that they watch. */
     private readonly index: WatcherIndex,
   ) {}
 
@@ -50,7 +52,10 @@ export class CatchUp {
     return this.streams.size > 0;
   }
 
-  /** Takes in a watcher whose cursor is at or below the hub's revision; cancels it if that is compacted away. */
+  /**
+   * Adds a watcher whose cursor is at or below the hub's revision, or cancels it if the cursor has been
+   * compacted.
+   */
   add(watcher: Watcher): void {
     const { stream } = watcher;
     this.index.add(watcher);
@@ -65,8 +70,10 @@ export class CatchUp {
     if (stream.lagging.size === 0) this.pause(stream);
   }
 
-  /** Ends a watcher if its next events are compacted away. What is queued for it still goes out first. The header of
-   *  this answer carries no revision, as etcd's does not. @returns whether it did */
+  /**
+   * Cancels a watcher whose next events have been compacted, and returns true if it did. Responses that are
+   * already queued are still sent first. As in etcd, the header of the cancellation has no revision.
+   */
   endIfCompacted(watcher: Watcher): boolean {
     const compacted = this.history.compactedRevision;
     if (watcher.cursor >= compacted) return false;
@@ -75,13 +82,16 @@ export class CatchUp {
     return true;
   }
 
-  /** The stream has room: its lagging watchers take part again. */
+  /** Resumes catch-up for a stream whose queue has space again. */
   resume(stream: BaseStream): void {
     stream.catchingUp = true;
     this.streams.add(stream);
   }
 
-  /** Reads one slice. @returns the watchers that have reached `revision`, the hub's, and are no longer here */
+  /**
+   * Processes one slice. Returns the watchers that have reached `revision`, the hub's revision, and have been
+   * removed from catch-up.
+   */
   step(records: number, revision: number): readonly Watcher[] {
     const stream = this.takeTurn();
     if (stream === undefined) return [];
@@ -97,7 +107,7 @@ export class CatchUp {
     this.streams.delete(stream);
   }
 
-  /** The first stream in line that still has something to catch up with, put at the end of the line. */
+  /** Returns the next stream that still has lagging watchers, and moves it to the back of the line. */
   private takeTurn(): BaseStream | undefined {
     for (const stream of this.streams) {
       for (const watcher of stream.lagging) this.endIfCompacted(watcher);
@@ -109,8 +119,10 @@ export class CatchUp {
     return undefined;
   }
 
-  /** Copies the records that some lagging watcher watches, from `from` on, and sets `through` to the last revision
-   *  read in full. */
+  /**
+   * Reads the log starting at `from`, and copies the records that any lagging watcher is interested in. Sets
+   * `through` to the last revision that was read completely.
+   */
   private read(records: number): void {
     this.events.length = 0;
     this.atRevision = 0;
@@ -134,7 +146,7 @@ export class CatchUp {
     return true;
   }
 
-  /** Whether the slice includes revision `main`. */
+  /** Returns true if revision `main` still fits into this slice. */
   private enterRevision(main: number): boolean {
     if (main > this.revision) return false;
     const found = this.events.length;
@@ -147,7 +159,7 @@ export class CatchUp {
     return true;
   }
 
-  /** Hands the events to the watchers that take part; lowers `through` if there are too many for one slice. */
+  /** Assigns the events to their watchers. Lowers `through` if that would be too much work for one slice. */
   private route(): void {
     const { events, groups } = this;
     let visits = 0;
@@ -182,7 +194,10 @@ export class CatchUp {
     watcher.gather(event);
   }
 
-  /** Moves the cursors of all that took part past the slice; returns those that reached the hub's revision. */
+  /**
+   * Advances the cursors of all served watchers past the slice, and returns those that have reached the hub's
+   * revision.
+   */
   private advance(): readonly Watcher[] {
     const arrived: Watcher[] = [];
     this.flush(arrived);
@@ -196,7 +211,10 @@ export class CatchUp {
     return arrived;
   }
 
-  /** Queues what was gathered. A stream that is full by now is out of this slice: its watchers keep their cursors. */
+  /**
+   * Queues the gathered events. A stream that has filled up in the meantime drops out of this slice, and its
+   * watchers keep their cursors.
+   */
   private flush(arrived: Watcher[]): void {
     for (const watcher of this.touched) {
       const events = watcher.takePending();

@@ -1,11 +1,12 @@
-// What the store tells the watch hub: one batch per revision, holding the changes of that revision in sub order. The
-// hub keeps references to these bytes for as long as a slow watcher needs them, so they may not change afterwards.
+// The events that the store passes to the watch hub: one batch per revision, with that revision's changes in
+// sub revision order. The hub holds references to their buffers for as long as a slow watcher needs them, so
+// the store must not reuse those buffers.
 //
-// Inside the hub every event becomes one `SharedEvent`. All watchers that want it point to the same object; only the
-// response header and the watch id differ between them. The KeyValue bytes are those the backend stores, with one
-// exception: a tombstone is stored as a bare key, while a client expects the revision of the delete in it, so
-// `mod_revision` is appended when the event is written (protobuf fields may follow each other in any number of pieces,
-// and field 3 comes after field 1 in canonical order too).
+// Inside the hub each event becomes one `SharedEvent`, which all interested watchers reference. Only the
+// response header and the watch ID differ between them. The KeyValue is sent as the backend stores it, with
+// one exception: a stored tombstone contains only the key, but clients expect the revision of the delete too.
+// `mod_revision` is therefore appended when the event is encoded. That is valid protobuf, and even canonical,
+// because field 3 follows field 1.
 
 import { varintSize, type WireWriter } from "#base";
 import { EventType } from "#proto";
@@ -16,11 +17,14 @@ import type { History } from "./history.js";
 export interface StoreEvent {
   readonly type: EventType;
   readonly key: Uint8Array;
-  /** Encoded mvccpb.KeyValue as the revision log stores it; for a delete it holds the key alone. */
+  /** The encoded mvccpb.KeyValue as stored in the revision log. For a delete it contains only the key. */
   readonly kv: Uint8Array;
 }
 
-/** Everything that one revision changed, in sub order; empty if `wantsEvents` was false when it was made. */
+/**
+ * All changes of one revision, in sub revision order. `events` is empty if `wantsEvents` was false at the
+ * time.
+ */
 export interface EventBatch {
   readonly revision: number;
   readonly events: readonly StoreEvent[];
@@ -34,7 +38,7 @@ const TAG_KV_MOD_REVISION = 0x18;
 
 /** An event on its way to clients: encoded once, shared by all its watchers. */
 export class SharedEvent {
-  /** The value before this revision, encoded; looked up only when a watcher asked for it. */
+  /** The encoded KeyValue before this revision. It is looked up only if a watcher asks for it. */
   prevKv: Uint8Array | undefined = undefined;
   private prevKnown = false;
   private readonly kvSize: number;
@@ -48,11 +52,12 @@ export class SharedEvent {
     this.kvSize = kv.length + (isDelete ? 1 + varintSize(revision) : 0);
   }
 
-  /** Looks up the previous value, because a watcher needs it, if that was not done yet. */
+  /** Looks up the previous value, unless that has already been done. */
   resolvePrev(history: History): void {
     if (this.prevKnown) return;
     this.prevKnown = true;
-    // A transaction can delete a key and put it anew: the put then has no previous value, though the last revision has one.
+    // If a transaction deletes a key and recreates it, the put has no previous value, although the key
+    // existed at the previous revision.
     if (createRevisionOfRecord(this.kv) === this.revision) return;
     const prev = history.previousKv(this.key, this.revision);
     if (prev !== undefined) this.prevKv = new Uint8Array(prev);
@@ -64,12 +69,12 @@ export class SharedEvent {
     return withPrev && prev !== undefined ? size + 1 + varintSize(prev.length) + prev.length : size;
   }
 
-  /** Bytes that it holds, about what `write` takes with the previous value. */
+  /** The bytes that this event holds, which is about its encoded size with the previous value. */
   get bytes(): number {
     return this.kvSize + (this.prevKv === undefined ? 0 : this.prevKv.length);
   }
 
-  /** Bytes that `write` takes. */
+  /** Returns the number of bytes that `write` appends. */
   size(withPrev: boolean): number {
     const size = this.eventSize(withPrev);
     return 1 + varintSize(size) + size;

@@ -1,9 +1,11 @@
-// From the changes of a turn to responses. Gathering costs what the groups of watchers of a changed key cost, however
-// many watchers are in them; once per turn everything gathered for a group becomes one response, shared by its watchers,
-// which the transport encodes once. So a watcher that hundreds of writes of one turn concern gets one message.
+// Delivers new events to synced watchers. Watchers of the same key or range form a group, and events are
+// gathered per group, so the cost per event does not depend on the number of watchers in a group. Once per
+// event-loop iteration, each group's events become one response that its watchers share and that is encoded
+// once. A watcher that matches hundreds of writes in one iteration therefore gets a single message.
 //
-// A response is cut between revisions, never within one, once it is large. Filters and previous values make variants of
-// it. A watcher whose start lies among the events gets one of its own.
+// A large response is split, but only on revision boundaries. Watchers with different filters or prev_kv
+// settings get different variants of a response. A watcher whose start revision falls among the gathered
+// events gets a response of its own.
 
 import { EventType } from "#proto";
 import type { CatchUp } from "./catch-up.js";
@@ -14,15 +16,18 @@ import { VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
 
 export class FanOut {
-  /** Groups that have gathered events. */
+  /** The groups that have gathered events since the last flush. */
   private readonly groups: WatcherGroup[] = [];
-  /** Size of the events gathered. */
+  /** The total size of the gathered events. */
   bytes = 0;
 
-  // Scratch, kept to allocate nothing per event.
+  // Scratch arrays, reused to avoid allocations per event.
   private readonly found: WatcherGroup[] = [];
   private readonly overflowed: Watcher[] = [];
-  /** The responses of one segment; null where a variant's filters leave nothing. */
+  /**
+   * The response to the current segment for each variant. Null means that the variant's filters reject every
+   * event.
+   */
   private readonly variants: (Response | null | undefined)[] = new Array(VARIANTS).fill(undefined);
 
   constructor(
@@ -37,7 +42,7 @@ export class FanOut {
     return this.index.size;
   }
 
-  /** Makes a watcher that has caught up a synced one. */
+  /** Adds a watcher that has caught up, and marks it as synced. */
   add(watcher: Watcher): void {
     watcher.synced = true;
     this.index.add(watcher);
@@ -48,13 +53,13 @@ export class FanOut {
     this.index.remove(watcher);
   }
 
-  /** Makes a synced watcher, whose cursor says from where, one that history is read for. */
+  /** Hands a synced watcher over to catch-up, which continues from the watcher's cursor. */
   fallBehind(watcher: Watcher): void {
     this.remove(watcher);
     this.catchUp.add(watcher);
   }
 
-  /** Takes in the changes of one revision. */
+  /** Gathers the changes of one revision for the groups that watch them. */
   gather(revision: number, changes: readonly StoreEvent[]): void {
     const { index, found, groups } = this;
     for (let i = 0; i < changes.length; i++) {
@@ -65,7 +70,8 @@ export class FanOut {
       const event = new SharedEvent(revision, type === EventType.Delete, key, kv);
       for (let j = 0; j < found.length; j++) {
         const group = found[j];
-        // Now, not later: a compaction of the same turn may take the previous value away.
+        // Look it up now, because a compaction in the same event-loop iteration could remove the previous
+        // value.
         if (group.prevWatchers > 0) event.resolvePrev(this.history);
         if (group.gather(event)) groups.push(group);
       }
@@ -73,7 +79,7 @@ export class FanOut {
     }
   }
 
-  /** Queues everything gathered. */
+  /** Queues all gathered events on the watchers' streams. */
   flush(): void {
     const { groups } = this;
     if (groups.length === 0) return;
@@ -91,7 +97,10 @@ export class FanOut {
     }
   }
 
-  /** Where the response that begins with `events[start]` ends: as many whole revisions as fit, at least one. */
+  /**
+   * Returns the end of the response that starts at `events[start]`: as many whole revisions as fit, but at
+   * least one.
+   */
   private segmentEnd(events: readonly SharedEvent[], start: number): number {
     let end = start;
     let bytes = 0;
@@ -127,7 +136,7 @@ export class FanOut {
     if (overflowed.length > 0) this.settleOverflowed(first);
   }
 
-  /** Watchers whose queue had no room for events from this revision on continue there, through history. */
+  /** Hands the watchers whose queue was full over to catch-up, starting at `revision`. */
   private settleOverflowed(revision: number): void {
     for (const watcher of this.overflowed) {
       watcher.cursor = Math.max(watcher.cursor, revision);
@@ -137,7 +146,7 @@ export class FanOut {
   }
 }
 
-/** What of these events the watcher's filters let through. */
+/** Builds a response with the events that pass the watcher's filters, or returns null if none does. */
 function responseTo(watcher: Watcher, events: readonly SharedEvent[]): Response | null {
   const wanted =
     watcher.noPut || watcher.noDelete ? events.filter((event) => watcher.wants(event.isDelete)) : events;

@@ -1,5 +1,5 @@
-// The header of watch responses. Only the revision changes from response to response, so the bytes of the last header are kept.
-// Hot: one header per response.
+// Encodes the ResponseHeader of watch responses. This runs once per response, and consecutive responses often
+// have the same revision, so the last encoded header is cached.
 
 import { WireWriter } from "#base";
 
@@ -8,7 +8,7 @@ export class WatchHeader {
   private memberId = 0n;
   private raftTerm = 0;
   private readonly bytes = new WireWriter(64);
-  /** The revision in `bytes`. */
+  /** The revision that is encoded in `bytes`. */
   private revision = -1;
 
   /** Sets everything but the revision. */
@@ -35,7 +35,7 @@ export class WatchHeader {
     const { bytes } = this;
     bytes.reset();
     bytes.byte(0x0a);
-    bytes.byte(0); // length, known below; a header is at most 44 bytes
+    bytes.byte(0); // A placeholder for the length. A header has at most 44 bytes.
     bytes.bigintField(0x08, this.clusterId);
     bytes.bigintField(0x10, this.memberId);
     bytes.int64Field(0x18, revision);

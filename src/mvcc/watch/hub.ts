@@ -1,16 +1,21 @@
-// The watch hub: brings the changes of the store to the watchers of all streams. One `onEvents` per revision finds the
-// watchers of the changed keys through an index; one `flush` at the end of a turn queues for each what the turn's
-// revisions had for it, as one response that it shares with all who watch the same (fan-out.ts). So a write costs what
-// its own watchers cost, however many others there are and however slowly they read.
+// The watch hub, which delivers the store's changes to the watchers of all streams. `onEvents` is called once
+// per revision and finds the watchers of the changed keys through an index. `flush` is called at the end of
+// each event-loop iteration and queues one shared response for each group of watchers (fan-out.ts). The cost
+// of a write therefore depends only on its own watchers, however many others exist and however slowly their
+// clients read.
 //
-// Invariants. (1) Every watcher is either synced, then its queue and after it the events gathered for its group hold
-// every matching event up to the hub's revision, or lagging, then its queue holds every matching event below its cursor
-// and history is read from there. (2) A queue is in revision order per watcher. Whatever answers a client or speaks of a
-// revision flushes first, so a notice or a cancellation never overtakes an event. (3) All events of a revision that a
-// watcher wants are in one response. (4) A watcher whose cursor falls below the compacted revision is told so; it is never
-// left silent.
+// Invariants:
+// 1. Every watcher is either synced or lagging. For a synced watcher, every matching event up to the hub's
+//    revision has been queued or is gathered in its group. For a lagging watcher, every matching event below
+//    its cursor has been queued, and the rest will be read from history (catch-up.ts).
+// 2. Each watcher's responses are queued in revision order. Every operation that responds to a client or
+//    reports a revision flushes first, so a progress notification or cancellation never overtakes an event.
+// 3. All of a watcher's events from one revision are in the same response.
+// 4. A watcher whose cursor falls below the compaction revision is canceled with that reason. It never just
+//    stops receiving events.
 //
-// The hub is a pure state machine: time and the store are arguments, output is pulled from the streams.
+// The hub is a pure state machine: the time and the store are passed in, and the server pulls output from the
+// streams.
 
 import { panic, type Random } from "#base";
 import type { EventSink } from "../ports.js";
@@ -30,9 +35,9 @@ import type { BaseStream, Watcher } from "./watcher.js";
 import { WatcherIndex } from "./watcher-index.js";
 
 export interface WatchHubOptions {
-  /** For the shape of trees and the jitter of progress notices. */
+  /** Used to balance the interval trees and to add jitter to progress notifications. */
   readonly random: Random;
-  /** Responses to watchers that allow fragments are cut to this size. */
+  /** Responses to watchers that allow fragmentation are split to this size. */
   readonly fragmentBytes: number;
   readonly progressIntervalMs: number;
   readonly queueResponsesMax?: number;
@@ -43,13 +48,16 @@ export class WatchHub implements EventSink {
   readonly header = new WatchHeader();
   readonly fragmentBytes: number;
   readonly queueResponsesMax: number;
-  /** The newest revision that was notified, or that a snapshot brought. */
+  /** The latest revision that the hub has seen, through `onEvents` or an installed snapshot. */
   revision: number;
 
-  /** Called before events are queued. The server then ends the watchers whose clients may not see them any more. */
+  /**
+   * Called before events are queued. The server uses it to cancel watchers whose clients have lost permission
+   * to read the keys.
+   */
   beforeDelivery: () => void = () => {};
 
-  /** Events pulled since start, once per receiver. */
+  /** The number of events sent since startup, counted once per watcher. */
   eventsTotal = 0;
 
   readonly streams = new Set<BaseStream>();
@@ -77,25 +85,27 @@ export class WatchHub implements EventSink {
     return this.fanOut.size + this.catchUp.size;
   }
 
-  /** Events queued and not yet pulled, once per receiver. */
+  /** The number of events that are queued but not yet sent, counted once per watcher. */
   get pendingEvents(): number {
     let events = 0;
     for (const stream of this.streams) events += stream.pendingEvents;
     return events;
   }
 
-  /** Watchers that are behind, whether their client is slow or they started in the past. */
+  /** The number of lagging watchers, whether their client is slow or they started at a past revision. */
   get slowWatchers(): number {
     return this.catchUp.size;
   }
 
-  /** False while every watcher is behind or there is none: what they missed is read from history. */
+  /** False if there are no synced watchers. Lagging watchers read their events from history instead. */
   get wantsEvents(): boolean {
     return this.fanOut.size > 0;
   }
 
-  /** Takes in the changes of one revision. To be called once per revision, ascending, after the store has applied it. A
-   *  batch that was made while `wantsEvents` was false may come without them. */
+  /**
+   * Receives the changes of one revision. Call it once per revision, in ascending order, after the store has
+   * applied the revision. The batch may be empty if `wantsEvents` was false.
+   */
   onEvents(batch: EventBatch): void {
     const { revision, events } = batch;
     if (revision <= this.revision) {
@@ -106,13 +116,16 @@ export class WatchHub implements EventSink {
     if (this.fanOut.bytes > GATHERED_BYTES_MAX) this.flush();
   }
 
-  /** Queues what `onEvents` has taken in. To be called at the end of each turn, before the streams are pulled. */
+  /**
+   * Queues the events that `onEvents` has gathered. Call it at the end of each event-loop iteration, before
+   * pulling from the streams.
+   */
   flush(): void {
     this.beforeDelivery();
     this.fanOut.flush();
   }
 
-  /** Sends the progress notices that are due. Cheap when none is. */
+  /** Sends the progress notifications that are due. It is cheap when none is. */
   tick(nowMs: number): void {
     if (nowMs < this.nextProgressMs) return;
     this.flush();
@@ -128,30 +141,36 @@ export class WatchHub implements EventSink {
     this.nextProgressMs = next;
   }
 
-  /** Whether `syncStep` has work: some lagging watcher's stream has room. */
+  /** True if `syncStep` has work to do, because a lagging watcher's stream has space in its queue. */
   get syncPending(): boolean {
     return this.catchUp.pending;
   }
 
-  /** Reads one bounded slice of history for lagging watchers.
-   *  @param records most records of the revision log to read
-   *  @returns whether there is more to do now */
+  /**
+   * Reads one slice of history for the lagging watchers.
+   * @param records the approximate number of revision log records to read
+   * @returns true if there is more work to do right away
+   */
   syncStep(records = CATCH_UP_RECORDS): boolean {
     this.flush();
     for (const watcher of this.catchUp.step(records, this.revision)) this.fanOut.add(watcher);
     return this.syncPending;
   }
 
-  /** Tells the watchers whose next events were compacted away, those of full streams too. To be called after every
-   *  compaction. */
+  /**
+   * Cancels the watchers whose next events have been compacted, including those on streams with a full queue.
+   * Call it after every compaction.
+   */
   compacted(): void {
     for (const stream of this.streams) {
       for (const watcher of stream.lagging) this.catchUp.endIfCompacted(watcher);
     }
   }
 
-  /** After a snapshot was installed: every watcher continues from its position, through history, because the changes
-   *  that led to the snapshot were never notified. */
+  /**
+   * Makes every watcher catch up from history. Call it after a snapshot was installed, because the hub never
+   * saw the changes that the snapshot contains.
+   */
   requeueAll(): void {
     this.flush();
     const before = this.revision;
@@ -168,7 +187,10 @@ export class WatchHub implements EventSink {
     this.compacted();
   }
 
-  /** Short deterministic text: streams in order of creation, their watchers and cursors. */
+  /**
+   * Returns a short, deterministic description of the streams, in order of creation, with their watchers and
+   * cursors.
+   */
   describe(): string {
     let text = `revision=${this.revision} watchers=${this.watchers} slow=${this.slowWatchers} pending=${this.pendingEvents}`;
     for (const stream of this.streams) {
@@ -178,9 +200,9 @@ export class WatchHub implements EventSink {
     return text;
   }
 
-  // For the streams.
+  // The methods below are for use by the streams.
 
-  /** The time between two progress notices of a stream. */
+  /** Returns the interval between a stream's progress notifications, with up to 10 % jitter. */
   progressPeriodMs(): number {
     return this.progressIntervalMs + this.random.float() * (this.progressIntervalMs / 10);
   }

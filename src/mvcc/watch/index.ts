@@ -1,4 +1,5 @@
-// Watch: from applied revisions to the responses of watch streams. Start with hub.ts.
+// The watch subsystem, which turns applied revisions into responses on watch streams. Start reading at
+// hub.ts.
 
 export type { EventBatch, StoreEvent } from "./events.js";
 export type { History, RecordVisitor } from "./history.js";

@@ -1,7 +1,8 @@
-// The watched ranges, for one question: which of them contain this key? A treap (Seidel and Aragon, 1996) ordered by
-// (begin, end), every node also knowing the greatest end below it, so that a query skips each subtree that ends before
-// the key: O(log n) for the path plus O(log n) per range found. Priorities come from the caller's random source, so the
-// order in which clients create their watches cannot unbalance it. Watchers of equal ranges share a node.
+// An interval tree that finds all watched ranges that contain a key. It is a treap (Seidel and Aragon, 1996)
+// ordered by (begin, end). Each node also stores the greatest end in its subtree, so a query skips subtrees
+// that end before the key. A query costs O(log n), plus O(log n) for each range found. Priorities are random,
+// so clients cannot unbalance the tree through the order in which they create watches. Watchers of the same
+// range share a node.
 
 import { compareBytes, type Random } from "#base";
 import { WatcherGroup } from "./watcher.js";
@@ -13,7 +14,7 @@ class Node {
 
   constructor(
     readonly begin: Uint8Array,
-    /** Exclusive; undefined is beyond every key. */
+    /** The exclusive end of the range, or undefined if it is unbounded. */
     readonly end: Uint8Array | undefined,
     readonly priority: number,
     readonly group: WatcherGroup,
@@ -24,12 +25,12 @@ class Node {
 
 export class IntervalTree {
   private root: Node | undefined = undefined;
-  /** Distinct ranges. */
+  /** The number of distinct ranges. */
   size = 0;
 
   constructor(private readonly random: Random) {}
 
-  /** The group of the range [begin, end), created empty when there is none yet. */
+  /** Returns the group for the range [begin, end), creating an empty one if necessary. */
   ensure(begin: Uint8Array, end: Uint8Array | undefined): WatcherGroup {
     for (let node = this.root; node !== undefined; ) {
       const order = compareRanges(begin, end, node);
@@ -42,7 +43,7 @@ export class IntervalTree {
     return group;
   }
 
-  /** Forgets a range; its group must be empty. */
+  /** Removes a range. Its group must be empty. */
   remove(begin: Uint8Array, end: Uint8Array | undefined): void {
     this.root = remove(this.root, begin, end);
     this.size--;
@@ -125,7 +126,7 @@ function remove(node: Node | undefined, begin: Uint8Array, end: Uint8Array | und
   return node;
 }
 
-/** Joins two treaps, every range of `left` sorting before every range of `right`. */
+/** Merges two treaps. Every range in `left` must sort before every range in `right`. */
 function merge(left: Node | undefined, right: Node | undefined): Node | undefined {
   if (left === undefined) return right;
   if (right === undefined) return left;

@@ -1,30 +1,38 @@
-// The bounds of the watch hub. A stream whose client reads slowly holds at most one queue of responses; what does not
-// fit is read again from history once the client has caught up. Catching up is cut into slices, so that a watcher of
-// the distant past delays no other one.
+// The limits of the watch hub, which provide backpressure. A stream whose client reads slowly holds at most
+// one bounded queue of responses; events that do not fit are read from history once the client has caught up.
+// Catch-up runs in bounded slices, so that a watcher that starts far in the past does not delay the others.
 
 import { assert } from "#base";
 
-/** Responses queued per stream before its watchers start to lag. */
+/** The number of responses that a stream may queue before its watchers start to lag. */
 export const QUEUE_RESPONSES_MAX = 16_384;
-/** Bytes of events queued per stream before its watchers start to lag. One event is always let in. */
+/**
+ * The bytes of events that a stream may queue before its watchers start to lag. An empty queue accepts a
+ * response of any size.
+ */
 export const QUEUE_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Bytes of events in one response, a revision that is larger alone apart: with what is around them they mostly fit into one
- *  HTTP/2 frame, so that neither side has to put messages together. */
+/**
+ * The maximum bytes of events in one response, unless a single revision is larger. Such a response usually
+ * fits into one HTTP/2 frame, so neither side has to reassemble it.
+ */
 export const RESPONSE_BYTES_MAX = 16_000;
-/** Bytes of events gathered in one turn before they are queued for their watchers in the middle of it. */
+/**
+ * When this many bytes of events have been gathered, they are flushed without waiting for the end of the
+ * event-loop iteration.
+ */
 export const GATHERED_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Revision-log records read in one catch-up slice, unless the caller says otherwise. */
+/** The default number of revision log records that one catch-up slice reads. */
 export const CATCH_UP_RECORDS = 4096;
-/** Revisions with events in one catch-up slice, and so in one response. */
+/** The maximum number of revisions with events in one catch-up slice, and therefore in one response. */
 export const CATCH_UP_REVISIONS = 1000;
-/** Bytes of events copied from history in one catch-up slice. */
+/** The maximum bytes of events that one catch-up slice copies from history. */
 export const CATCH_UP_BYTES = 4 * 1024 * 1024;
-/** Event-to-watcher pairs looked at in one catch-up slice. */
+/** The maximum number of (event, watcher) pairs that one catch-up slice examines. */
 export const CATCH_UP_VISITS = 40_000;
 
-/** Shortest interval between progress notices. */
+/** The minimum interval between progress notifications. */
 export const PROGRESS_INTERVAL_MS_MIN = 100;
 
 assert(CATCH_UP_BYTES * 2 <= QUEUE_BYTES_MAX, "a catch-up slice must leave room in a stream's queue");

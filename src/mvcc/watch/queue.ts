@@ -1,19 +1,20 @@
-// The responses that a stream's client has not taken yet, oldest first: two
-// parallel rings, so that queueing a shared response for one more watcher allocates nothing. Its bytes are counted
-// once for a run of equal responses, which is what the same event for many watchers of one stream looks like.
+// The FIFO queue of responses that have not yet been sent on a watch stream. It consists of two parallel ring
+// buffers, for receivers and for responses, so queueing a shared response for another watcher allocates
+// nothing. Consecutive entries with the same response, as when one event matches many watchers of a stream,
+// count only once toward the queue's size in bytes.
 
 import { Ring, varintSize, type WireWriter } from "#base";
 import type { Response } from "./response.js";
 
-/** A watch id: int64, chosen by the client or by the stream. */
+/** A watch ID: an int64 that is chosen by the client or assigned by the stream. */
 export type WatchId = bigint;
 
-/** The id under which refusals and answers for a whole stream are sent. */
+/** The ID used for rejected create requests and for responses that apply to the whole stream. */
 export const NO_WATCH: WatchId = -1n;
 
-/** To whom a response goes: a watcher, or the stream as a whole. */
+/** The addressee of a response: a watcher, or the stream as a whole. */
 export class Receiver {
-  /** The id if it is a small number, which nearly all are; -1 otherwise. */
+  /** The ID as a number if it is small, as nearly all are. Otherwise -1. */
   private readonly smallId: number;
 
   constructor(
@@ -23,14 +24,14 @@ export class Receiver {
     this.smallId = id >= 0n && id < 0x10000000n ? Number(id) : -1;
   }
 
-  /** Bytes that `writeId` takes. */
+  /** The number of bytes that `writeId` appends. */
   get idSize(): number {
     if (this.smallId === 0) return 0;
     if (this.smallId > 0) return 1 + varintSize(this.smallId);
     return 1 + (this.id < 0n ? 10 : varintSize(Number(this.id)));
   }
 
-  /** Appends WatchResponse.watch_id; nothing for id 0. */
+  /** Appends WatchResponse.watch_id, which is omitted for ID 0. */
   writeId(out: WireWriter): void {
     if (this.smallId === 0) return;
     out.byte(0x10);
@@ -43,7 +44,7 @@ export class ResponseQueue {
   private readonly receivers = new Ring<Receiver>(8);
   private readonly responses = new Ring<Response>(8);
   private last: Response | undefined = undefined;
-  /** Bytes held, a run of equal responses counting once. */
+  /** The size of the queued responses. Consecutive entries with the same response count once. */
   bytes = 0;
 
   get length(): number {

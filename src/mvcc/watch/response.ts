@@ -1,20 +1,20 @@
-// What is queued for a client: an etcdserverpb.WatchResponse without the two fields that differ between receivers of the
-// same content, the header (cut when it is sent, but for its revision) and the watch id. A response about events points
-// to shared events, which are encoded once if several receivers share the response; a control response (created, canceled,
-// progress) carries its few encoded fields.
+// A queued etcdserverpb.WatchResponse that several watchers can share. It leaves out the watch ID and the
+// header (except for its revision), which are added when it is sent. An event response references shared
+// events, which are encoded only once if it has several receivers. A control response (created, canceled or
+// progress) carries its few fields already encoded.
 
 import { BytePages, EMPTY_BYTES, WireWriter } from "#base";
 import type { SharedEvent } from "./events.js";
 
 const NO_EVENTS: readonly SharedEvent[] = Object.freeze([]);
 
-/** What a queued response costs besides its bytes. */
+/** The memory overhead that is charged for each queued response, in addition to its encoded size. */
 const OVERHEAD_BYTES = 64;
 
 export class Response {
   /** Encoded size of control fields and events. */
   readonly size: number;
-  /** How many times it was queued. */
+  /** The number of times that this response has been queued. */
   receivers = 0;
   private encodedEvents: Uint8Array | undefined = undefined;
 
@@ -31,13 +31,13 @@ export class Response {
     this.size = size;
   }
 
-  /** The events as all receivers get them. The bytes never change. */
+  /** The encoded events, which are the same for all receivers. The buffer is never modified. */
   get body(): Uint8Array {
     if (this.encodedEvents === undefined) this.encodedEvents = encode(this.events, this.withPrev);
     return this.encodedEvents;
   }
 
-  /** Bytes that the response counts against the bound of a queue. */
+  /** The bytes that this response counts toward a queue's size limit. */
   get cost(): number {
     return this.size + OVERHEAD_BYTES;
   }
@@ -65,17 +65,20 @@ const writer = new WireWriter(64);
 const CREATED = new Uint8Array([0x18, 1]);
 let lastCreated = new Response(0, CREATED, NO_EVENTS, false);
 
-/** Watchers that are created at the same revision share the answer: a client may create thousands of them at once. */
+/**
+ * Returns a "created" response. It is shared by watchers created at the same revision, because a client may
+ * create thousands at once.
+ */
 export function createdResponse(revision: number): Response {
   if (lastCreated.revision !== revision) lastCreated = new Response(revision, CREATED, NO_EVENTS, false);
   return lastCreated;
 }
 
 /**
- * Ends a watcher.
- * @param compactRevision what made the watch impossible, or 0
- * @param reason for the client to read, or ""
- * @param isCreate the answer to a create that is refused: created and canceled at once
+ * Builds the response that cancels a watcher.
+ * @param compactRevision the compaction revision, if a compaction caused the cancellation; otherwise 0
+ * @param reason the cancel_reason for the client, or ""
+ * @param isCreate true when rejecting a create request, whose response has both `created` and `canceled` set
  */
 export function canceledResponse(
   revision: number,
@@ -94,7 +97,10 @@ export function canceledResponse(
   return new Response(revision, writer.finish(), NO_EVENTS, false);
 }
 
-/** Nothing but a header: every event up to its revision has been sent. */
+/**
+ * Builds a progress notification: a response with only a header, meaning that all events up to its revision
+ * have been sent.
+ */
 export function progressResponse(revision: number): Response {
   return new Response(revision, EMPTY_BYTES, NO_EVENTS, false);
 }

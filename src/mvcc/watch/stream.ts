@@ -1,7 +1,7 @@
-// One gRPC Watch stream: its watchers, their ids, and the queue of what its client has not taken yet. The server pulls:
-// it calls `next` while its transport accepts more and stops when the transport is full, so a client that does not read
-// fills its own queue and nothing else. When the queue is full its watchers lag (see catch-up.ts); the queue itself
-// stays in order, because what comes from history later is newer than everything queued before.
+// One gRPC Watch stream, with its watchers and its queue of unsent responses. Output is pulled: the server
+// calls `next` until its transport is full, so a client that does not read fills only its own queue. When
+// that queue is full, the stream's watchers start to lag (see catch-up.ts). The queue stays in revision
+// order, because everything that is later read from history is newer than what is already queued.
 
 import { EMPTY_BYTES, type WireWriter } from "#base";
 import { ErrCompacted } from "#proto";
@@ -10,22 +10,29 @@ import { NO_WATCH, Receiver, type WatchId } from "./queue.js";
 import { canceledResponse, createdResponse, progressResponse, type Response } from "./response.js";
 import { BaseStream, intervalOf, Watcher, type WatchSpec } from "./watcher.js";
 
-/** Reasons that etcd gives in cancel_reason; they are not errors of the call. */
+/** etcd's messages for cancel_reason. They reject one watcher and do not fail the RPC. */
 const REASON_EMPTY_RANGE = "mvcc: watcher range is empty";
 const REASON_DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
 const WHOLE_STREAM = new Receiver(NO_WATCH, false);
 
 export class WatchStream extends BaseStream {
-  /** The end of the message that `next` has begun. It is shared with other streams: the bytes never change. */
+  /**
+   * The remainder of the message that `next` started to write. It may be shared with other streams and is
+   * never modified.
+   */
   body: Uint8Array = EMPTY_BYTES;
   private nextId: WatchId = 0n;
-  /** Whether the client has chosen ids itself, which the stream's own choice has to avoid. */
+  /**
+   * True once the client has chosen an ID itself. From then on, automatic IDs must be checked for collisions.
+   */
   private hasForeignIds = false;
-  /** Events of the oldest response that went out in earlier fragments. */
+  /** The number of events of the oldest response that have already been sent in earlier fragments. */
   private fragmentStart = 0;
 
-  /** @param onReady called when the stream, which had no output, gets some; it must not be pulled within the call */
+  /**
+   * @param onReady called when a stream that had no output gets some. It must not call `next` synchronously.
+   */
   constructor(
     private readonly hub: WatchHub,
     onReady: () => void,
@@ -35,8 +42,11 @@ export class WatchStream extends BaseStream {
     hub.streams.add(this);
   }
 
-  /** Adds a watcher and queues the answer, which always says created. A refusal is an answer too, with id -1.
-   *  @returns the watcher, or undefined when it was refused or is canceled already */
+  /**
+   * Adds a watcher and queues the "created" response. A rejected request also gets such a response, with
+   * `canceled` set and ID -1.
+   * @returns the watcher, or undefined if it was rejected or has already been canceled
+   */
   create(spec: WatchSpec): Watcher | undefined {
     if (this.closed) return undefined;
     this.hub.flush();
@@ -53,13 +63,16 @@ export class WatchStream extends BaseStream {
     return watcher.group === undefined ? undefined : watcher;
   }
 
-  /** Queues the answer to a create that may not be: created and canceled, id -1, with a reason in words. */
+  /** Rejects a create request by queueing a response with `created`, `canceled`, ID -1 and the reason. */
   refuse(reason: string): undefined {
     this.push(WHOLE_STREAM, canceledResponse(this.hub.history.currentRevision, 0, reason, true));
     return undefined;
   }
 
-  /** Ends a watcher that its client cancels. @returns false, and no answer, for an id that is not in use */
+  /**
+   * Cancels a watcher at its client's request. If the ID is not in use, it returns false and sends no
+   * response.
+   */
   cancel(id: WatchId): boolean {
     this.hub.flush();
     const watcher = this.watchers.get(id);
@@ -69,14 +82,19 @@ export class WatchStream extends BaseStream {
     return true;
   }
 
-  /** Ends a watcher whose client may not see its keys any more. What this turn of the event loop had for it is dropped. */
+  /**
+   * Cancels a watcher whose client has lost permission to read its keys. Events that were gathered for it in
+   * this event-loop iteration are dropped.
+   */
   revoke(watcher: Watcher, reason: string): void {
     this.hub.removeWatcher(watcher);
     this.end(watcher, canceledResponse(this.hub.history.currentRevision, 0, reason));
   }
 
-  /** Queues a progress notice for the whole stream if every watcher is synced and none waits for a future revision.
-   *  Otherwise nothing happens, as etcd has it; the client asks again. @returns whether it was queued */
+  /**
+   * Queues a progress notification for the whole stream, and returns true, if every watcher is synced and
+   * none starts at a future revision. Otherwise it does nothing, as in etcd, and the client has to ask again.
+   */
   requestProgress(): boolean {
     this.hub.flush();
     const revision = this.hub.revision;
@@ -86,8 +104,11 @@ export class WatchStream extends BaseStream {
     return true;
   }
 
-  /** Takes the next encoded WatchResponse: appends its beginning to `out` and leaves the rest in `body`.
-   *  @returns false, writing nothing, when there is none; the hub announces the stream again when there is */
+  /**
+   * Dequeues the next WatchResponse. Its first part is appended to `out`, and the remainder is left in
+   * `body`.
+   * @returns false if the queue is empty. `onReady` is then called when there is output again.
+   */
   next(out: WireWriter): boolean {
     const response = this.queue.first;
     const receiver = this.queue.firstReceiver;
@@ -105,7 +126,7 @@ export class WatchStream extends BaseStream {
     return true;
   }
 
-  /** Ends all watchers and forgets what is queued. Nothing can be pulled afterwards. */
+  /** Removes all watchers and discards the queue. The stream produces no more output. */
   close(): void {
     if (this.closed) return;
     for (const watcher of this.watchers.values()) this.hub.removeWatcher(watcher);
@@ -135,7 +156,10 @@ export class WatchStream extends BaseStream {
     return events.length;
   }
 
-  /** Cuts a response that is too large for one message at event boundaries; all parts but the last say fragment. */
+  /**
+   * Writes the next fragment of a response, splitting it between events if it is too large. Every part except
+   * the last has `fragment` set.
+   */
   private nextFragment(receiver: Receiver, response: Response, out: WireWriter): number {
     const { events, withPrev } = response;
     const start = this.fragmentStart;

@@ -1,5 +1,5 @@
-// For the tests of this module: the simplest possible store (a list of records and a map), and a reader of encoded WatchResponses that
-// shares no code with their writer.
+// Test helpers for the watch hub: a minimal model store (a list of records and a map), and a WatchResponse
+// decoder that shares no code with the encoder under test.
 
 import { hexOf, printable, utf8, WireReader, WireWriter } from "#base";
 import { EventType } from "#proto";
@@ -9,7 +9,7 @@ import type { WatchStream } from "./stream.js";
 
 export interface Change {
   readonly key: string;
-  /** undefined deletes. */
+  /** The new value, or undefined to delete the key. */
   readonly value: string | undefined;
 }
 
@@ -36,7 +36,7 @@ export class ModelStore implements History {
   readonly log: ModelRecord[] = [];
   private readonly state = new Map<string, ModelKv>();
 
-  /** Applies changes as one revision. Deleting what is not there changes nothing. */
+  /** Applies changes as one revision. Deleting a key that does not exist has no effect. */
   apply(changes: readonly Change[]): EventBatch | undefined {
     const main = this.currentRevision + 1;
     const events: StoreEvent[] = [];
@@ -63,7 +63,7 @@ export class ModelStore implements History {
   }
 
   readEventsFrom(revision: number, visit: RecordVisitor): void {
-    const buffer = Buffer.alloc(1 << 16); // reused for every record, as a real backend may
+    const buffer = Buffer.alloc(1 << 16); // Reused for every record, as a real backend may do.
     for (const record of this.log) {
       if (record.main < revision) continue;
       if (record.main < this.compactedRevision) throw new Error(`read of compacted revision ${record.main}`);
@@ -168,7 +168,7 @@ function decodeEvent(bytes: Uint8Array): DecodedEvent {
   return { isDelete, kv, prev };
 }
 
-/** The next WatchResponse of a stream, decoded. */
+/** Pulls the next WatchResponse from a stream and decodes it. */
 export function pullResponse(stream: WatchStream): DecodedResponse | undefined {
   const out = new WireWriter();
   if (!stream.next(out)) return undefined;
@@ -213,7 +213,7 @@ function kvText(kv: DecodedKv): string {
   return `${kv.key}=${kv.value}@${kv.create}/${kv.mod}v${kv.version}`;
 }
 
-/** One line: revision, id, flags, events. */
+/** Formats a response as one line: the revision, the ID, the flags and the events. */
 export function responseText(response: DecodedResponse): string {
   let text = `rev=${response.revision} id=${response.watchId}`;
   if (response.created) text += " created";

@@ -1,6 +1,7 @@
-// Who watches this key? Watchers of single keys are found by their key, watchers of ranges in an interval tree; watchers of the same key or
-// range form one group. The work of a lookup depends on the watchers found, not on those that exist. Adding and removing a watcher is O(1) in
-// its group, because a watcher knows its place.
+// Finds the watchers of a key. Single-key watchers are in a hash map and range watchers in an interval tree.
+// Watchers of the same key or range form one group. The cost of a lookup depends mainly on the groups that
+// match, not on the total number of watchers. A watcher knows its slot in its group, so adding or removing it
+// there is O(1).
 
 import { latin1Text, panic, type Random } from "#base";
 import { IntervalTree } from "./interval-tree.js";
@@ -9,7 +10,7 @@ import { type Watcher, WatcherGroup } from "./watcher.js";
 export class WatcherIndex {
   private readonly keys = new Map<string, WatcherGroup>();
   private readonly ranges: IntervalTree;
-  /** Watchers in the index. */
+  /** The number of watchers in the index. */
   size = 0;
 
   constructor(random: Random) {

@@ -1,8 +1,11 @@
-// One watcher, with the group and the stream that it belongs to: what a client asked for, and how far it has come. `cursor` is the whole state of progress: every
-// matching event below it has been queued for the client (or was never wanted), none at or above it has. A watcher is
-// either synced, then new events reach it as they are applied, or lagging, then history is read for it from `cursor`.
-// While it is synced the true cursor follows the hub's revision, and the field is a lower bound that keeps a watcher of a
-// future revision from receiving what comes before.
+// The data structures of the watch hub: a `Watcher`, the `WatcherGroup` of watchers with the same key range,
+// and the `BaseStream` to which a watcher belongs.
+//
+// A watcher's `cursor` records its progress: every matching event below it has been queued for the client or
+// was never requested. A synced watcher receives new events as they are applied. A lagging watcher reads
+// history starting at its cursor, and has received nothing at or above it. While a watcher is synced, its
+// real position is the hub's revision and the field is not updated. It then serves only as a lower bound, so
+// that a watcher with a future start revision receives no earlier events.
 
 import { compareBytes, copyBytes, EMPTY_BYTES, panic, printable } from "#base";
 import type { SharedEvent } from "./events.js";
@@ -10,23 +13,23 @@ import { QUEUE_BYTES_MAX } from "./limits.js";
 import { Receiver, ResponseQueue, type WatchId } from "./queue.js";
 import { progressResponse, type Response } from "./response.js";
 
-/** What a client asks for (etcdserverpb.WatchCreateRequest). The bytes are copied by the hub where it keeps them. */
+/** The fields of an etcdserverpb.WatchCreateRequest. The hub copies the buffers that it retains. */
 export interface WatchSpec {
   readonly key: Uint8Array;
-  /** Empty: the key alone. A single zero byte: all keys from `key` on. */
+  /** Empty to watch only `key`, or a single zero byte to watch all keys from `key` on. */
   readonly rangeEnd: Uint8Array;
-  /** 0: after the current revision. */
+  /** 0 means the revision after the current one. */
   readonly startRevision: number;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
   readonly progressNotify: boolean;
   readonly fragment: boolean;
-  /** 0: the stream chooses. */
+  /** 0 lets the stream assign an ID. */
   readonly watchId: WatchId;
 }
 
-/** The range end that means all keys from the first one on. */
+/** The range end that means "all keys from `key` on". */
 const FROM_KEY = new Uint8Array([0]);
 
 /** The keys watched: one key (`single`), [key, end), or everything from `key` on (`end` undefined). */
@@ -37,7 +40,7 @@ export class KeyInterval {
     readonly single: boolean,
   ) {}
 
-  /** As in a request. */
+  /** The end in the format of a request's range_end. */
   get rangeEnd(): Uint8Array {
     if (this.single) return EMPTY_BYTES;
     return this.end ?? FROM_KEY;
@@ -48,10 +51,10 @@ export class KeyInterval {
   }
 }
 
-/** A watch without a key begins at the first one that there can be. */
+/** The smallest possible key, which replaces an empty key in a watch request. */
 export const SMALLEST_KEY = new Uint8Array([0]);
 
-/** The interval that a request's key and range_end mean; it owns its bytes. */
+/** Converts a request's key and range_end to an interval, copying the buffers. */
 export function intervalOf(key: Uint8Array, rangeEnd: Uint8Array): KeyInterval {
   const begin = key.length === 0 ? SMALLEST_KEY : copyBytes(key);
   if (rangeEnd.length === 0) return new KeyInterval(begin, undefined, true);
@@ -63,28 +66,28 @@ export function intervalOf(key: Uint8Array, rangeEnd: Uint8Array): KeyInterval {
 export const VARIANTS = 8;
 
 export class Watcher extends Receiver {
-  /** As the client gave it; 0 if it named none. */
+  /** The start revision from the request, or 0 if it had none. */
   readonly startRevision: number;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
   readonly progressNotify: boolean;
-  /** Watchers of the same variant, below VARIANTS, get the same bytes for the same events. */
+  /** A number below VARIANTS. Watchers with the same variant get identical bytes for the same events. */
   readonly variant: number;
   synced = false;
-  /** No event was sent since the last progress tick. */
+  /** True if no event has been sent since the last progress tick. */
   idle = true;
-  /** Where the index keeps this watcher: its group and the place in it. */
+  /** The watcher's group in the index. `slot` is its position in that group. */
   group: WatcherGroup | undefined = undefined;
   slot = -1;
-  /** Events gathered for the response in the making. */
+  /** The events gathered for the response that catch-up is building. */
   pending: SharedEvent[] | undefined = undefined;
 
   constructor(
     readonly stream: BaseStream,
     id: WatchId,
     readonly interval: KeyInterval,
-    /** Events below this revision are not (or no longer) for this watcher. */
+    /** Events below this revision have already been queued, or precede the watcher's start. */
     public cursor: number,
     spec: WatchSpec,
   ) {
@@ -121,13 +124,15 @@ export class Watcher extends Receiver {
   }
 }
 
-/** All watchers of one key or of one range, in one dense array: the loop over it is the whole fan-out of what happened to their keys.
- *  A watcher knows its place in it, so it leaves in O(1). The order means nothing. */
+/**
+ * All watchers of one key or range. They are in a dense, unordered array, so fanning out an event is a single
+ * loop. Each watcher knows its slot, so removal is O(1).
+ */
 export class WatcherGroup {
   readonly watchers: Watcher[] = [];
-  /** How many of them want previous values. */
+  /** The number of these watchers that requested previous values. */
   prevWatchers = 0;
-  /** Events for this group that its watchers do not have yet, in order; see fan-out.ts. */
+  /** The events that have not yet been queued for the watchers, in order. See fan-out.ts. */
   private gathered: SharedEvent[] | undefined = undefined;
 
   constructor(
@@ -154,7 +159,7 @@ export class WatcherGroup {
     if (watcher.prevKv) this.prevWatchers--;
   }
 
-  /** @returns whether it is the first since `takeGathered` */
+  /** Adds an event, and returns true if it is the first one since `takeGathered`. */
   gather(event: SharedEvent): boolean {
     if (this.gathered !== undefined) {
       this.gathered.push(event);
@@ -172,20 +177,20 @@ export class WatcherGroup {
   }
 }
 
-/** What the hub needs of a stream (stream.ts): its watchers, and the queue of what its client has not taken yet. */
+/** The part of a stream (stream.ts) that the hub uses: its watchers and its queue of unsent responses. */
 export class BaseStream {
   readonly watchers = new Map<WatchId, Watcher>();
   /** Watchers whose cursor is behind the hub's revision. */
   readonly lagging = new Set<Watcher>();
-  /** Whether catch-up may queue for this stream; kept by catch-up.ts. */
+  /** True while catch-up may queue responses on this stream. Maintained by catch-up.ts. */
   catchingUp = false;
   closed = false;
-  /** Those that asked for progress notices; the one whose last notice is oldest comes first. */
+  /** The watchers that requested progress notifications, least recently notified first. */
   readonly progressWatchers = new Set<Watcher>();
   nextProgressMs: number;
-  /** Events queued and not yet pulled. */
+  /** The number of events that are queued but not yet sent. */
   pendingEvents = 0;
-  /** `onReady` was called for output that has not been pulled to its end. */
+  /** True if `onReady` has been called and the queue has not been drained since. */
   protected announced = false;
   protected readonly queue = new ResponseQueue();
 
@@ -198,7 +203,7 @@ export class BaseStream {
     this.nextProgressMs = nowMs + progressPeriodMs;
   }
 
-  /** Whether events may be queued. Control responses always may. */
+  /** True if events may be queued. Control responses may always be queued. */
   get hasRoom(): boolean {
     const { queue, queueResponsesMax } = this;
     return queue.length === 0 || (queue.length < queueResponsesMax && queue.bytes < QUEUE_BYTES_MAX);
@@ -210,7 +215,10 @@ export class BaseStream {
     return queue.length * 2 <= queueResponsesMax && queue.bytes * 2 <= QUEUE_BYTES_MAX;
   }
 
-  /** Responses waiting. A server stops reading requests from a client who lets them pile up beyond the bound. */
+  /**
+   * The number of queued responses. The server stops reading requests from a client that lets too many pile
+   * up.
+   */
   get queued(): number {
     return this.queue.length;
   }
@@ -227,19 +235,22 @@ export class BaseStream {
     if (!this.announced) this.announce();
   }
 
-  /** Forgets a watcher that no index has any more, and queues its last response. */
+  /** Removes a watcher, which must already be out of every index, and queues its final response. */
   end(watcher: Watcher, last: Response): void {
     this.watchers.delete(watcher.id);
     this.progressWatchers.delete(watcher);
     this.push(watcher, last);
   }
 
-  /** Queues a progress notice for every idle synced watcher that asked for them, as far as there is room. A watcher that gets one
-   *  goes to the end of the line, so that a stream with more watchers than room serves them in turn. */
+  /**
+   * Queues a progress notification for each idle, synced watcher that requested them, while the queue has
+   * space. A notified watcher moves to the back of the line, so that none is starved when there are more
+   * watchers than space.
+   */
   tickProgress(revision: number): void {
     let left = this.progressWatchers.size;
     for (const watcher of this.progressWatchers) {
-      // Behind the last one come those that were served in this tick.
+      // The watchers from here on were moved to the back during this tick.
       if (left-- === 0) break;
       if (watcher.idle && watcher.synced && watcher.startRevision <= revision && this.hasRoom) {
         this.push(watcher, progressResponse(revision));
