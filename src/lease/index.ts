@@ -2,7 +2,6 @@
 
 export type { LeaseCheckpoint } from "./checkpoints.js";
 export { FOREVER, type Lease } from "./lease.js";
-export { LeaseIds } from "./lease-id.js";
 export {
   type LeaseBackend,
   Lessor,

@@ -2,7 +2,7 @@
 
 import { printable, utf8 } from "#base";
 import { type CommandTable, MemoryBuckets, runCommand, testScenarios } from "#testing";
-import { LeaseIds, Lessor, ttlSecondsMin } from "./index.js";
+import { Lessor, ttlSecondsMin } from "./index.js";
 
 class Session {
   private readonly backend = new MemoryBuckets();
@@ -31,11 +31,6 @@ class Session {
     records: () => this.backend.dump(),
     "drain-rate": ([seconds]) => this.drainRate(Number(seconds)),
     "min-ttl": (args) => args.map((times) => `${times}ms: ${this.leastTtl(times)}s`).join("\n"),
-    id: ([member, wall, count]) => {
-      const ids = new LeaseIds(BigInt(member), Number(wall));
-      for (let n = 1; n < Number(count); n++) ids.next();
-      return ids.next().toString(16);
-    },
   };
 
   run(line: string): string {

@@ -1,15 +1,18 @@
-// InternalRaftRequest, the payload of a normal log entry: a header that names the request, and one operation. The
-// operation's bytes are the client's own, copied once and never re-encoded. Hot: one wrap and one parse per write
-// (bench: put rows of `npm run bench`).
+// InternalRaftRequest, the payload of a normal log entry: a header that identifies the request, and one
+// operation. The operation's bytes are the client's own, copied once and never re-encoded. Hot: one wrap and
+// one parse per write (bench: put rows of `npm run bench`).
 //
-//   field 100  header { 1 ID uint64, 2 username string, 3 auth_revision uint64 }
+//   field 100  header { 1 ID uint64, 2 username string, 3 auth_revision uint64, 2047 proposer fixed64 }
 //   field N    the operation: 3 range, 4 put, 5 delete_range, 6 txn, 7 compaction, 8 lease_grant, …
 //
-// The id is 64 bits: 15 bits that tell the proposing member and start apart, and a 48-bit counter. Keeping the two
-// apart lets the counter be a plain number. Username and auth revision are there while authentication is on.
+// The id is a 16-bit prefix and a 48-bit counter, which are kept apart so that both are plain numbers.
+// Username and auth revision are present while authentication is enabled. The proposer identifies the member
+// and the run that proposed the entry. It is our addition, which etcd skips as an unknown field;
+// replica/request-ids.ts gives the reason.
 
 import {
   BytePages,
+  EMPTY_BYTES,
   isAlone,
   takeRoom,
   utf8Text,
@@ -25,6 +28,8 @@ export const NO_OPERATION = 0;
 export const V2_REQUEST = -1;
 
 const HEADER_FIELD = 100;
+/** Field 2047 is the last one with a tag of two bytes, far from the numbers that etcd may assign next. */
+const PROPOSER_TAG = 2047 * 8 + 1;
 const TWO_32 = 0x100000000;
 
 /** Entries are kept for about as long as their neighbours: until the log is cut behind a snapshot. */
@@ -45,11 +50,32 @@ export function encodeCaller(username: string, authRevision: number): Uint8Array
   return out.finish();
 }
 
+/** One run of one member, as its entries name it. */
+export class EntryProposer {
+  /** The encoded header field, as `wrapRequest` takes it. */
+  readonly field: Uint8Array;
+  private readonly low: number;
+  private readonly high: number;
+
+  constructor(id: bigint) {
+    this.field = new Uint8Array(varintSize(PROPOSER_TAG) + 8);
+    const at = writeVarint(this.field, 0, PROPOSER_TAG);
+    new DataView(this.field.buffer).setBigUint64(at, id, true);
+    this.low = int32At(this.field, at);
+    this.high = int32At(this.field, at + 4);
+  }
+
+  hasProposed(request: ParsedRequest): boolean {
+    return request.proposerLow === this.low && request.proposerHigh === this.high;
+  }
+}
+
 /**
  * The entry payload for one operation.
  * @param caller as `encodeCaller` makes it; empty while authentication is off
  * @param field the number of the operation (operations.ts)
  * @param body the operation's encoded message, `buf[start, end)`; copied, or kept with the memory in front of it (room-ahead.ts)
+ * @param proposer `EntryProposer.field` of the member that proposes the entry
  */
 export function wrapRequest(
   prefix: number,
@@ -59,11 +85,12 @@ export function wrapRequest(
   buf: Uint8Array,
   start: number,
   end: number,
+  proposer: Uint8Array = EMPTY_BYTES,
 ): Uint8Array {
   const length = end - start;
   const tag = field * 8 + 2;
-  const headerLength = 10 + caller.length;
-  const size = HEADER_BYTES + varintSize(headerLength) - 1 + caller.length;
+  const headerLength = 10 + caller.length + proposer.length;
+  const size = HEADER_BYTES + varintSize(headerLength) - 1 + caller.length + proposer.length;
   const head = size + varintSize(tag) + varintSize(length);
   const isWhole = start === 0 && end === buf.length;
   const taken = isWhole && isAlone(buf) ? takeRoom(buf, head) : undefined;
@@ -87,6 +114,7 @@ export function wrapRequest(
     out.set(caller, at);
     at += caller.length;
   }
+  for (let i = 0; i < proposer.length; i++) out[at++] = proposer[i];
   at = writeVarint(out, at, tag);
   at = writeVarint(out, at, length);
   if (taken !== undefined) return taken;
@@ -98,6 +126,9 @@ export function wrapRequest(
 export class ParsedRequest {
   prefix = 0;
   counter = 0;
+  /** The halves of the proposer, as int32. Both are 0 if the entry does not name its proposer. */
+  proposerLow = 0;
+  proposerHigh = 0;
   /** The user who asked for it; empty when authentication was off. */
   username = "";
   /** The auth revision at which the user's permissions were checked. */
@@ -115,6 +146,8 @@ const reader = new WireReader();
 export function parseRequest(data: Uint8Array, into: ParsedRequest): void {
   into.prefix = 0;
   into.counter = 0;
+  into.proposerLow = 0;
+  into.proposerHigh = 0;
   into.username = "";
   into.authRevision = 0;
   into.field = NO_OPERATION;
@@ -151,8 +184,17 @@ function readHeader(data: Uint8Array, start: number, end: number, into: ParsedRe
       r.varint64();
       into.prefix = r.high >>> 16;
       into.counter = (r.high & 0xffff) * TWO_32 + (r.low >>> 0);
+    } else if (tag === PROPOSER_TAG) {
+      r.skip(tag);
+      into.proposerLow = int32At(data, r.pos - 8);
+      into.proposerHigh = int32At(data, r.pos - 4);
     } else if (tag === 0x12) into.username = utf8Text(r.bytes());
     else if (tag === 0x18) into.authRevision = r.uint64();
     else r.skip(tag);
   }
+}
+
+/** Reads four bytes in little-endian order. */
+function int32At(data: Uint8Array, at: number): number {
+  return data[at] | (data[at + 1] << 8) | (data[at + 2] << 16) | (data[at + 3] << 24);
 }

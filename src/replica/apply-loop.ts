@@ -81,7 +81,7 @@ export class ApplyLoop {
     }
     const { request, outcome } = this;
     parseRequest(entry.data, request);
-    const waiter = this.log.proposals.take(request.prefix, request.counter);
+    const waiter = this.log.proposals.take(request);
     outcome.reset(waiter !== undefined || this.environment.audit?.wantsBodies === true, this.appliedAt);
     try {
       this.state.apply(request, entry, this.appliedAt, outcome);

@@ -1,6 +1,6 @@
-// What this member proposed and has no result for yet: admission, the id that an entry carries, the entries that wait for a leader, and
-// the requests that wait for their entry. The id's prefix says which member proposed an entry, and in which run; its counter finds the
-// waiter. Hot: one proposal and one take per write (bench: put rows of `npm run bench`).
+// The proposals of this member that have no result yet: their admission, the entries that wait for a leader,
+// and the requests that wait for their entry. An entry is ours if it names this run as its proposer
+// (request-ids.ts). Hot: one proposal and one take per write (bench: put rows of `npm run bench`).
 
 import { type Environment, requestTimeoutMs } from "#config";
 import {
@@ -16,6 +16,7 @@ import {
   type LogOperation,
   type MemberId,
   NO_MEMBER,
+  type ParsedRequest,
   type RpcError,
   wrapRequest,
 } from "#proto";
@@ -27,11 +28,10 @@ import {
   PROPOSED_BYTES_MAX,
   SYNC_BESIDE_ENTRIES,
 } from "./limits.js";
+import { RequestIds } from "./request-ids.js";
 import type { ReplicaStatistics } from "./statistics.js";
 import { TimeoutCause } from "./timeout-cause.js";
 import { type Waiter, Waiters } from "./waiters.js";
-
-const COUNTER_LIMIT = 2 ** 48;
 
 export class Proposals {
   /** The time of the last tick: deadlines need it only roughly. */
@@ -47,24 +47,21 @@ export class Proposals {
   private readonly timeoutCause: TimeoutCause;
   /** Milliseconds that a request waits for its result. */
   private readonly patienceMs: number;
-  /** Of the ids. 15 bits, not zero, so that every id takes nine bytes on the wire. */
-  private readonly prefix: number;
-  /** The last one given out. Those of earlier runs are below it. */
-  private counter: number;
+  readonly ids: RequestIds;
   private stopped = false;
 
   constructor(
     private readonly node: RawNode,
     private readonly statistics: ReplicaStatistics,
-    private readonly environment: Pick<Environment, "clock" | "config">,
+    private readonly environment: Pick<Environment, "clock" | "config" | "random">,
   ) {
-    const { clock, config } = environment;
+    const { clock, config, random } = environment;
     this.now = clock.now();
     this.patienceMs = requestTimeoutMs(config);
     this.waiters = new Waiters(this.patienceMs);
     this.timeoutCause = new TimeoutCause(config.electionTimeoutMs);
-    this.prefix = Number(node.basicStatus().id & 0x7fffn) | 0x4000;
-    this.counter = (clock.wallTime() * 256) % COUNTER_LIMIT;
+    this.ids = new RequestIds(node.basicStatus().id, random, clock.wallTime());
+    this.onMembersChanged();
   }
 
   /** Proposals that have no result yet. */
@@ -82,13 +79,18 @@ export class Proposals {
   ): RpcError | undefined {
     const refusal = this.refusal(body.length);
     if (refusal !== undefined) return refusal;
-    const counter = ++this.counter;
-    waiter.data = wrapRequest(this.prefix, counter, caller, operation.field, body, 0, body.length);
-    if (waiter.data.length > this.environment.config.maxRequestBytes) return ErrRequestTooLarge;
+    const { ids } = this;
+    const proposer = ids.proposer.field;
+    const sequence = ids.nextSequence();
+    const counter = ids.counterOf(sequence);
+    waiter.data = wrapRequest(ids.prefix, counter, caller, operation.field, body, 0, body.length, proposer);
+    // The proposer does not count, so that the largest request that etcd accepts is accepted here too.
+    if (waiter.data.length - proposer.length > this.environment.config.maxRequestBytes)
+      return ErrRequestTooLarge;
     // What a leader decided alone (a lease has expired) must not be forwarded to a later one, which may know better.
     waiter.boundTo = onlyAsLeader ? this.node.term : 0;
     this.hasBound ||= onlyAsLeader;
-    this.waiters.add(counter, waiter, this.now);
+    this.waiters.add(sequence, waiter, this.now);
     this.queued.push(waiter);
     this.queuedBytes += waiter.data.length;
     return undefined;
@@ -103,11 +105,10 @@ export class Proposals {
   ): RpcError | undefined {
     const refusal = this.refusal(context.length);
     if (refusal !== undefined) return refusal;
-    const counter = ++this.counter;
-    const id = (BigInt(this.prefix) << 48n) | BigInt(counter);
+    const sequence = this.ids.nextSequence();
     waiter.givenIn = this.node.term;
-    this.waiters.add(counter, waiter, this.now);
-    const change = new ConfChange(id, type, nodeId, context);
+    this.waiters.add(sequence, waiter, this.now);
+    const change = new ConfChange(this.ids.standaloneId(sequence), type, nodeId, context);
     if (this.node.proposeConfChange(change) !== StepResult.Ok) this.drop(waiter);
     return undefined;
   }
@@ -168,14 +169,21 @@ export class Proposals {
     this.waiters.take(counter)?.onFailed(error);
   }
 
-  /** Returns the waiter of the entry with this id; undefined if another member proposed it, or the waiter has expired. */
-  take(prefix: number, counter: number): Waiter | undefined {
-    return prefix === this.prefix ? this.waiters.take(counter) : undefined;
+  /** Returns the waiter of an entry; undefined if another member or run proposed it, or the waiter has expired. */
+  take(request: ParsedRequest): Waiter | undefined {
+    const { ids } = this;
+    return ids.proposer.hasProposed(request) ? this.waiters.take(ids.sequenceOf(request.counter)) : undefined;
   }
 
-  /** As `take`, for the id of a configuration change, which is one number. */
+  /** As `take`, for a configuration change that raft has just applied. */
   takeConfChange(id: bigint): Waiter | undefined {
-    return this.take(Number(id >> 48n), Number(id & 0xffffffffffffn));
+    this.onMembersChanged();
+    return this.waiters.take(this.ids.sequenceOfStandalone(id));
+  }
+
+  private onMembersChanged(): void {
+    const { voters, votersOutgoing, learners } = this.node.confState();
+    this.ids.avoid([...voters, ...votersOutgoing, ...learners]);
   }
 
   /**
@@ -201,6 +209,7 @@ export class Proposals {
 
   /** A database image has taken the place of entries up to one of this term. Nothing tells which requests had their effect there. */
   onImageInstalled(term: number): void {
+    this.onMembersChanged();
     for (const waiter of this.waiters.filter(({ givenIn }) => givenIn > 0)) waiter.mayBeInImage = true;
     this.onTermBegun(term);
   }

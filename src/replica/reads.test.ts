@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { SeededRandom } from "#base";
 import type { RpcError } from "#proto";
 import { ManualClock } from "#testing";
 import { LinearizableReads, ReadWaiter } from "./reads.js";
@@ -14,7 +15,7 @@ class Probe extends ReadWaiter {
 }
 
 function reads(): { reads: LinearizableReads; probe: (now: number) => Probe } {
-  const all = new LinearizableReads(new ManualClock(), 7000);
+  const all = new LinearizableReads(new ManualClock(), 7000, new SeededRandom(1));
   return {
     reads: all,
     probe: (now) => {
@@ -63,27 +64,18 @@ describe("LinearizableReads", () => {
     expect(late.outcome).toBe("ready");
   });
 
-  test("takes no answer to an earlier run of the member", () => {
-    const clock = new ManualClock();
-    const before = new LinearizableReads(clock, 7000);
-    const old: number[] = [];
-    for (let i = 0; i < 3; i++) {
-      before.add(new Probe(), i);
-      old.push(before.nextAttempt(i));
-      before.onConfirmed(old[i], 5, 5);
-    }
-    clock.advance(1);
-    const turnedBack = new ManualClock();
-    for (const present of [clock, turnedBack]) {
-      const after = new LinearizableReads(present, 7000);
-      const read = new Probe();
-      after.add(read, 0);
-      const attempt = after.nextAttempt(0);
-      for (const answer of old) if (answer !== attempt) after.onConfirmed(answer, 5, 5);
-      expect(read.outcome).toBe("waiting");
-      after.onConfirmed(attempt, 6, 6);
-      expect(read.outcome).toBe("ready");
-    }
+  test("takes no response that was meant for another run or member, even if their clocks agree", () => {
+    const [other, own] = [1, 2].map(
+      (seed) => new LinearizableReads(new ManualClock(), 7000, new SeededRandom(seed)),
+    );
+    const read = new Probe();
+    other.add(new Probe(), 0);
+    own.add(read, 0);
+    const attempt = own.nextAttempt(0);
+    own.onConfirmed(other.nextAttempt(0), 5, 5);
+    expect(read.outcome).toBe("waiting");
+    own.onConfirmed(attempt, 6, 6);
+    expect(read.outcome).toBe("ready");
   });
 
   test("asks the next leader what the last one has not answered", () => {

@@ -3,9 +3,10 @@
 // that come later share the next one. An unanswered question is asked again under another id. The answer to any of these
 // attempts counts, however late: between distant members each takes longer than the pause between two.
 
-import { type Clock, Ring } from "#base";
+import { type Clock, type Random, Ring } from "#base";
 import { ErrTimeout, type RpcError } from "#proto";
 import { READ_INDEX_RETRY_MS } from "./limits.js";
+import { randomBits } from "./request-ids.js";
 
 /** A request that reads the latest state. Exactly one of the methods is called, once. */
 export abstract class ReadWaiter {
@@ -30,8 +31,6 @@ export class ReadCallbacks extends ReadWaiter {
   }
 }
 
-const ATTEMPTS_PER_MS_MAX = 256;
-
 export class LinearizableReads {
   /** Waiting for the next attempt to begin. */
   private queued: ReadWaiter[] = [];
@@ -55,9 +54,12 @@ export class LinearizableReads {
   constructor(
     private readonly clock: Clock,
     private readonly patienceMs: number,
+    random: Random,
   ) {
-    // Answers to an earlier run of this member may still arrive, and tell of an older state. Its ids were lower.
-    this.attempt = clock.wallTime() * ATTEMPTS_PER_MS_MAX;
+    // The ids must differ from those of earlier runs, whose responses may still arrive with an older index. They
+    // must also differ from those of other members: a leader of etcd 3.5 tracks reads by id alone, and would
+    // count the heartbeat responses for one member's read as a confirmation of another's.
+    this.attempt = randomBits(random, 52);
   }
 
   /** Reads that wait, for raft's answer or for entries to be applied. */

@@ -89,7 +89,7 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     const storage = loadLog(origin, this.committer.appliedIndex, this.confState, state);
     const spilled = new SpilledLog(storage, origin.disk, origin.snapshotter.spillPath, logger);
     this.node = createNode(origin, spilled, this.committer.appliedIndex, environment);
-    this.reads = new LinearizableReads(clock, requestTimeoutMs(config));
+    this.reads = new LinearizableReads(clock, requestTimeoutMs(config), environment.random);
     this.proposals = new Proposals(this.node, statistics, environment);
     this.snapshots = new LogSnapshots(origin, state, spilled, this, environment);
     this.driver = new RaftDriver(this.node, storage, wal, this, environment);

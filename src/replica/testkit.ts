@@ -84,7 +84,7 @@ export class PlayedReplica implements DriverHost {
   readonly refusals: unknown[] = [];
 
   readonly committer = { appliedIndex: 0, keepsUp: true };
-  readonly reads = new LinearizableReads(this.clock, 7000);
+  readonly reads = new LinearizableReads(this.clock, 7000, new SeededRandom(1));
   readonly links = {
     send: (messages: readonly RaftMessage[]): void => void this.sent.push(...messages),
     reaches: () => true,
@@ -135,7 +135,7 @@ export class PlayedReplica implements DriverHost {
       }
       parseRequest(data, request);
       this.applied.push(utf8Text(data.subarray(request.start, request.end)));
-      this.proposals.take(request.prefix, request.counter)?.onApplied({ error: undefined } as never);
+      this.proposals.take(request)?.onApplied({ error: undefined } as never);
     }
   }
 

@@ -10,7 +10,7 @@ import type { EntryOutcome, RpcError } from "#proto";
 export abstract class Waiter {
   /** Milliseconds on the monotonic clock. */
   deadline = 0;
-  /** Names the entry among those of this member. */
+  /** Identifies the entry among those of this run: its sequence number from `RequestIds`. */
   counter = 0;
   /** The entry's payload: a leader may lose it with its leadership, and then it is proposed again to the next one. Empty for a change of the
    *  members, which its caller has to judge again before it is repeated. */

@@ -1,7 +1,7 @@
 // etcdserverpb.Lease. Grants and revocations go through the log; renewals and remaining times involve only the leader's lessor.
 
 import type { Clock } from "#base";
-import { LeaseIds, type Lessor, TTL_SECONDS_MAX } from "#lease";
+import { type Lessor, TTL_SECONDS_MAX } from "#lease";
 import { LEASE_GRANT_COST } from "#mvcc";
 import type { LeaseTimeToLive } from "#peer";
 import {
@@ -36,8 +36,6 @@ import type { Responder } from "./responder.js";
 
 export class LeaseService {
   private readonly streams = new Set<KeepAliveStream>();
-  /** Makes the ids that clients leave to the server. */
-  private readonly ids: LeaseIds;
   /** For the streams, and for other members. */
   readonly renewals: Renewals;
   /** Streams ended with an error. */
@@ -51,7 +49,6 @@ export class LeaseService {
     private readonly clock: Clock,
   ) {
     const { replica } = responder;
-    this.ids = new LeaseIds(replica.localId, clock.wallTime());
     this.renewals = new Renewals(leases, replica, duties.revokeLeases, clock);
   }
 
@@ -65,11 +62,13 @@ export class LeaseService {
     this.responder.propose(call, Operation.LeaseGrant, request);
   }
 
-  /** Ids of an earlier run come again if the clock was set back. */
+  /** As in etcd, a lease gets a request id. A client may have chosen that id for its own lease. */
   private newId(): LeaseId {
-    let id = this.ids.next();
-    while (this.leases.exists(id)) id = this.ids.next();
-    return id;
+    const { ids } = this.responder.replica.proposals;
+    for (;;) {
+      const id = ids.standaloneId(ids.nextSequence());
+      if (!this.leases.exists(id)) return id;
+    }
   }
 
   /** Any user may ask; whether the keys of the lease may be deleted is decided when the entry is applied. */
