@@ -1,7 +1,8 @@
 // Parses store requests from text and formats responses as text, for the scenario files and for the failure
 // output of property tests.
 //
-//   get <key> [<end>] [rev=N] [limit=N] [sort=[-]target] [keys] [count] [minmod= maxmod= mincreate= maxcreate=N]
+//   get <key> [<end>] [rev=N] [limit=N] [sort=[-]target] [keys] [count]
+//       [minmod= maxmod= mincreate= maxcreate=N]
 //   put <key> [<value>] [lease=N] [prev] [ignore_value] [ignore_lease]
 //   del <key> [<end>] [prev]
 //   txn                          followed by these lines, indented:
