@@ -1,6 +1,7 @@
-// What a request touches, as one list of key ranges to read or to write. The list is made of the request's own bytes, the
-// same that are executed afterwards, and it holds both branches of every transaction, however deep it is nested: what
-// would run does not matter, because the choice between branches already tells something about the keys compared.
+// Reduces a KV request to the list of key ranges that it reads or writes, which is the input to the
+// permission check. The list references the same bytes that are later executed. It covers both branches of
+// every transaction, at any nesting depth, whichever one would run, because even the choice of branch reveals
+// information about the compared keys.
 
 import { EMPTY_BYTES } from "#base";
 import { DeleteRangeRequest, type LeaseId, NO_LEASE, PutRequest, type RequestOp, TxnRequest } from "#proto";
@@ -8,23 +9,26 @@ import { DeleteRangeRequest, type LeaseId, NO_LEASE, PutRequest, type RequestOp,
 export class Access {
   constructor(
     readonly key: Uint8Array,
-    /** As in a request: empty for the single key, "\0" for everything from the key on. */
+    /** As in a request: empty for a single key, or "\0" for all keys from `key` on. */
     readonly rangeEnd: Uint8Array,
     readonly write: boolean,
   ) {}
 }
 
-/** The keys that are attached to a lease; none for an unknown one. */
+/** Returns the keys that are attached to a lease, or none if the lease does not exist. */
 export type KeysOfLease = (id: LeaseId) => readonly Uint8Array[];
 
-/** What a Range, Put, DeleteRange or Txn request touches. */
+/** Returns the accesses of a Range, Put, DeleteRange or Txn request. */
 export function accessesOf(request: RequestOp, keysOfLease: KeysOfLease): Access[] {
   const accesses: Access[] = [];
   addRequest(accesses, request, onceEach(keysOfLease));
   return accesses;
 }
 
-/** Lists the keys of each lease once: a transaction may put a hundred keys with a lease that has ten thousand. */
+/**
+ * Lists the keys of each lease only once. A transaction may put a hundred keys with a lease that already has
+ * ten thousand.
+ */
 function onceEach(keysOfLease: KeysOfLease): KeysOfLease {
   const listed = new Set<LeaseId>();
   return (id) => {
@@ -47,7 +51,10 @@ function addRequest(to: Access[], request: RequestOp, keysOfLease: KeysOfLease):
   if (!isDelete || request.prevKv) to.push(new Access(request.key, request.rangeEnd, false));
 }
 
-/** Revoking a lease deletes its keys, so it needs the right to write all of them, and so does attaching another key. */
+/**
+ * Revoking a lease deletes its keys, so it requires write permission on all of them. Attaching another key to
+ * the lease requires the same.
+ */
 function addPut(to: Access[], request: PutRequest, keysOfLease: KeysOfLease): void {
   to.push(new Access(request.key, EMPTY_BYTES, true));
   if (request.prevKv) to.push(new Access(request.key, EMPTY_BYTES, false));

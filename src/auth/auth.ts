@@ -1,9 +1,13 @@
-// Authentication and authorization: users, roles, permissions, and whether they are in force. All changes come through the
-// log and happen alike on every member, those that run Go included; a refusal is the result of its entry. The auth
-// revision counts the changes. A request names the revision at which its user was recognised, and is refused if that is
-// old, so no request is judged by rights that have changed on the way.
+// Authentication and role-based access control: the users, roles and permissions, and the checks against
+// them.
 //
-// Rights are merged from the user's roles at the first check after a change, and hold for exactly one auth revision.
+// All changes arrive through the Raft log and must have the same outcome, including any error, on every
+// member, even those that run the Go etcd. The auth revision is incremented by each change. A request carries
+// the auth revision at which its user was authenticated, and is rejected if that revision is stale. It is
+// therefore never authorized against permissions that changed while it was in flight.
+//
+// A user's effective permissions are merged from the roles on first use, and cached until the auth revision
+// changes.
 
 import { EMPTY_BYTES, equalBytes, panic, readUint64BE, Secret, uint64Bytes, utf8 } from "#base";
 import {
@@ -48,15 +52,15 @@ import type { KeptToken, Login, TokenProvider } from "./tokens.js";
 const KEY_ENABLED = utf8("authEnabled");
 const KEY_REVISION = utf8("authRevision");
 
-/** A password as an entry of the log holds it. */
+/** A password as it appears in a log entry. */
 export interface LoggedPassword {
-  /** Base64 of the bcrypt text. */
+  /** The bcrypt hash, encoded in base64. */
   readonly hashed: string;
-  /** The password itself, which only releases before 3.5 put into the log; otherwise empty. */
+  /** The plaintext password, which only etcd releases before 3.5 wrote to the log. Otherwise empty. */
   readonly plain: Secret;
 }
 
-/** What is needed to check a password: the hash, and the auth revision at which it was read. */
+/** A user's password hash, together with the auth revision at which it was read. */
 export interface Credentials {
   readonly passwordHash: Secret;
   readonly revision: number;
@@ -68,7 +72,7 @@ export class Auth {
   revision = 0;
   readonly users: Records<User>;
   readonly roles: Records<Role>;
-  /** Holds for `rightsRevision`. */
+  /** The effective permissions by user name, cached for the auth revision `rightsRevision`. */
   private readonly rights = new Map<string, Rights>();
   private rightsRevision = 0;
 
@@ -81,7 +85,10 @@ export class Auth {
     this.roles = new Records(backend, "authRoles", encodeRole, decodeRole);
   }
 
-  /** Reads everything from the backend, forgetting what was known. Tokens end, as entries that this member did not see may have ended them. */
+  /**
+   * Reloads the state from the backend. It also discards all tokens, because entries that this member has
+   * skipped may have invalidated them.
+   */
   restore(): void {
     this.tokens.clear?.();
     this.users.restore();
@@ -90,11 +97,12 @@ export class Auth {
     this.enabled = this.backend.get("auth", KEY_ENABLED)?.[0] === 1;
     const revision = this.backend.get("auth", KEY_REVISION);
     this.revision = revision === undefined ? 0 : readUint64BE(revision);
-    // The first revision is 1, and stored, because a member that takes over this database counts on from it.
+    // The first revision is 1. Persist it, because a member that receives this database continues counting
+    // from it.
     if (this.revision === 0) this.advance();
   }
 
-  // What the log brings.
+  // Changes that are applied from the Raft log.
 
   enable(): RpcError | undefined {
     if (this.enabled) return undefined;
@@ -112,7 +120,7 @@ export class Auth {
     this.tokens.clear?.();
   }
 
-  /** @returns the token, or why there is none */
+  /** Applies a login, and returns the new token or an error. */
   login(login: Login, nowMs: number): string | RpcError {
     if (!this.enabled) return ErrAuthNotEnabled;
     const user = this.users.get(login.user);
@@ -120,7 +128,9 @@ export class Auth {
     return this.tokens.issue(login, nowMs);
   }
 
-  /** The tokens that only this member's memory knows. They hold for this auth revision. */
+  /**
+   * Returns the tokens that exist only in this member's memory. They are valid for the current auth revision.
+   */
   saveTokens(nowMs: number): KeptToken[] {
     return (this.enabled && this.tokens.save?.(nowMs)) || [];
   }
@@ -157,7 +167,7 @@ export class Auth {
     return undefined;
   }
 
-  /** Role root need not exist to be granted. */
+  /** Grants a role to a user. The root role can be granted without having been created. */
   grantRole(userName: string, role: string): RpcError | undefined {
     const user = this.users.get(userName);
     if (user === undefined) return ErrUserNotFound;
@@ -183,7 +193,7 @@ export class Auth {
     return undefined;
   }
 
-  /** Deletes the role and takes it from all users. */
+  /** Deletes a role and revokes it from all users. */
   deleteRole(name: string): RpcError | undefined {
     if (this.enabled && name === ROOT) return ErrInvalidAuthMgmt;
     if (this.roles.get(name) === undefined) return ErrRoleNotFound;
@@ -215,10 +225,12 @@ export class Auth {
     return undefined;
   }
 
-  // What clients ask.
+  // Preparing a login.
 
-  /** What a password must be checked against before a login is proposed. An unknown user has a hash that no password
-   *  matches, so that the answer does not tell by its time which users there are. */
+  /**
+   * Returns the hash against which a password must be verified before a login is proposed. An unknown user
+   * gets a hash that matches no password, so that the response time does not reveal which users exist.
+   */
   credentials(name: string): Credentials | RpcError {
     if (!this.enabled) return ErrAuthNotEnabled;
     const user = this.users.get(name);
@@ -226,36 +238,46 @@ export class Auth {
     return { passwordHash: user?.passwordHash ?? NO_HASH, revision: this.revision };
   }
 
-  /** The part of a token that the entry of a login carries. */
+  /** Returns the random part of a new token, which is replicated in the login's log entry. */
   tokenPrefix(): string {
     return this.tokens.prefix?.() ?? "";
   }
 
-  // Who may do what.
+  // Authorization checks.
 
-  /** Who a request is from.
-   *  @param token as in the metadata `token` or `authorization`; undefined if the request has neither
-   *  @param commonName of a client certificate that was verified for this purpose, "" if it has none: that is a user without rights, as in
-   *    etcd. Undefined for all others, and for what the JSON gateway forwards, whose certificate is not the client's
-   *  @returns undefined for a token that is not valid: ErrInvalidAuthToken, unless `issuedAt` is still to be applied */
+  /**
+   * Identifies the user who sent a request.
+   * @param token the `token` or `authorization` metadata; undefined if the request has neither
+   * @param commonName the common name of a client certificate that was verified for authentication. It is ""
+   *   if the certificate has none, which identifies a user without permissions, as in etcd. It is undefined
+   *   for all other connections, and for requests forwarded by the JSON gateway, whose certificate is not the
+   *   client's.
+   * @returns undefined if the token is invalid. That means ErrInvalidAuthToken, unless the entry at
+   *   `issuedAt` has not been applied yet.
+   */
   identify(token: string | undefined, commonName: string | undefined, nowMs: number): Identity | undefined {
     if (!this.enabled) return ANONYMOUS;
     if (token !== undefined) return this.tokens.identify(withoutScheme(token), this.revision, nowMs);
     return commonName === undefined ? ANONYMOUS : new Identity(commonName, this.revision);
   }
 
-  /** Index of the entry that issued a token, 0 if the token names none. A member that has not applied that entry cannot judge it yet. */
+  /**
+   * Returns the index of the log entry that issued a token, or 0 if the token does not contain one. A member
+   * cannot validate the token until it has applied that entry.
+   */
   issuedAt(token: string): number {
     return this.tokens.issuedAt?.(withoutScheme(token)) ?? 0;
   }
 
-  /** Whether `check` would pass whatever the accesses are: for callers who would rather not list them. */
+  /** Returns true if `check` would pass for any accesses, so that the caller can skip computing them. */
   permitsAll(identity: Identity): boolean {
     if (!this.enabled) return true;
     return identity.revision >= this.revision && this.rightsOf(identity.user)?.isRoot === true;
   }
 
-  /** Why the accesses are refused. What touches no key is permitted. */
+  /**
+   * Returns an error unless the identity is permitted all of the accesses. An empty list is always permitted.
+   */
   check(identity: Identity, accesses: readonly Access[]): RpcError | undefined {
     if (!this.enabled || accesses.length === 0) return undefined;
     if (identity.revision === 0) return ErrUserEmpty;
@@ -263,19 +285,24 @@ export class Auth {
     return this.rightsOf(identity.user)?.permits(accesses) ? undefined : ErrPermissionDenied;
   }
 
-  /** Why a Range, Put, DeleteRange or Txn request is refused. The keys of leases count too, since who revokes a lease deletes them. */
+  /**
+   * Authorizes a Range, Put, DeleteRange or Txn request. A put with a lease also needs write permission on
+   * the lease's other keys.
+   */
   checkRequest(identity: Identity, request: RequestOp): RpcError | undefined {
     if (this.permitsAll(identity)) return undefined;
     return this.check(identity, accessesOf(request, this.keysOfLease));
   }
 
-  /** Why a lease may be neither revoked nor renewed: that takes the right to write all its keys. */
+  /** Authorizes revoking or renewing a lease, which requires write permission on all of its keys. */
   checkLease(identity: Identity, id: LeaseId): RpcError | undefined {
     return this.checkKeys(identity, () => this.keysOfLease(id), true);
   }
 
-  /** As `check`, for the keys of leases. Root may touch them at any auth revision, as in etcd.
-   *  @param keys lists them, which takes seconds for a million */
+  /**
+   * Like `check`, for the keys of leases. As in etcd, root passes even with a stale auth revision.
+   * @param keys lists the keys. It is called only if necessary, because listing a million keys takes seconds.
+   */
   checkKeys(identity: Identity, keys: () => readonly Uint8Array[], write: boolean): RpcError | undefined {
     if (this.checkRoot(identity) === undefined) return undefined;
     return this.check(
@@ -284,7 +311,7 @@ export class Auth {
     );
   }
 
-  /** Why an operation that only root may ask for is refused. */
+  /** Authorizes an operation that requires the root role. */
   checkRoot(identity: Identity): RpcError | undefined {
     if (!this.enabled) return undefined;
     if (identity.user === "") return ErrUserEmpty;
@@ -293,22 +320,27 @@ export class Auth {
     return rights.isRoot ? undefined : ErrPermissionDenied;
   }
 
-  /** Why an operation that any user may ask for is refused. */
+  /** Authorizes an operation that any authenticated user may call. */
   checkKnown(identity: Identity): RpcError | undefined {
     return this.enabled && identity === ANONYMOUS ? ErrUserEmpty : undefined;
   }
 
-  /** Why the result of a read is not given out: rights may have changed since its user was recognised. */
+  /**
+   * Returns an error if the result of a read must be withheld, because permissions may have changed since the
+   * user was authenticated.
+   */
   checkUnchanged(identity: Identity): RpcError | undefined {
     return identity.revision === 0 || identity.revision === this.revision ? undefined : ErrAuthOldRevision;
   }
 
-  /** Whom an entry names that a member proposes by itself. */
+  /** Returns the identity for entries that a member proposes on its own behalf. */
   ownIdentity(): Identity {
     return this.enabled ? new Identity(ROOT, this.revision) : ANONYMOUS;
   }
 
-  /** The same user at the present auth revision, to authorize a long call again after a change. */
+  /**
+   * Returns the same user at the current auth revision, to re-authorize a long-running call after a change.
+   */
   renewed(identity: Identity): Identity {
     return identity === ANONYMOUS ? ANONYMOUS : new Identity(identity.user, this.revision);
   }
@@ -350,7 +382,10 @@ export class Auth {
 
 const NO_HASH = new Secret("");
 
-/** @returns undefined if the text is not base64 as Go reads it, which skips line ends */
+/**
+ * Decodes the password hash. Returns undefined if it is not valid base64 by Go's rules, which ignore line
+ * breaks.
+ */
 function hashOf({ hashed, plain }: LoggedPassword): Secret | undefined {
   if (hashed === "" && plain.reveal() !== "") {
     panic(
@@ -366,7 +401,7 @@ function withoutRole(user: User, role: string): User {
   return { ...user, roles: user.roles.filter((name) => name !== role) };
 }
 
-/** HTTP's way to send a token: `authorization: Bearer TOKEN`. */
+/** Strips the scheme from an HTTP-style `authorization: Bearer TOKEN` value. */
 function withoutScheme(token: string): string {
   return token.startsWith("Bearer ") ? token.slice("Bearer ".length) : token;
 }

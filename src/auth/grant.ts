@@ -1,16 +1,22 @@
-// Where a granted permission goes among those of its role: where Go's `sort.Sort` leaves it. etcd sorts the permissions after each grant, by
-// key alone, with a sort that is not stable, and later finds only the first permission of a key. A member that put equal keys in
-// another order would, after some grants, permit what the others refuse.
+// Inserts a granted permission into a role's list at exactly the position where the Go etcd would put it.
 //
-// The algorithm is pattern-defeating quicksort (Orson Peters, https://arxiv.org/abs/2106.05123) with the constants of Go 1.19
-// and later, as far as it can come with a list of which only the last element is out of place. Only its decisions matter here, not its
-// speed: lists are short. `test/differential/auth.test.ts` holds it against a Go etcd.
+// After each grant, etcd sorts the permissions by key alone with `sort.Sort`, which is not stable, and later
+// grants look only at the first permission with a given key. A member that ordered equal keys differently
+// would, after several grants, permit requests that the other members deny.
+//
+// This file therefore reproduces the decisions of Go's sort: pattern-defeating quicksort (Orson Peters,
+// https://arxiv.org/abs/2106.05123) with the constants of Go 1.19 and later. It covers only the paths that a
+// list with just its last element out of place can reach. Speed does not matter, because the lists are short.
+// `test/differential/auth.test.ts` compares the results with a Go etcd.
 
 import { compareBytes, equalBytes } from "#base";
 import type { Permission } from "./record.js";
 
-/** The permissions with one more, or with another type for the same range. Go's etcd looks only at the first permission
- *  whose key is the new one's: granting the second range of a key again adds it again. All members must do the same. */
+/**
+ * Returns the permissions with `granted` added, or with the type updated if the range is already there. Like
+ * the Go etcd, it examines only the first permission with the same key, so granting a key's second range
+ * again adds a duplicate. All members must behave the same.
+ */
 export function withPermission(permissions: readonly Permission[], granted: Permission): Permission[] {
   const at = permissions.findIndex(({ key }) => compareBytes(key, granted.key) >= 0);
   const first = permissions[at];
@@ -28,13 +34,13 @@ export function withPermission(permissions: readonly Permission[], granted: Perm
 }
 
 const INSERTION_MAX = 12;
-/** From this length on Go first tries to move the few elements that are out of place. */
+/** From this length on, Go first tries to shift the few misplaced elements into position. */
 const LONG = 50;
 
 class Sorter {
   constructor(private readonly list: Permission[]) {}
 
-  /** Sorts [from, to). @param badPivotsLeft heap sort takes over after so many lopsided partitions */
+  /** Sorts [from, to). It falls back to heapsort after `badPivotsLeft` unbalanced partitions. */
   sort(from: number, to: number, badPivotsLeft: number): void {
     let wasBalanced = true;
     let wasPartitioned = true;
@@ -78,7 +84,7 @@ class Sorter {
     for (; i > floor && this.less(i, i - 1); i--) this.swap(i, i - 1);
   }
 
-  /** The median of three elements, and whether they were in order. */
+  /** Chooses the median of three elements as the pivot, and reports whether the three were in order. */
   private choosePivot(from: number, to: number): { pivot: number; isRising: boolean } {
     const quarter = Math.floor((to - from) / 4);
     let [a, b, c] = [1, 2, 3].map((n) => from + n * quarter);
@@ -89,7 +95,7 @@ class Sorter {
     return { pivot: b, isRising };
   }
 
-  /** Puts what is less than the pivot before it and the rest behind. */
+  /** Moves the elements that are less than the pivot before it, and the rest after it. */
   private partition(from: number, to: number, pivot: number): { middle: number; swapped: boolean } {
     this.swap(from, pivot);
     let i = from + 1;
@@ -105,7 +111,10 @@ class Sorter {
     }
   }
 
-  /** Puts what equals the pivot, the least of the range, first. @returns where the greater elements begin */
+  /**
+   * Moves the elements that equal the pivot, which is the minimum of the range, to the front. Returns the
+   * index of the first greater element.
+   */
   private partitionEqual(from: number, to: number, pivot: number): number {
     this.swap(from, pivot);
     let i = from + 1;
@@ -124,7 +133,10 @@ class Sorter {
     return i === to;
   }
 
-  /** Swaps three elements in the middle with others, chosen by a xorshift generator that the length seeds. */
+  /**
+   * Breaks up patterns by swapping three elements in the middle with others, chosen by a xorshift generator
+   * that is seeded with the length.
+   */
   private scatter(from: number, to: number): void {
     const length = to - from;
     const mask = (1n << BigInt(bitLength(length))) - 1n;

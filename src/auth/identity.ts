@@ -1,6 +1,6 @@
-// Who a request is from: a user name, and the auth revision at which that user was recognised. The pair travels in the
-// header of every log entry, so that all members judge the entry alike. A member refuses it if users, roles or
-// permissions have changed since.
+// The identity of a caller: a user name, and the auth revision at which that user was authenticated. The pair
+// is stored in the header of each log entry, so that all members authorize the entry identically. They reject
+// it if users, roles or permissions have changed since that revision.
 
 import { EMPTY_BYTES } from "#base";
 import { encodeCaller } from "#proto";
@@ -8,18 +8,18 @@ import { encodeCaller } from "#proto";
 export class Identity {
   constructor(
     readonly user: string,
-    /** 0 only for ANONYMOUS. A token that a member signed names the revision of its login. */
+    /** It is 0 only for ANONYMOUS. A signed token (JWT) carries the revision of its login. */
     readonly revision: number,
   ) {}
 
-  /** As the header of a log entry has it. */
+  /** The identity encoded for the header of a log entry. */
   get caller(): Uint8Array {
     return this.revision === 0 ? EMPTY_BYTES : encodeCaller(this.user, this.revision);
   }
 }
 
-/** A request without a token and without a client certificate that names a user. */
+/** The identity of a request that has neither a token nor a client certificate that identifies a user. */
 export const ANONYMOUS = new Identity("", 0);
 
-/** The user and the role that may do everything. */
+/** The name of both the superuser and the role that has all permissions. */
 export const ROOT = "root";

@@ -1,4 +1,5 @@
-// auth: users, roles and permissions, who a request is from, and what it may do. Start with auth.ts.
+// The auth module: users, roles and permissions (RBAC), identifying the sender of a request, and authorizing
+// it. Start reading at DESIGN.md and auth.ts.
 
 export { Access, accessesOf } from "./access.js";
 export { Auth, type Credentials, type LoggedPassword } from "./auth.js";

@@ -1,4 +1,6 @@
-// The operations of the log that concern authentication. Reading ones are entries too, so that their answer is that of the whole cluster.
+// Applies the log entries of the Auth service: decodes each request, checks that the caller may make it,
+// calls `Auth`, and encodes the response. Read-only methods go through the log too, which makes them
+// linearizable.
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, Secret, type WireWriter } from "#base";
@@ -19,16 +21,16 @@ export interface AuthEntry {
   readonly data: Uint8Array;
   readonly start: number;
   readonly end: number;
-  /** From the entry's header; ANONYMOUS if it names none. */
+  /** The caller, from the entry's header, or ANONYMOUS if the header has none. */
   readonly identity: Identity;
   readonly index: number;
-  /** A clock that never goes back; only tokens depend on it. */
+  /** The time on a monotonic clock. Only token expiry depends on it. */
   readonly nowMs: number;
-  /** Gets the response's fields after its header; undefined if this member answers no client. */
+  /** Receives the response's fields after its header. Undefined if no client is waiting on this member. */
   readonly out: WireWriter | undefined;
 }
 
-/** Applies one entry. @returns a refusal, the same on every member */
+/** Applies one entry. If it returns an error, it returns the same one on every member. */
 export type AuthOperation = (auth: Auth, entry: AuthEntry) => RpcError | undefined;
 
 type Effect<Desc extends DescMessage> = (
@@ -65,7 +67,7 @@ export const AUTH_OPERATIONS: ReadonlyMap<number, AuthOperation> = new Map([
   ),
 ]);
 
-/** The effect decides by itself who may have it. */
+/** Declares an operation that does not require root. The effect does its own authorization. */
 function forEveryone<Desc extends DescMessage>(
   operation: LogOperation<Desc>,
   effect: Effect<Desc>,
@@ -113,7 +115,7 @@ function writeStatus(auth: Auth, out: WireWriter | undefined): undefined {
   out?.field(0x18, auth.revision);
 }
 
-/** Users may look at themselves. */
+/** Root may get any user. Other users may get only themselves. */
 function getUser(auth: Auth, name: string, { identity, out }: AuthEntry): RpcError | undefined {
   const refusal = auth.checkRoot(identity);
   if (refusal !== undefined && name !== identity.user) return refusal;
@@ -121,7 +123,7 @@ function getUser(auth: Auth, name: string, { identity, out }: AuthEntry): RpcErr
   return user === undefined ? ErrUserNotFound : writeNames(user.roles, out);
 }
 
-/** Users may look at their own roles. */
+/** Root may get any role. Other users may get only their own roles. */
 function getRole(auth: Auth, name: string, { identity, out }: AuthEntry): RpcError | undefined {
   const refusal = auth.checkRoot(identity);
   if (refusal !== undefined && !auth.users.get(identity.user)?.roles.includes(name)) return refusal;
@@ -132,10 +134,10 @@ function getRole(auth: Auth, name: string, { identity, out }: AuthEntry): RpcErr
   return undefined;
 }
 
-/** What role root permits, whatever was granted to it. */
+/** The permission that is reported for the root role, regardless of what was granted to it. */
 const EVERYTHING = { type: PermissionType.ReadWrite, key: EMPTY_BYTES, rangeEnd: Uint8Array.of(0) };
 
-/** Writes field 2: users or roles. */
+/** Writes the names as repeated field 2, which is `users` or `roles` in the response. */
 function writeNames(names: readonly string[], out: WireWriter | undefined): undefined {
   for (const name of names) {
     out?.byte(0x12);

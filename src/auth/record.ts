@@ -1,9 +1,10 @@
-// Users and roles, and how they are stored. The same in every etcd, so that data moves between them:
+// The types of users and roles, and their storage format. It is the same as etcd's, so that either
+// implementation can read the other's database:
 //
 //   bucket     key           value
 //   auth       authEnabled   00 or 01
 //   auth       authRevision  8 bytes, big-endian
-//   authUsers  user name     authpb.User { 1 name, 2 password (the bcrypt text), 3 roles, 4 options { 1 no_password } }
+//   authUsers  user name     authpb.User { 1 name, 2 password (bcrypt), 3 roles, 4 options { 1 no_password } }
 //   authRoles  role name     authpb.Role { 1 name, 2 keyPermission { 1 permType, 2 key, 3 range_end } }
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
@@ -18,17 +19,20 @@ export interface KeyRange {
 }
 
 export interface Permission extends KeyRange {
-  /** A `PermissionType`; any other number was granted by a client of the future and permits nothing. */
+  /** A `PermissionType`. Any other number, as a newer client might send, permits nothing. */
   readonly type: number;
 }
 
 export interface User {
   readonly name: string;
-  /** The bcrypt text; empty for a user who has no password. */
+  /** The bcrypt hash, or empty for a user without a password. */
   readonly passwordHash: Secret;
-  /** In the order of `compareNames`. */
+  /** Sorted by `compareNames`. */
   readonly roles: readonly string[];
-  /** Such a user is known by a client certificate only. Undefined in records that are older than this option. */
+  /**
+   * If true, the user can authenticate only with a client certificate. Undefined in records that predate this
+   * option.
+   */
   readonly noPassword: boolean | undefined;
 }
 
@@ -38,7 +42,7 @@ export interface Role {
   readonly permissions: readonly Permission[];
 }
 
-/** Go sorts names by their bytes, which is not the order of strings here. */
+/** Compares names by their UTF-8 bytes, as Go does. JavaScript's UTF-16 string order differs from that. */
 export function compareNames(a: string, b: string): number {
   return compareBytes(utf8(a), utf8(b));
 }
@@ -76,7 +80,7 @@ export function encodePermission(permission: Permission): Uint8Array {
   return messageBytes(authpb.PermissionSchema, fieldsOf(permission));
 }
 
-/** Copies the range: the message's bytes do not live as long as the role. */
+/** Converts a decoded permission. It copies the range, because the role outlives the message's buffer. */
 export function permissionOf({ permType, key, rangeEnd }: authpb.Permission): Permission {
   return { type: permType, key: copyBytes(key), rangeEnd: copyBytes(rangeEnd) };
 }

@@ -1,10 +1,12 @@
-// All users, or all roles: one bucket of the backend, kept in memory as well, and stored together with the log entry that asked for a change.
+// A write-through, in-memory copy of one backend bucket, which holds either all users or all roles. Reads are
+// served from memory. Each change also goes to the backend, where it is committed together with the applied
+// index of its log entry.
 
 import { compareBytes, utf8 } from "#base";
 
 export type AuthBucket = "auth" | "authUsers" | "authRoles";
 
-/** The part of the backend that users and roles live in. */
+/** The subset of the backend interface that the auth module uses. */
 export interface AuthBackend {
   get(bucket: AuthBucket, key: Uint8Array): Uint8Array | undefined;
   put(bucket: AuthBucket, key: Uint8Array, value: Uint8Array): void;
@@ -22,7 +24,7 @@ export class Records<T extends { readonly name: string }> {
     private readonly decode: (value: Uint8Array) => T,
   ) {}
 
-  /** Reads the bucket again, forgetting what was known. */
+  /** Discards the in-memory copy and reloads it from the bucket. */
   restore(): void {
     this.byName.clear();
     this.backend.scan(this.bucket, (_key, value) => {
@@ -36,7 +38,7 @@ export class Records<T extends { readonly name: string }> {
     return this.byName.get(name);
   }
 
-  /** In order of the names' bytes, in which etcd lists them. */
+  /** Returns all records sorted by the bytes of their names, the order in which etcd lists them. */
   list(): T[] {
     const keyed = Array.from(this.byName.values(), (record) => ({ key: utf8(record.name), record }));
     return keyed.sort((a, b) => compareBytes(a.key, b.key)).map(({ record }) => record);

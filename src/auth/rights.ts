@@ -1,8 +1,11 @@
-// What one user may do at one auth revision: everything with role root, otherwise the union of what the roles grant, for reading and for
-// writing. Ranges that overlap or touch are merged once, so that a check is one binary search.
+// A user's effective permissions at one auth revision. The root role permits everything. Otherwise the
+// readable and writable key ranges are the union of those of the user's roles. Overlapping and adjacent
+// ranges are merged up front, so a check only has to find the one range that contains the request's start
+// key.
 //
-// A range is a key and a range end, as in a request: no range end is the single key, "\0" is everything from the key on.
-// Both sides of a check go through `endOf`, so the range that is checked is the range that is executed.
+// A range is a key and a range end, as in a request: an empty end means a single key, and "\0" means all keys
+// from the key on. Both the granted and the requested range go through `endOf`, so they are interpreted in
+// the same way as when the request is executed.
 
 import { compareBytes, EMPTY_BYTES } from "#base";
 import type { Access } from "./access.js";
@@ -31,14 +34,14 @@ export class Rights {
   }
 }
 
-/** A range as [begin, end); an empty end is beyond every key. */
+/** The half-open range [begin, end). An empty `end` means unbounded. */
 interface Interval {
   readonly begin: Uint8Array;
   readonly end: Uint8Array;
 }
 
 export class KeyRanges {
-  /** Sorted; none overlaps or touches the next. */
+  /** Sorted, with no two intervals overlapping or adjacent. */
   private readonly merged: readonly Interval[];
 
   constructor(ranges: readonly KeyRange[]) {
@@ -50,9 +53,12 @@ export class KeyRanges {
     );
   }
 
-  /** Whether every key of the range is granted. If the range ends before it begins, its key must be granted all the same, as in etcd. */
+  /**
+   * Returns true if every key in the range is granted. As in etcd, a range whose end is before its start
+   * still requires permission on its start key.
+   */
   covers(key: Uint8Array, rangeEnd: Uint8Array): boolean {
-    if (key.length === 0) return false; // no key is empty
+    if (key.length === 0) return false; // The empty key is never valid.
     const found = this.merged.findLast(({ begin }) => compareBytes(begin, key) <= 0);
     if (found === undefined || compareEnds(key, found.end) >= 0) return false;
     return rangeEnd.length === 0 || compareEnds(endOf(key, rangeEnd), found.end) <= 0;
@@ -73,7 +79,7 @@ function endOf(key: Uint8Array, rangeEnd: Uint8Array): Uint8Array {
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? EMPTY_BYTES : rangeEnd;
 }
 
-/** Old releases of etcd stored ranges without a key in them; such a range grants nothing. */
+/** Old etcd releases could store ranges that contain no key. Such a range grants nothing. */
 function holdsKeys({ begin, end }: Interval): boolean {
   return begin.length > 0 && compareEnds(begin, end) < 0;
 }
@@ -88,7 +94,7 @@ function merge(sorted: readonly Interval[]): Interval[] {
   return merged;
 }
 
-/** Orders ends, of which the empty one is the last. */
+/** Compares two range ends. The empty (unbounded) end sorts last. */
 function compareEnds(a: Uint8Array, b: Uint8Array): number {
   if (a.length === 0 || b.length === 0) return b.length === a.length ? 0 : a.length === 0 ? 1 : -1;
   return compareBytes(a, b);

@@ -1,8 +1,9 @@
-// Simple tokens: 16 random letters, a dot, and the index of the last entry that was applied when they were issued, which is the one
-// before the login's. All members, those that run Go included, make the same token of the same entry, so a client may use any
-// of them. Each member forgets a token that it has not seen for the time to live.
+// etcd's "simple" auth tokens, which members hold in memory. A token consists of 16 random letters, a dot,
+// and the index of the log entry before the login's. Every member, including those that run the Go etcd,
+// derives the same token from the login entry, so a client can use it with any member. Each member expires a
+// token that it has not seen for the TTL.
 //
-// The tokens stand in the order of their last use, so the first one is always the next to expire.
+// The map is kept in least-recently-used order, so its first token is always the next to expire.
 
 import { ErrAuthFailed, type RpcError } from "#proto";
 import { Identity } from "./identity.js";
@@ -12,7 +13,7 @@ const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const LETTER_COUNT = 16;
 
 export const TOKEN_TTL_SECONDS = 300;
-/** Beyond this many the token that was not used for the longest time goes. */
+/** Above this number of tokens, the least recently used one is evicted. */
 export const SIMPLE_TOKENS_MAX = 100_000;
 
 interface SimpleToken {
@@ -24,8 +25,10 @@ export class SimpleTokens implements TokenProvider {
   private readonly ttlMs: number;
   private readonly tokens = new Map<string, SimpleToken>();
 
-  /** @param random an unpredictable integer in [0, below)
-   *  @param ttlSeconds 0 means `TOKEN_TTL_SECONDS`, as on etcd's command line */
+  /**
+   * @param random returns a cryptographically random integer in [0, below)
+   * @param ttlSeconds 0 means `TOKEN_TTL_SECONDS`, as on etcd's command line
+   */
   constructor(
     private readonly random: (below: number) => number,
     ttlSeconds: number,
@@ -45,7 +48,8 @@ export class SimpleTokens implements TokenProvider {
   }
 
   issue(login: Login, nowMs: number): string | RpcError {
-    // A member with another kind of tokens sent no letters. What is left could be guessed.
+    // A member that is configured for another token type sends no random prefix. Without one, the token could
+    // be guessed.
     if (login.prefix.length < LETTER_COUNT) return ErrAuthFailed;
     const token = `${login.prefix}.${login.index - 1}`;
     this.tokens.set(token, { identity: new Identity(login.user, login.revision), usedMs: nowMs });
@@ -62,7 +66,8 @@ export class SimpleTokens implements TokenProvider {
     found.usedMs = nowMs;
     this.tokens.delete(token);
     this.tokens.set(token, found);
-    // A simple token stands for the user as of now: it is forgotten when that must end.
+    // A simple token always represents the user at the current auth revision. Changes that must invalidate it
+    // delete it instead.
     if (found.identity.revision !== revision) found.identity = new Identity(found.identity.user, revision);
     return found.identity;
   }
@@ -89,7 +94,7 @@ export class SimpleTokens implements TokenProvider {
   }
 
   restore(tokens: readonly KeptToken[], savedMs: number): void {
-    // `identify` gives them the present revision.
+    // `identify` replaces revision 0 with the current auth revision.
     for (const { token, user, idleMs } of tokens)
       this.tokens.set(token, { identity: new Identity(user, 0), usedMs: savedMs - idleMs });
   }

@@ -1,4 +1,4 @@
-// For the tests of this module: accesses, requests and the state as text.
+// Test helpers that parse accesses and requests from text, and format the auth state as text.
 
 import { printable, utf8 } from "#base";
 import { Compare, DeleteRangeRequest, PutRequest, RangeRequest, type RequestOp, TxnRequest } from "#proto";
@@ -6,13 +6,13 @@ import { Access } from "./access.js";
 import type { Auth } from "./auth.js";
 import type { Permission, Role, User } from "./record.js";
 
-/** `a` is a key, `a..b` a range, `a..` everything from a on; bytes as \xNN. */
+/** Parses `a` as a key, `a..b` as a range, and `a..` as all keys from `a` on. `\xNN` escapes a byte. */
 export function parseRange(text: string): { key: Uint8Array; rangeEnd: Uint8Array } {
   const [key, end] = text.split("..");
   return { key: parseBytes(key), rangeEnd: end === "" ? Uint8Array.of(0) : parseBytes(end ?? "") };
 }
 
-/** `r:a..b` or `w:a`. */
+/** Parses a read such as `r:a..b` or a write such as `w:a`. */
 export function parseAccess(text: string): Access {
   const { key, rangeEnd } = parseRange(text.slice(2));
   return new Access(key, rangeEnd, text.startsWith("w:"));
@@ -30,7 +30,8 @@ function parseBytes(text: string): Uint8Array {
 }
 
 /**
- * A request as indented lines, the first of which says what it is. Lines below a `txn` begin with `if`, `then` or `else`.
+ * Parses a request from indented lines. The first line gives its type, and the lines below a `txn` begin with
+ * `if`, `then` or `else`:
  *
  *     txn
  *       if a..b
@@ -62,7 +63,7 @@ function parseTxn(lines: string[]): TxnRequest {
   return txn;
 }
 
-/** Short text: a line per user, then a line per role. */
+/** Formats the state with one line per user, followed by one line per role. */
 export function describeAuth(auth: Auth): string {
   let text = `${auth.enabled ? "enabled" : "disabled"} revision=${auth.revision}`;
   for (const name of auth.users.names()) text += `\nuser ${describeUser(auth.users.get(name)!)}`;

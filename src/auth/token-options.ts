@@ -1,4 +1,5 @@
-// The option string of --auth-token: `simple`, `jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m`, or nothing for no tokens.
+// Parses the value of --auth-token, which selects the token provider. It is `simple`,
+// `jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m`, or empty to disable tokens.
 
 import { parseDuration, ValueError } from "#base";
 
@@ -7,17 +8,17 @@ export type TokenOptions =
   | {
       readonly kind: "jwt";
       readonly signMethod: string;
-      /** Empty if not given, as is the other. */
+      /** Empty if it was not given. The same applies to `privateKeyFile`. */
       readonly publicKeyFile: string;
       readonly privateKeyFile: string;
       readonly ttlMs: number;
-      /** Names of options that mean nothing. etcd warns of them and goes on. */
+      /** The names of unrecognized options. etcd logs a warning for them and continues. */
       readonly unknown: readonly string[];
     };
 
 const JWT_TTL = "5m";
 
-/** @returns undefined for what etcd refuses with `auth: invalid auth options` */
+/** Returns undefined for a value that etcd rejects with `auth: invalid auth options`. */
 export function parseTokenOptions(text: string): TokenOptions | undefined {
   const [kind, ...pairs] = text.split(",");
   const options = new Map<string, string>();

@@ -1,52 +1,64 @@
-// Tokens: what a client gets for its password and shows with each request. Which kind a cluster uses is configured
-// alike on all members (--auth-token). Tokens are no part of the replicated state: a member that was killed has forgotten the
-// simple ones, and its clients log in again.
+// The interface for auth token providers. A client receives a token in exchange for its password, and sends
+// it with each request. All members must be configured with the same token type (--auth-token). Tokens are
+// not part of the replicated state: a member that crashes loses its simple tokens, and its clients have to
+// log in again.
 
 import { ErrAuthFailed, type RpcError } from "#proto";
 import type { Identity } from "./identity.js";
 
-/** A login that the log brings. The member that the client asked has checked the password. */
+/**
+ * A login as it is applied from the log. The member that the client contacted has already verified the
+ * password.
+ */
 export interface Login {
   readonly user: string;
-  /** Auth revision at this entry. */
+  /** The auth revision when this entry is applied. */
   readonly revision: number;
-  /** What `prefix` returned on the member that was asked. */
+  /** The result of `prefix` on the member that the client contacted. */
   readonly prefix: string;
-  /** Index of the log entry: makes the token unique. */
+  /** The index of the log entry, which makes the token unique. */
   readonly index: number;
-  /** This member answers the client. Others need not make a token that only the client will ever hold. */
+  /**
+   * True if the client is waiting on this member. The others need not create a token that they would not
+   * store.
+   */
   readonly isAsked: boolean;
 }
 
-/** A kind of tokens. The optional methods are for tokens that members remember. */
+/** One type of token. The optional methods are for tokens that members store. */
 export interface TokenProvider {
-  /** The part of a token that the entry of a login carries, if it comes from the log. */
+  /** Generates the part of a token that is replicated in the login's log entry. */
   prefix?(): string;
-  /** Called on every member for each login. @returns the token, or why there is none */
+  /** Called on every member for each login. Returns the token or an error. */
   issue(login: Login, nowMs: number): string | RpcError;
-  /** @param revision the auth revision of this member
-   *  @param nowMs a clock that never goes back, the same as for `issue`
-   *  @returns undefined for a token that is not valid, or not valid any more */
+  /**
+   * Returns the token's identity, or undefined if the token is invalid or has expired.
+   * @param revision this member's current auth revision
+   * @param nowMs the time on the same monotonic clock as for `issue`
+   */
   identify(token: string, revision: number, nowMs: number): Identity | undefined;
-  /** Index of the entry that issued the token, 0 if it names none. A member that has not applied that entry cannot judge the token yet. */
+  /**
+   * Returns the index of the log entry that issued the token, or 0 if the token does not contain one. A
+   * member cannot validate the token until it has applied that entry.
+   */
   issuedAt?(token: string): number;
-  /** The password of the user changed, or the user is gone. */
+  /** Invalidates a user's tokens, because the password was changed or the user was deleted. */
   forgetUser?(user: string): void;
-  /** Authentication was turned off. */
+  /** Invalidates all tokens, because authentication was disabled or the state was reloaded. */
   clear?(): void;
-  /** What only this member's memory knows, for its next start. */
+  /** Exports the tokens that exist only in this member's memory, so that they can survive a restart. */
   save?(nowMs: number): KeptToken[];
-  /** @param savedMs when they were saved, on the clock of `nowMs` */
+  /** Imports saved tokens. `savedMs` is when they were saved, on the clock that `nowMs` uses. */
   restore?(tokens: readonly KeptToken[], savedMs: number): void;
 }
 
-/** A token in the memory of a member that stops. */
+/** A token that is saved across a graceful restart. */
 export interface KeptToken {
   readonly token: string;
   readonly user: string;
-  /** Time since its last use. */
+  /** The time since the token was last used. */
   readonly idleMs: number;
 }
 
-/** For a member that is configured without tokens: only client certificates identify users. */
+/** The provider for a member without tokens, where only client certificates identify users. */
 export const NO_TOKENS: TokenProvider = { issue: () => ErrAuthFailed, identify: () => undefined };
