@@ -1,5 +1,6 @@
-// Many calls under one signal. Whenever a listener is added to a signal, Node walks over all that it has: ten thousand calls at once would
-// spend a second on that alone. So a signal gets one listener for all of them.
+// Lets many calls listen to one AbortSignal cheaply. Node scans a signal's existing listeners each time one
+// is added, which takes quadratic time: about a second for ten thousand concurrent calls. This file registers
+// a single listener per signal and dispatches to a Set of callbacks.
 
 class AbortListeners {
   private readonly callbacks = new Set<() => void>();
@@ -15,7 +16,7 @@ class AbortListeners {
     this.callbacks.add(callback);
   }
 
-  /** Leaves nothing at the signal after the last one. */
+  /** Removes a callback. After the last one, it also removes the listener from the signal. */
   remove(callback: () => void): void {
     if (!this.callbacks.delete(callback) || this.callbacks.size > 0) return;
     this.signal.removeEventListener("abort", this.onAbort);
@@ -25,7 +26,10 @@ class AbortListeners {
 
 const LISTENERS = new WeakMap<AbortSignal, AbortListeners>();
 
-/** Calls `callback` when `signal` is aborted; never if it already is. @returns a function that stops listening */
+/**
+ * Calls `callback` when `signal` is aborted, but not if it has already been aborted. Returns a function that
+ * stops listening.
+ */
 export function listenForAbort(signal: AbortSignal, callback: () => void): () => void {
   const listeners = LISTENERS.get(signal) ?? new AbortListeners(signal);
   LISTENERS.set(signal, listeners);

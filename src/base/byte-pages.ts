@@ -1,17 +1,18 @@
-// Memory for many small byte strings that live about equally long: pieces of large pages, since a buffer of its own costs
-// more to make than a small string to write. A page lives as long as any piece of it is referenced.
+// A bump allocator for many small byte strings with similar lifetimes. It carves them out of large pages,
+// because allocating a separate buffer costs more than writing a small string. A page is garbage collected
+// once none of its strings is referenced.
 
 const PAGE_BYTES = 64 * 1024;
-/** Larger pieces get memory of their own. */
+/** Larger allocations get a buffer of their own. */
 const PIECE_BYTES_MAX = 8 * 1024;
 
 export class BytePages {
-  /** Where the piece reserved last lies. Offset 0 of `buf` is offset 0 of its memory. */
+  /** The buffer that contains the latest reservation. It starts at offset 0 of its ArrayBuffer. */
   buf: Uint8Array = new Uint8Array(0);
   private page: Uint8Array = this.buf;
   private used = 0;
 
-  /** Reserves `size` bytes, not cleared, and returns their offset in `buf`. */
+  /** Reserves `size` uninitialized bytes, and returns their offset in `buf`. */
   reserve(size: number): number {
     if (size > PIECE_BYTES_MAX) {
       this.buf = fresh(size);
@@ -27,7 +28,7 @@ export class BytePages {
     return start;
   }
 
-  /** The piece `buf[start, end)` as bytes of its own. */
+  /** Returns a view of `buf[start, end)`. */
   cut(start: number, end: number): Uint8Array {
     return new Uint8Array(this.buf.buffer, start, end - start);
   }

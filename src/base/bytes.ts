@@ -1,9 +1,10 @@
-// Byte strings: ordering, equality and text forms. Keys and values are opaque bytes, ordered as unsigned.
+// Helpers for byte strings: comparison, copying, big-endian integers, and conversion to and from strings.
+// Keys and values are opaque bytes and are compared as unsigned.
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
 const encoder = new TextEncoder();
-// With `ignoreBOM` a byte order mark stays: two names that differ by one must not become the same.
+// `ignoreBOM` preserves a byte order mark, so two names that differ only by one stay distinct.
 const decoder = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 
 export function utf8(text: string): Uint8Array {
@@ -15,12 +16,15 @@ export function utf8Text(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
-/** A character for each byte: bytes as the key of a Map. */
+/** Converts each byte to one character, so that a byte string can be the key of a Map. */
 export function latin1Text(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 
-/** Negative, zero or positive as `a` sorts before, with or after `b` (unsigned bytes, shorter first). */
+/**
+ * Compares lexicographically by unsigned bytes. Returns a negative number, zero or a positive number if `a`
+ * sorts before, equal to or after `b`.
+ */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const n = Math.min(a.length, b.length);
   for (let i = 0; i < n; i++) {
@@ -36,28 +40,31 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** An owned copy: never pins the larger buffer that `bytes` may be a view of. */
+/** Returns a copy, which does not keep alive the larger buffer that `bytes` may be a view of. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes); // not slice(): on a Buffer that is a view
+  return new Uint8Array(bytes); // On a Buffer, slice() would return a view.
 }
 
-/** Below this a copy is quicker in a loop than through a call into the engine. */
+/** Up to this size, a JavaScript loop copies faster than a call into the engine. */
 const LOOP_COPY_BYTES = 48;
-/** From this on Node copies: V8's `set` takes ten times as long when another thread shares one of the two. */
+/**
+ * From this size on, use Node's copy. V8's `set` is ten times slower if either buffer is shared with another
+ * thread.
+ */
 const NODE_COPY_BYTES = 512;
 const { copy } = Buffer.prototype as Buffer;
 
-/** Copies `from[start, end)` to `to`, at `at`. */
+/** Copies `from[start, end)` into `to` at offset `at`. */
 export function copyInto(to: Uint8Array, at: number, from: Uint8Array, start: number, end: number): void {
   const size = end - start;
   if (size <= LOOP_COPY_BYTES) for (let i = 0; i < size; i++) to[at + i] = from[start + i];
   else if (size >= NODE_COPY_BYTES && at + size <= to.length) copy.call(from, to, at, start, end);
   else if (size === from.length) to.set(from, at);
-  // `subarray` would make a Buffer of a Buffer, which takes several times as long.
+  // On a Buffer, `subarray` would create another Buffer, which is several times slower.
   else to.set(new Uint8Array(from.buffer, from.byteOffset + start, size), at);
 }
 
-/** One buffer holding all parts in order. Not for hot paths: those write into a `ByteWriter`. */
+/** Concatenates the parts into a new buffer. Hot paths should append to a `WireWriter` instead. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   let size = 0;
   for (const part of parts) size += part.length;
@@ -70,8 +77,8 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return out;
 }
 
-// Numbers with their highest byte first, so that they sort as bytes do. Those of 32 bits are read and written twice as fast as by the
-// methods of Buffer, which check their arguments: the caller knows that the bytes are there.
+// Big-endian integers, which sort in the same order as their bytes. The 32-bit functions are twice as fast as
+// Buffer's methods because they do no bounds checks, so the caller must ensure that the bytes exist.
 
 export function readUint32(bytes: Uint8Array, at: number): number {
   return ((bytes[at] << 24) | (bytes[at + 1] << 16) | (bytes[at + 2] << 8) | bytes[at + 3]) >>> 0;
@@ -95,7 +102,10 @@ export function uint64Bytes(value: number): Uint8Array {
   return bytes;
 }
 
-/** Reads what `uint64Bytes` wrote. Numbers beyond 2^53 lose their last digits. @throws RangeError for fewer bytes */
+/**
+ * Reads the format of `uint64Bytes`. Values above 2^53 lose precision. Throws RangeError if the underlying
+ * buffer ends within the eight bytes.
+ */
 export function readUint64BE(bytes: Uint8Array): number {
   return Number(new DataView(bytes.buffer, bytes.byteOffset, 8).getBigUint64(0));
 }
@@ -108,7 +118,7 @@ export function hexOf(bytes: Uint8Array): string {
   return text;
 }
 
-/** Printable form for logs and `describe()`: ASCII as is, everything else as \xNN. */
+/** Formats bytes for logs and `describe()`: printable ASCII as it is, and everything else as \xNN. */
 export function printable(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes) {

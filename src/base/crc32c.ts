@@ -1,25 +1,31 @@
-// CRC-32C (Castagnoli, reflected polynomial 0x82f63b78) with eight tables, eight bytes a step ("slicing by 8"). WAL records, snapshot files
-// and HashKV are all sums of this kind. Hot: the WAL sums every byte that it writes. Programs that read and write large values replace the
-// sum of long input with one that uses the processor's own instruction (`sumLongInputBy`).
+// CRC-32C (Castagnoli, reflected polynomial 0x82f63b78), the checksum of WAL records, snapshot files and
+// HashKV. It uses the "slicing by 8" algorithm, which processes eight bytes per step with eight tables. This
+// is a hot path, because the WAL checksums every byte that it writes. For long inputs, a caller can register
+// a native implementation that uses the CPU's CRC instruction (`sumLongInputBy`).
 
 const POLYNOMIAL = 0x82f63b78;
 const [T0, T1, T2, T3, T4, T5, T6, T7] = buildTables();
-/** Below this a call into native code costs more than it saves. */
+/** Below this length, a call into native code costs more than it saves. */
 const LONG_MIN = 2048;
 
-/** Continues a sum over all of the bytes, as `crc32c` does; undefined if it cannot. */
+/** Continues a checksum over all of `bytes`, like `crc32c`. Returns undefined if it is unavailable. */
 export type LongSum = (bytes: Uint8Array, crc: number) => number | undefined;
 
 let sumLong: LongSum | undefined;
 
-/** From now on input of some length is summed by this function, which must give the same sums; undefined for the tables. */
+/**
+ * Registers a function that computes the same checksum for long inputs. Pass undefined to use only the
+ * tables.
+ */
 export function sumLongInputBy(sum: LongSum | undefined): void {
   sumLong = sum;
 }
 
 /**
- * Table t has the sums of one byte that t zeros follow. The sum of a byte is the exclusive or of those of its bits, and each bit is one step of the
- * division from the one before. Every start pays for this loop, and the usual longer one makes V8 optimize it, which costs more still.
+ * Builds the tables. Table t holds the CRC of each byte value followed by t zero bytes. CRCs are linear, so
+ * an entry is the XOR of the entries for its set bits, and each bit's entry is one division step from the
+ * previous bit's. This runs at every startup. The textbook loop is longer and triggers V8's optimizing
+ * compiler, which costs even more.
  */
 function buildTables(): Int32Array[] {
   let sum = 1;
@@ -35,14 +41,15 @@ function buildTables(): Int32Array[] {
 
 /**
  * Continues a CRC-32C over `bytes[start, end)`.
- * @param crc sum so far as unsigned 32-bit, 0 at the start
- * @returns the new sum as unsigned 32-bit
+ * @param crc the checksum so far as an unsigned 32-bit integer, initially 0
+ * @returns the new checksum as an unsigned 32-bit integer
  */
 export function crc32c(crc: number, bytes: Uint8Array, start = 0, end = bytes.length): number {
   const sum = end - start < LONG_MIN ? undefined : sumLong?.(bytes.subarray(start, end), crc);
   if (sum !== undefined) return sum;
   let c = ~crc;
-  // An integer to the engine whatever the callers have computed it with: the loop takes half the time.
+  // `>>> 0` makes V8 treat the index as an integer however the caller computed it, which halves the loop's
+  // time.
   let i = start >>> 0;
   for (const last = end - 8; i <= last; i += 8) {
     c ^= bytes[i] | (bytes[i + 1] << 8) | (bytes[i + 2] << 16) | (bytes[i + 3] << 24);

@@ -1,12 +1,13 @@
-// Durations as Go's `time` package reads and prints them: etcd's flags, configuration files and option strings have them.
-// They are nanoseconds in a number: exact up to a hundred days, and a timeout of that length needs no nanoseconds.
+// Parses and formats durations in the syntax of Go's `time` package, which etcd's flags, configuration files
+// and option strings use. A duration is a number of nanoseconds. That is exact up to about a hundred days,
+// and longer timeouts do not need nanosecond precision.
 
-/** The text was not a value of the wanted type. Its message is Go's. */
+/** Thrown when a string cannot be parsed as the expected type. The message matches Go's. */
 export class ValueError extends Error {
   override readonly name = "ValueError";
 }
 
-/** Go's largest duration: an int64. */
+/** The largest duration that fits into Go's int64. */
 const DURATION_NS_MAX = 2 ** 63;
 
 const UNITS: Readonly<Record<string, number>> = {
@@ -20,7 +21,7 @@ const UNITS: Readonly<Record<string, number>> = {
   h: 3600e9,
 };
 
-/** A duration such as `1h30m`, `1.5s`, `-100ms`, `0`; in nanoseconds. */
+/** Parses a duration such as `1h30m`, `1.5s`, `-100ms` or `0`, and returns it in nanoseconds. */
 export function parseDuration(text: string): number {
   const sign = /^[+-]/.exec(text)?.[0] ?? "";
   let rest = text.slice(sign.length);
@@ -42,7 +43,7 @@ export function parseDuration(text: string): number {
   return Math.round(sign === "-" ? -total : total);
 }
 
-/** Go's printing of a duration: `1.5s`, `100ms`, `2h0m0s`, `0s`. */
+/** Formats a duration as Go does: `1.5s`, `100ms`, `2h0m0s`, `0s`. */
 export function formatDuration(ns: number): string {
   if (ns < 0) return `-${formatDuration(-ns)}`;
   if (ns === 0) return "0s";

@@ -1,4 +1,9 @@
-/** Levenshtein's distance: how many characters must be added, removed or replaced to make `b` out of `a`. */
+// Fuzzy name matching, for the "did you mean" suggestions in error messages.
+
+/**
+ * Returns the Levenshtein distance: the number of characters to insert, delete or replace to turn `a` into
+ * `b`.
+ */
 export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 1; i <= a.length; i++) {
@@ -11,7 +16,7 @@ export function editDistance(a: string, b: string): number {
   return row[b.length];
 }
 
-/** The one of `names` that was probably meant by `name`, whatever its case and its hyphens. */
+/** Returns the entry of `names` that a misspelled `name` probably meant, ignoring case and hyphens. */
 export function nearestName(name: string, names: readonly string[]): string | undefined {
   const plain = (text: string): string => text.toLowerCase().replaceAll("-", "");
   const wanted = plain(name);

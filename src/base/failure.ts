@@ -1,16 +1,21 @@
-// Ends a server after a failed disk or a broken invariant. Several parts may fail, some repeatedly; only the first failure counts.
+// A one-shot signal that stops a server after a fatal error, such as a disk failure or a violated invariant.
+// Several components may report errors, some of them repeatedly, but listeners are notified only of the
+// first.
 
 export class Failure {
   private readonly listeners: ((error: unknown) => void)[] = [];
   private first: { readonly error: unknown } | undefined;
 
-  /** Calls `listener` on the first failure, in the order in which listeners were added; at once if it has happened. */
+  /**
+   * Calls `listener` on the first failure, or immediately if it has already happened. Listeners run in the
+   * order in which they were added.
+   */
   listen(listener: (error: unknown) => void): void {
     if (this.first === undefined) this.listeners.push(listener);
     else listener(this.first.error);
   }
 
-  /** The first failure; undefined while there is none. */
+  /** The first reported error, or undefined if there has been none. */
   get error(): unknown {
     return this.first?.error;
   }

@@ -1,15 +1,19 @@
-// A histogram that costs a hot path one small loop and three writes. It also tells how long something takes now.
+// A histogram for metrics that is cheap enough for hot paths: an observation is one short loop and a few
+// stores. It also tracks the median of the latest observations, as an estimate of the current latency.
 
 /** Bucket bounds `start * factor^i` for i in [0, count). */
 export function exponentialBounds(start: number, factor: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => start * factor ** i);
 }
 
-/** Observations that `recent` looks at. */
+/** The number of observations that `recent` considers. */
 const RECENT = 9;
 
 export class Histogram {
-  /** Observations per bucket, not cumulated; the last one is for values above every bound. */
+  /**
+   * The number of observations in each bucket (not cumulative). The last bucket is for values above every
+   * bound.
+   */
   readonly counts: Float64Array;
   sum = 0;
   count = 0;
@@ -29,7 +33,7 @@ export class Histogram {
     this.count++;
   }
 
-  /** The median of the last nine observations; 0 until there are as many. */
+  /** The median of the last nine observations, or 0 until there are nine. */
   get recent(): number {
     return this.count < RECENT ? 0 : this.last.toSorted()[RECENT >> 1];
   }

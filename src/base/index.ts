@@ -1,4 +1,5 @@
-// base: bytes, checksums, queues, randomness, and the ports to the outside world. Knows nothing of etcd.
+// The base module: general utilities (bytes, checksums, queues, randomness, protobuf primitives) and the
+// interfaces to the clock, disk and logger. It depends on no other module and knows nothing about etcd.
 
 export * from "./abort-listeners.js";
 export * from "./byte-pages.js";

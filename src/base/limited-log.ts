@@ -1,5 +1,6 @@
-// Warnings that others can cause as often as they like: a client that misbehaves, or thousands of slow requests. To write a line for each would
-// make everything else slow.
+// A rate-limited logger for warnings that outsiders can trigger at will, such as those about a misbehaving
+// client or thousands of slow requests. Logging every one of them would slow down the server. The next line
+// that is written reports how many were suppressed.
 
 import type { Clock, Logger } from "./ports.js";
 
@@ -8,7 +9,7 @@ export const LINES_PER_SECOND = 10;
 export class LimitedLog {
   private second = 0;
   private written = 0;
-  /** Lines left out since the last one. */
+  /** The number of lines suppressed since the last one was written. */
   private suppressed = 0;
 
   constructor(
@@ -16,7 +17,7 @@ export class LimitedLog {
     private readonly clock: Pick<Clock, "now">,
   ) {}
 
-  /** @param fields are worked out only for a line that is written */
+  /** Logs a warning unless the rate limit is reached. `fields` is called only if the line is written. */
   warn(message: string, fields: () => Readonly<Record<string, unknown>>): void {
     const second = Math.floor(this.clock.now() / 1000);
     if (second !== this.second) this.written = 0;

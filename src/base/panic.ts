@@ -1,8 +1,11 @@
-// A broken invariant or a failed disk means that this member can no longer trust its own state. It must stop: going
-// on would turn one member's fault into the cluster's. `Panic` is the one error that no code below the process entry
-// (or the simulator, which counts it as a crash) may catch and survive.
+// Fatal errors. After a violated invariant or a disk failure, a member can no longer trust its own state and
+// must stop, because continuing could spread its fault to the cluster. No code may catch a `Panic` and
+// continue, except the process's entry point and the simulator, which treats it as a crash.
 
-/** Thrown when an invariant is broken or durable state cannot be trusted. Only the owner of the member catches it. */
+/**
+ * Thrown when an invariant is broken or durable state cannot be trusted. Only the owner of the member catches
+ * it.
+ */
 export class Panic extends Error {
   constructor(
     message: string,
@@ -14,7 +17,7 @@ export class Panic extends Error {
   }
 }
 
-/** Stops the member. Guard the call with the condition, so that `fields` is built only on failure. */
+/** Stops the member. Call it inside an `if`, so that `fields` is built only on failure. */
 export function panic(
   message: string,
   fields: Readonly<Record<string, unknown>> = {},
@@ -23,7 +26,7 @@ export function panic(
   throw new Panic(message, fields, cause);
 }
 
-/** Cheap invariant without fields; use `if (...) panic(...)` where the values matter. */
+/** Checks an invariant. Use `if (...) panic(...)` instead when the message should include values. */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Panic(message);
 }

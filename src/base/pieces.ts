@@ -1,8 +1,11 @@
-// Cuts a stream of bytes anew, for those that take it in pieces of one length.
+// Re-chunks a byte stream, for consumers that need fixed-size chunks or specific buffers.
 
 import { copyInto } from "./bytes.js";
 
-/** The bytes of `chunks` in pieces that fill the memories, which take turns. Only the last piece may be shorter. */
+/**
+ * Copies the stream into the buffers in `memories`, reusing them round-robin, and yields each one when it is
+ * full. Only the last chunk may be shorter.
+ */
 export async function* piecesOf(
   chunks: AsyncIterable<Uint8Array>,
   memories: readonly Uint8Array[],

@@ -1,24 +1,25 @@
-// Objects that are used again, because making and collecting one costs more than using it. The last one given back goes first: it is
-// still in the processor's cache. `trim` frees what a peak of load has left behind.
+// A pool of reusable objects, for those that cost more to allocate and garbage collect than to use. It is
+// LIFO, because the most recently returned object is probably still in the CPU cache. `trim` releases the
+// surplus that a load spike leaves behind.
 
 export class Pool<T> {
-  /** In the order in which they were given back. */
+  /** The idle objects, in the order in which they were returned. */
   private readonly free: T[] = [];
-  /** The fewest that were free at any time since the last `trim`: this many were not needed. */
+  /** The low-water mark of `free` since the last `trim`, which is how many objects were never needed. */
   private leastFree = 0;
 
-  /** @param freeMax free objects to keep; further ones are left to the collector */
+  /** @param freeMax the maximum number of idle objects. Any more are left to the garbage collector. */
   constructor(
     private readonly create: () => T,
     private readonly freeMax: number,
   ) {}
 
-  /** How many are free. */
+  /** The number of idle objects. */
   get length(): number {
     return this.free.length;
   }
 
-  /** An object as it was given back, or a new one. */
+  /** Returns an idle object, without resetting it, or creates a new one. */
   take(): T {
     const one = this.free.pop();
     if (one === undefined) return this.create();
@@ -26,7 +27,7 @@ export class Pool<T> {
     return one;
   }
 
-  /** @returns whether it was kept */
+  /** Returns an object to the pool. The result is false if the pool is full and has dropped it. */
   giveBack(one: T): boolean {
     if (this.free.length >= this.freeMax) return false;
     this.free.push(one);
@@ -38,7 +39,7 @@ export class Pool<T> {
     this.leastFree = 0;
   }
 
-  /** Frees those that were not needed since the last call. @returns how many */
+  /** Releases the objects that have not been needed since the last call, and returns their number. */
   trim(): number {
     const { length } = this.free.splice(0, this.leastFree);
     this.leastFree = this.free.length;

@@ -1,4 +1,4 @@
-// Quoted strings as Go's strconv has them: etcd's messages and tools are full of them.
+// Quotes strings like Go's strconv.Quote, so that our messages and tool output match etcd's.
 
 import { utf8, utf8Text } from "./bytes.js";
 
@@ -15,7 +15,7 @@ export const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
 };
 
-/** Go's %q of a byte string: printable characters as they are, bytes that are no UTF-8 as \xNN. */
+/** Quotes bytes like Go's %q: printable characters stay as they are, and invalid UTF-8 becomes \xNN. */
 export function quoteBytes(bytes: Uint8Array): string {
   let out = '"';
   for (let at = 0; at < bytes.length; ) {
@@ -38,14 +38,14 @@ export function quoteText(text: string): string {
 function quoteCharacter(character: string): string {
   const short = SHORT_ESCAPES[character];
   if (short !== undefined) return short;
-  // Only here, as it takes long to compile.
+  // This regular expression is slow to compile, so it is not a module-level constant.
   if (/^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u.test(character)) return character;
   const code = character.codePointAt(0) ?? 0;
   if (code < 0x80) return `\\x${hex(code, 2)}`;
   return code < 0x10000 ? `\\u${hex(code, 4)}` : `\\U${hex(code, 8)}`;
 }
 
-/** Bytes of the UTF-8 sequence at `at`; 0 when there is none. */
+/** Returns the length of the valid UTF-8 sequence at `at`, or 0 if there is none. */
 export function sequenceLength(bytes: Uint8Array, at: number): number {
   const first = bytes[at];
   const size =

@@ -1,6 +1,7 @@
-// Randomness is an argument everywhere, so that a run can be replayed from its seed. The generator is xoshiro128**
-// (Blackman and Vigna, "Scrambled linear pseudorandom number generators"), seeded through splitmix32. It is not for
-// secrets: those come from node:crypto, outside the pure modules.
+// A seeded pseudorandom number generator. All code takes its randomness as an argument, so that a run can be
+// replayed from its seed. The generator is xoshiro128** (Blackman and Vigna, "Scrambled linear pseudorandom
+// number generators"), seeded through splitmix32. It is not cryptographically secure: secrets come from
+// node:crypto, outside the pure modules.
 
 /** A source of uniform random numbers. */
 export interface Random {
@@ -47,7 +48,7 @@ export class SeededRandom implements Random {
   }
 
   below(bound: number): number {
-    // Multiply-shift: the bias is below bound / 2^32, far under what any caller could notice.
+    // The bias of this scaling is below bound / 2^32, which is negligible for every caller.
     return Math.floor((this.uint32() / 0x100000000) * bound);
   }
 

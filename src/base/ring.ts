@@ -1,6 +1,7 @@
-// A first-in first-out queue over one power-of-two array: no shifting, no allocation per item once it has grown.
+// A growable FIFO queue in a ring buffer whose size is a power of two. Unlike `Array.shift`, dequeuing moves
+// no elements, and once the buffer has grown, enqueuing allocates nothing.
 
-/** An empty ring that has grown beyond this gives its memory back. */
+/** A ring that has grown beyond this many slots shrinks back when it becomes empty. */
 const KEPT_SLOTS = 1024;
 
 export class Ring<T> {
@@ -9,7 +10,7 @@ export class Ring<T> {
   private head = 0;
   length = 0;
 
-  /** @param capacity first size, rounded up to a power of two; the ring doubles when it is full */
+  /** @param capacity the initial size, rounded up to a power of two. It doubles whenever the ring is full. */
   constructor(capacity = 16) {
     let size = 2;
     while (size < capacity) size *= 2;
@@ -55,7 +56,10 @@ export class Ring<T> {
   }
 }
 
-/** An array of `count` times `value`. It is doubled until it has them: `new Array(n)` makes an array with holes, which is slower to read. */
+/**
+ * Returns an array filled with `count` copies of `value`. It is built by doubling, because `new Array(n)`
+ * creates a "holey" array, which V8 reads more slowly.
+ */
 export function slotsOf<T>(count: number, value: T): T[] {
   let slots = count === 0 ? [] : [value];
   while (slots.length < count) slots = slots.concat(slots.slice(0, count - slots.length));

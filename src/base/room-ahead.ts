@@ -1,27 +1,28 @@
-// Memory with room in front of its bytes. A long request is received into such memory, and the log entry that carries it writes its header
-// there. To copy a megabyte into new memory takes half a millisecond, most of it to get the pages from the system.
+// Buffers with headroom, that is, spare bytes in front of the data. A large request is received into such a
+// buffer, and the header of its log entry is then written into the headroom, which avoids copying the
+// request. Copying a megabyte into new memory takes half a millisecond, mostly in page faults.
 
-/** For the header of an entry whose user has a name of usual length. */
+/** Enough for the header of an entry whose user name has a typical length. */
 const ROOM_BYTES = 128;
 
-/** The memory whose room nobody has taken yet. */
+/** The buffers whose headroom is still unused. */
 const roomy = new WeakSet<ArrayBufferLike>();
 
-/** Not cleared. */
+/** Allocates an uninitialized buffer with headroom. */
 export function allocateWithRoom(bytes: number): Buffer<ArrayBuffer> {
   const memory = Buffer.allocUnsafeSlow(ROOM_BYTES + bytes);
   roomy.add(memory.buffer);
   return memory.subarray(ROOM_BYTES);
 }
 
-/** Whether the bytes have memory of their own, most of which they fill. */
+/** Returns true if the bytes are in a buffer with unused headroom, and fill nearly all of it. */
 export function isAlone({ buffer, length }: Uint8Array): boolean {
   return buffer.byteLength - length <= 2 * ROOM_BYTES && roomy.has(buffer);
 }
 
 /**
- * Gives away the room in front of bytes that are alone, once.
- * @returns their memory from `count` bytes before them on; undefined if there are not so many
+ * Claims the headroom in front of bytes for which `isAlone` is true. This can be done only once per buffer.
+ * @returns a view that starts `count` bytes earlier, or undefined if the headroom is too small
  */
 export function takeRoom({ buffer, byteOffset, length }: Uint8Array, count: number): Uint8Array | undefined {
   if (count > ROOM_BYTES) return undefined;

@@ -1,6 +1,6 @@
-// A password, a token or a key that must never be printed. The text is in a private field of the language, which
-// JSON, template strings, `util.inspect`, structured loggers and core types' `describe()` cannot reach. Whatever prints
-// a Secret prints the same mask, so that its length does not show either.
+// A wrapper for a password, token or key that must never be logged. The value is in a JavaScript #private
+// field, which JSON, template strings, `util.inspect`, structured loggers and `describe()` cannot reach. A
+// Secret always prints as the same mask, so its length is not revealed either.
 
 const MASK = "[secret]";
 
@@ -11,7 +11,7 @@ export class Secret {
     this.#text = text;
   }
 
-  /** The text itself, for the one place that hashes, compares or sends it. */
+  /** Returns the value. Call this only where it is hashed, compared or sent. */
   reveal(): string {
     return this.#text;
   }
@@ -24,7 +24,7 @@ export class Secret {
     return MASK;
   }
 
-  /** What Node's `util.inspect`, and with it `console.log`, prints. */
+  /** Controls what Node's `util.inspect`, and therefore `console.log`, prints. */
   [Symbol.for("nodejs.util.inspect.custom")](): string {
     return MASK;
   }

@@ -1,10 +1,15 @@
+// Promise-based waiting on the injected `Clock`, so that it runs on virtual time in the simulation.
+
 import type { Clock } from "./ports.js";
 
 export function sleep(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => clock.setTimer(ms, resolve));
 }
 
-/** Resolves when `work` has ended, at the latest after `ms`. */
+/**
+ * Waits for `work` to settle, but for no longer than `ms`. It rejects if `work` does, and resolves on
+ * timeout.
+ */
 export async function endOf(work: Promise<unknown>, clock: Clock, ms: number): Promise<void> {
   let timer: unknown;
   const late = new Promise<void>((resolve) => {

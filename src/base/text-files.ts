@@ -1,6 +1,7 @@
-// Text files as editors and shells save them.
+// Reads text and PEM files leniently, in the forms in which editors and shells save them, and explains what
+// is wrong with a certificate or key file that cannot be used.
 
-/** Bytes that begin with the mark of UTF-16, as text; undefined for others. */
+/** Decodes bytes that start with a UTF-16 byte order mark. Returns undefined for any other input. */
 export function utf16Text(bytes: Uint8Array): string | undefined {
   const mark = bytes.length < 2 ? 0 : (bytes[0] << 8) | bytes[1];
   if (mark !== 0xfffe && mark !== 0xfeff) return undefined;
@@ -11,8 +12,9 @@ export function utf16Text(bytes: Uint8Array): string | undefined {
 const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([\w+/=\s]+)-----END \1-----/g;
 
 /**
- * A file of certificates or keys as OpenSSL reads it. Without this, one that PowerShell has written (in UTF-16), that is indented, or that
- * a variable held in one line would be refused; and of files joined without a line end between them only the first would count.
+ * Normalizes a PEM file so that OpenSSL can read it. Otherwise OpenSSL would reject a file that is in UTF-16
+ * (as PowerShell writes it), is indented, or was flattened to one line by a shell variable. It would also
+ * read only the first of several files that were concatenated without a newline.
  */
 export function tidyPem(file: Uint8Array): Buffer {
   const text = utf16Text(file) ?? Buffer.from(file).toString("latin1");
@@ -23,10 +25,13 @@ export function tidyPem(file: Uint8Array): Buffer {
   return Buffer.from(tidy, "latin1");
 }
 
-/** What a file must have: the end of its PEM blocks' labels. */
+/** The suffix of the PEM label that a file must contain. */
 export type PemKind = "CERTIFICATE" | "PRIVATE KEY";
 
-/** The same for a file that is needed. @throws Error in Go's words, with file and cause */
+/**
+ * Like `tidyPem`, for a required file. Throws an Error that is worded like Go's and names the file and the
+ * cause.
+ */
 export function neededPem(content: Uint8Array, file: string, kind: PemKind): Buffer {
   const pem = tidyPem(content);
   const fault = pemFault(pem);
@@ -40,13 +45,15 @@ export function neededPem(content: Uint8Array, file: string, kind: PemKind): Buf
   );
 }
 
-/** The first byte of certificates and keys in DER, and of PKCS #12. */
+/** The first byte of a DER certificate or key, and of a PKCS #12 file. */
 const SEQUENCE = 0x30;
 
 /** "-----BEGIN " in base64. */
 const BASE64_PEM = "LS0tLS1CRUdJTi";
 
-/** Why there is no PEM in the content of a file, and the remedy; undefined if there is. */
+/**
+ * Explains why a file contains no PEM data and how to fix that. Returns undefined if it does contain some.
+ */
 export function pemFault(content: Uint8Array): string | undefined {
   const text = Buffer.from(content).toString("latin1");
   if (text.includes("-----BEGIN ")) return undefined;

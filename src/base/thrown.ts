@@ -1,9 +1,11 @@
-// What was thrown, read by its fields and not by `instanceof Error`: a test runner that gives its tests globals of their own
-// (jest) has two classes named Error, and the errors of node:fs are instances of the other one.
+// Extracts the message, code and stack from a thrown value, and words file system errors as Go does. It
+// inspects fields instead of using `instanceof Error`, because a test runner that gives tests their own
+// globals (jest) has two Error classes, and errors from node:fs belong to the other one.
 
 /**
- * The message of an error, in Go's words if a file could not be used, or the thrown value as text.
- * @param file what was being used, for errors that do not name it
+ * Returns an error's message, worded like Go's for a file system error, or any other thrown value as a
+ * string.
+ * @param file the path involved, for errors that do not include it
  */
 export function errorText(thrown: unknown, file?: string): string {
   const isOfFile = file !== undefined || fieldOf(thrown, "syscall") !== undefined;
@@ -11,22 +13,23 @@ export function errorText(thrown: unknown, file?: string): string {
   return typeof message === "string" ? message : String(thrown);
 }
 
-/** The system's code, such as "ENOENT", if the error has one. */
+/** Returns the system error code, such as "ENOENT", if there is one. */
 export function errorCode(thrown: unknown): string | undefined {
   const code = fieldOf(thrown, "code");
   return typeof code === "string" ? code : undefined;
 }
 
-/** Where the error was made, if it says so. */
+/** Returns the stack trace, if there is one. */
 export function errorStack(thrown: unknown): string | undefined {
   const stack = fieldOf(thrown, "stack");
   return typeof stack === "string" ? stack : undefined;
 }
 
 /**
- * What Go says of a file operation that has failed, which is what operators and their tools look for: `open /x: no such file or directory`.
- * @param file for errors that do not name it, as that of reading a directory
- * @returns undefined for other errors
+ * Formats a failed file operation as Go does, because that is what operators and their tools search for:
+ * `open /x: no such file or directory`.
+ * @param file the path involved, for errors that do not include it, such as reading from a directory
+ * @returns undefined for any other kind of error
  */
 export function systemErrorText(thrown: unknown, file?: string): string | undefined {
   const code = errorCode(thrown);
@@ -53,7 +56,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EROFS: "read-only file system",
 };
 
-/** What the code of an error means. */
+/** Returns Go's description of an error code, or the code itself if it is not known. */
 export function systemReason(code: string): string {
   return REASONS[code] ?? code;
 }

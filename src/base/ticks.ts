@@ -1,8 +1,9 @@
-// All periodic work of one owner. What has the same interval shares a timer: it wakes an idle process once, and not each by itself.
+// Runs a component's periodic callbacks. Callbacks with the same interval share one timer, so an idle process
+// wakes up once per interval instead of once per callback.
 
 import type { Clock, Timer } from "./ports.js";
 
-/** @param lateMs how late the tick is */
+/** `lateMs` is how long after its scheduled time the tick fired. */
 type OnTick = (lateMs: number) => void;
 
 export class Ticks {
@@ -11,7 +12,7 @@ export class Ticks {
 
   constructor(private readonly clock: Clock) {}
 
-  /** To be called before `start`. */
+  /** Registers a callback. Call this before `start`. */
   every(intervalMs: number, onTick: OnTick): void {
     const others = this.callbacks.get(intervalMs);
     if (others === undefined) this.callbacks.set(intervalMs, [onTick]);
@@ -25,7 +26,8 @@ export class Ticks {
 
   stop(): void {
     for (const timer of this.timers.values()) this.clock.clearTimer(timer);
-    // One of them may have stopped all: those behind it are not called any more.
+    // `stop` may be called from a callback. Emptying the arrays prevents the rest of that tick's callbacks
+    // from running.
     for (const callbacks of this.callbacks.values()) callbacks.length = 0;
   }
 
@@ -36,7 +38,7 @@ export class Ticks {
 
   private run(intervalMs: number, dueAt: number): void {
     const now = this.clock.now();
-    // Ticks that were missed altogether are not made up for.
+    // Skip ticks that were missed entirely, instead of firing them in a burst.
     const nextAt = dueAt + intervalMs;
     this.wait(intervalMs, now, nextAt > now ? nextAt : now + intervalMs);
     for (const onTick of this.callbacks.get(intervalMs) ?? []) onTick(now - dueAt);

@@ -1,23 +1,26 @@
-// Long work beside short requests. It is cut into steps, and a lane takes one step in each turn of the event loop: whatever input has
-// come by then is handled in between. A step is limited by a count (keys, records), not by a time, so that work is cut the same on every
-// machine and in the simulator.
+// Cooperative scheduling for long operations, so that they do not block short requests. A task is split into
+// steps, and a `Lane` runs one step per event-loop iteration, so pending I/O is handled in between. Steps are
+// limited by a count of keys or records instead of by time, so work is split identically on every machine and
+// in the simulator.
 
 import type { Clock } from "./ports.js";
 
 export interface Task {
-  /** Looks at up to about `budget` keys or records. @returns whether more can be done now */
+  /** Processes up to about `budget` keys or records. Returns true if there is more work to do now. */
   step(budget: number): boolean;
 }
 
 export interface LaneLimits {
-  /** Tasks that share the turns, one after the other. Further ones wait, in order, until one of these has no more to do. */
+  /**
+   * The number of tasks that run round-robin. Further tasks wait in FIFO order until one of these finishes.
+   */
   readonly tasks: number;
-  /** What a step may look at. */
+  /** The budget that is passed to each step. */
   readonly budget: number;
 }
 
 export class Lane {
-  /** The one whose turn is next comes first. */
+  /** The running tasks. The first one gets the next step. */
   private readonly sharing = new Set<Task>();
   private readonly waiting = new Set<Task>();
   private isScheduled = false;
@@ -28,12 +31,15 @@ export class Lane {
     private readonly limits: LaneLimits,
   ) {}
 
-  /** Whether a task that is added now has its first step without waiting for another one's end. */
+  /** True if a task that is added now would start without waiting for another one to finish. */
   get hasRoom(): boolean {
     return this.sharing.size < this.limits.tasks;
   }
 
-  /** Lets the task take steps, from the next turn on, until one of them returns false. A task that is there already stays where it is. */
+  /**
+   * Runs the task, starting in the next event-loop iteration, until a step returns false. Adding a task again
+   * does not change its position.
+   */
   add(task: Task): void {
     if (this.hasRoom) this.sharing.add(task);
     else if (!this.sharing.has(task)) this.waiting.add(task);

@@ -1,17 +1,17 @@
-// Takes URLs of servers apart: `http://host:port`, or the file of a unix socket. Who reads one says what is wrong with it, in the words of
-// the program that it is for.
+// Splits server URLs (`http://host:port` or a Unix socket path) and lists of addresses. It does not report
+// errors, because each caller has to word them like the etcd tool that it mirrors.
 
 export interface UrlParts {
   readonly scheme: "http" | "https" | "unix" | "unixs";
-  /** Without the brackets of IPv6; "" for a socket. */
+  /** The host without IPv6 brackets, or "" for a Unix socket. */
   readonly host: string;
-  /** Undefined for a socket, and for an address that is not `host:port`. */
+  /** Undefined for a Unix socket, or if the address is not of the form `host:port`. */
   readonly port: string | undefined;
-  /** What follows the address of http and https; the file of a socket. */
+  /** The path of an HTTP or HTTPS URL, or the file path of a Unix socket. */
   readonly path: string;
 }
 
-/** Undefined if the text begins with none of the four schemes. */
+/** Returns undefined if the string does not start with one of the four schemes. */
 export function splitUrl(text: string): UrlParts | undefined {
   const found = /^(?:(https?):\/\/|(unixs?):(?:\/\/)?)([^/?#]*)(.*)$/is.exec(text);
   if (found === null) return undefined;
@@ -23,14 +23,14 @@ export function splitUrl(text: string): UrlParts | undefined {
   return { scheme, host: ipv6 ?? name ?? address, port, path: rest.replace(/[?#].*/s, "") };
 }
 
-/** A host as it stands before a port: an IPv6 address in brackets. */
+/** Adds brackets to an IPv6 address, so that a port can be appended. */
 export function bracketed(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 
 /**
- * The addresses, URLs or `name=URL` of a list as people and their tools write it: with commas or one a line. YAML makes a space of a line
- * end, so white space behind a port separates too.
+ * Splits a list of addresses, URLs or `name=URL` pairs that is separated by commas or newlines. YAML folds
+ * newlines into spaces, so whitespace after a port is a separator too.
  */
 export function splitAddresses(list: string): string[] {
   const parts = list.split(/[,\r\n]|(?<=:\d+\/?)\s+/);

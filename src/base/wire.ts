@@ -1,23 +1,25 @@
-// Protobuf wire primitives (protobuf.dev "Encoding"), written for the hand codecs: a reader that walks a byte range in
-// place and a writer over one growing buffer. Numbers stay `number` wherever a protocol field is a revision, index,
-// term, size or enum; only opaque 64-bit ids are bigint (a bigint varint costs about nine times as much).
+// Protobuf wire format primitives (see "Encoding" at protobuf.dev) for the hand-written codecs: a reader that
+// parses a byte range in place, and a writer that appends to one growing buffer. Revisions, indexes, terms,
+// sizes and enums are `number`. Only opaque 64-bit IDs are `bigint`, because a bigint varint is about nine
+// times slower.
 
 import { copyInto, EMPTY_BYTES } from "./bytes.js";
 
 const TWO_32 = 0x100000000;
-/** Takes a bigint apart and puts it together: arithmetic would make a new one at each step. */
+/** Converts between a bigint and two 32-bit halves. Arithmetic would allocate a new bigint at each step. */
 const HALVES = new DataView(new ArrayBuffer(8));
 
-/** Thrown for bytes that are not the protobuf message they should be. */
+/** Thrown when bytes are not a valid encoding of the expected protobuf message. */
 export class WireError extends Error {
   override readonly name = "WireError";
 }
 
 /**
- * Walks `buf[pos, end)`. Views returned by `bytes()` alias `buf`.
+ * Parses `buf[pos, end)`. The views that `bytes()` returns share memory with `buf`.
  *
- * All its numbers stay small integers to the engine (`>>> 0`, and halves of a varint as signed). A single offset that came from
- * a float computation would make the field a float for the life of the process, and every read of it slower.
+ * Every numeric field is kept in V8's small-integer representation, which is the reason for `>>> 0` and for
+ * the signed varint halves. A single offset that came from floating-point arithmetic would make V8 store the
+ * field as a double for the life of the process, and slow down every read.
  */
 export class WireReader {
   buf: Uint8Array = EMPTY_BYTES;
@@ -28,7 +30,7 @@ export class WireReader {
     if (buf !== undefined) this.reset(buf, start, end);
   }
 
-  /** Goes on with other bytes. */
+  /** Reuses the reader for another byte range. */
   reset(buf: Uint8Array, start: number, end: number): this {
     this.buf = buf;
     this.pos = start >>> 0;
@@ -40,7 +42,10 @@ export class WireReader {
     return this.pos >= this.end;
   }
 
-  /** A field key: (field number << 3) | wire type; 0 at the end. Field numbers are 1 to 2^29 - 1; others are refused. */
+  /**
+   * Reads a field tag, (field number << 3) | wire type, or returns 0 at the end. Field numbers outside 1 to
+   * 2^29 - 1 are rejected.
+   */
   tag(): number {
     const { buf, pos } = this;
     if (pos >= this.end) return 0;
@@ -49,7 +54,7 @@ export class WireReader {
       if (buf[pos] < 8) throw new WireError("proto: illegal tag 0");
       return buf[pos];
     }
-    // Fields 16 to 2047 have two bytes: those of every log entry among them.
+    // A fast path for fields 16 to 2047, whose tags have two bytes. Every log entry has such a field.
     if (pos + 1 < this.end && buf[pos + 1] < 0x80 && buf[pos + 1] > 0) {
       this.pos = pos + 2;
       return (buf[pos] & 0x7f) | (buf[pos + 1] << 7);
@@ -60,7 +65,7 @@ export class WireReader {
     return low;
   }
 
-  /** The low 32 bits of a varint, as unsigned. */
+  /** Reads a varint and returns its low 32 bits, unsigned. */
   uint32(): number {
     const { buf, pos } = this;
     if (pos < this.end && buf[pos] < 0x80) {
@@ -71,7 +76,7 @@ export class WireReader {
     return this.low >>> 0;
   }
 
-  /** int32 and enums: sign-extended varints cut to 32 bits, as protobuf prescribes. */
+  /** Reads an int32 or enum: a sign-extended varint that is truncated to 32 bits, as protobuf specifies. */
   int32(): number {
     return this.uint32() | 0;
   }
@@ -81,7 +86,10 @@ export class WireReader {
     return (this.low | this.high) !== 0;
   }
 
-  /** int64 as a number; beyond ±(2^53 - 1) it is clamped, which keeps every order comparison true. */
+  /**
+   * Reads an int64 as a number. Values beyond ±(2^53 - 1) are clamped, which preserves their order relative
+   * to all smaller values.
+   */
   int64(): number {
     this.varint64();
     const value = this.high * TWO_32 + (this.low >>> 0);
@@ -90,7 +98,10 @@ export class WireReader {
     return value;
   }
 
-  /** uint64 as a number; a value over 2^53 - 1 is refused: no honest index, term or size gets there. */
+  /**
+   * Reads a uint64 as a number. Values above 2^53 - 1 are rejected, because no legitimate index, term or size
+   * is that large.
+   */
   uint64(): number {
     this.varint64();
     const value = (this.high >>> 0) * TWO_32 + (this.low >>> 0);
@@ -98,7 +109,7 @@ export class WireReader {
     return value;
   }
 
-  /** int64 in full. */
+  /** Reads an int64 without loss of precision. */
   bigInt64(): bigint {
     this.varint64();
     HALVES.setInt32(0, this.high);
@@ -106,7 +117,7 @@ export class WireReader {
     return HALVES.getBigInt64(0);
   }
 
-  /** uint64 in full. */
+  /** Reads a uint64 without loss of precision. */
   bigUint64(): bigint {
     this.varint64();
     HALVES.setInt32(0, this.high);
@@ -114,7 +125,9 @@ export class WireReader {
     return HALVES.getBigUint64(0);
   }
 
-  /** The end offset of a length-delimited field whose content starts at `pos` afterwards. */
+  /**
+   * Reads a length prefix and returns the offset at which the field ends. Its content then starts at `pos`.
+   */
   delimited(): number {
     this.varint64();
     const length = this.low >>> 0;
@@ -122,18 +135,18 @@ export class WireReader {
     return this.pos + length;
   }
 
-  /** A length-delimited field as a view into the buffer; copy it to keep it. */
+  /** Reads a length-delimited field as a view of the buffer. Copy it to retain it. */
   bytes(): Uint8Array {
     const end = this.delimited();
     const start = this.pos;
     this.pos = end;
     if (start === end) return EMPTY_BYTES;
-    // `subarray` would make a Buffer of a Buffer, which takes several times as long.
+    // On a Buffer, `subarray` would create another Buffer, which is several times slower.
     const { buffer, byteOffset } = this.buf;
     return new Uint8Array(buffer, byteOffset + start, end - start);
   }
 
-  /** The message in a length-delimited field. */
+  /** Reads a nested message with the given decoder. */
   message<T>(decode: (buf: Uint8Array, start: number, end: number) => T): T {
     const end = this.delimited();
     const message = decode(this.buf, this.pos, end);
@@ -141,7 +154,7 @@ export class WireReader {
     return message;
   }
 
-  /** Passes over a length-delimited field and returns its length. */
+  /** Skips a length-delimited field and returns its length. */
   skipBytes(): number {
     const end = this.delimited();
     const length = end - this.pos;
@@ -149,7 +162,7 @@ export class WireReader {
     return length;
   }
 
-  /** Skips the value of a field that the caller does not know. */
+  /** Skips the value of an unknown field. */
   skip(tag: number): void {
     switch (tag & 7) {
       case 0:
@@ -218,10 +231,13 @@ export class WireReader {
   }
 }
 
-/** First size of a buffer in the place of one that has grown too large. */
+/** The initial size of the buffer that replaces one that has grown too large. */
 const GROWN_AGAIN_BYTES = 64 * 1024;
 
-/** Appends to one growing buffer. `view()` aliases it until the next write; `finish()` hands out an owned copy. */
+/**
+ * Appends to one growing buffer. `view()` shares that buffer until the next write, and `finish()` returns a
+ * copy.
+ */
 export class WireWriter {
   buf: Buffer;
   length = 0;
@@ -234,7 +250,7 @@ export class WireWriter {
     this.length = 0;
   }
 
-  /** As `reset`. A buffer that has grown beyond `bytesMax` is given back. */
+  /** Like `reset`, but also releases the buffer if it has grown beyond `bytesMax`. */
   resetWithin(bytesMax: number): void {
     if (this.buf.length > bytesMax) this.buf = Buffer.allocUnsafeSlow(Math.min(bytesMax, GROWN_AGAIN_BYTES));
     this.length = 0;
@@ -252,7 +268,7 @@ export class WireWriter {
     return out;
   }
 
-  /** Makes room for `count` more bytes. */
+  /** Ensures that the buffer has capacity for `count` more bytes. */
   reserve(count: number): void {
     const need = this.length + count;
     if (need <= this.buf.length) return;
@@ -268,7 +284,7 @@ export class WireWriter {
     this.buf[this.length++] = value;
   }
 
-  /** A non-negative safe integer as varint. Field tags go through here too: `tag(field, wireType)` is a constant. */
+  /** Writes a non-negative safe integer as a varint. Field tags are varints too. */
   varint(value: number): void {
     if (this.length + 10 > this.buf.length) this.reserve(10);
     const buf = this.buf;
@@ -281,7 +297,7 @@ export class WireWriter {
     this.length = at;
   }
 
-  /** An int64 held in a number; negatives take ten bytes. */
+  /** Writes an int64 that is held in a number. Negative values take ten bytes. */
   int64(value: number): void {
     if (value >= 0) this.varint(value);
     else this.bigint(BigInt(value));
@@ -305,13 +321,16 @@ export class WireWriter {
     this.length = at;
   }
 
-  /** A field of a message, zeros too. @param tag as `WireReader.tag` returns it, below 0x80 */
+  /**
+   * Writes a varint field, even if it is zero. `tag` is as `WireReader.tag` returns it, and must be below
+   * 0x80.
+   */
   field(tag: number, value: number): void {
     this.byte(tag);
     this.varint(value);
   }
 
-  // Fields that are left out when they have the default, as proto3 does.
+  // The following methods omit a field that has its default value, as proto3 does.
 
   int64Field(tag: number, value: number): void {
     if (value > 0) return this.field(tag, value);
@@ -336,7 +355,7 @@ export class WireWriter {
     this.bytes(value);
   }
 
-  /** Bytes as they are, without a length. */
+  /** Appends bytes without a length prefix. */
   raw(bytes: Uint8Array): void {
     this.rawRange(bytes, 0, bytes.length);
   }
@@ -365,7 +384,7 @@ export class WireWriter {
   }
 }
 
-/** Writes an unsigned 32-bit integer as varint. @returns the offset after it */
+/** Writes an unsigned 32-bit integer as a varint, and returns the offset after it. */
 export function writeVarint(out: Uint8Array, at: number, value: number): number {
   let rest = value;
   while (rest >= 0x80) {
@@ -376,7 +395,7 @@ export function writeVarint(out: Uint8Array, at: number, value: number): number 
   return at;
 }
 
-/** Bytes that `varint` takes for a non-negative safe integer. */
+/** Returns the encoded size of a non-negative safe integer as a varint. */
 export function varintSize(value: number): number {
   if (value < 0x80) return 1;
   if (value < 0x4000) return 2;

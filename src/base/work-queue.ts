@@ -1,5 +1,5 @@
-// Asynchronous work that must not run all at once: work on one file, one piece at a time, or work that takes much memory,
-// a few pieces at a time.
+// A FIFO queue that limits the concurrency of asynchronous tasks, for example to serialize operations on one
+// file, or to run only a few memory-hungry tasks at a time.
 
 import { Ring } from "./ring.js";
 
@@ -11,15 +11,15 @@ export class WorkQueue {
   constructor(private readonly width = 1) {}
 
   /**
-   * Runs `task` in its turn, never before this call has returned, and settles as it does. A task that fails does not keep
-   * the next ones from starting.
+   * Runs `task` when a slot is free, but never synchronously, and returns its result. A task that fails does
+   * not block later ones.
    */
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.running < this.width) {
       this.running++;
       await Promise.resolve();
     } else {
-      // The task that ends hands its place over, so `running` does not change.
+      // A finishing task passes its slot directly to this one, so `running` does not change.
       await new Promise<void>((resolve) => this.waiting.push(resolve));
     }
     try {
