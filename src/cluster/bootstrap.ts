@@ -1,9 +1,10 @@
-// The members at birth: computed from the configuration by a new cluster, or matched against what a running cluster
-// says by a member that joins one.
+// Determines the initial members and their IDs. A new cluster computes them from its configuration. A member
+// that joins an existing cluster matches its configuration against the member list that the cluster reports.
 //
-// A member's id is a hash of its peer URLs and the cluster's token, so that all members of a new
-// cluster compute the same ids from the same configuration without talking; one that is added later also hashes the
-// time, so that a member removed and added again is another member. The cluster's id is a hash of the first members'.
+// A member ID is a hash of the member's peer URLs and the cluster token, so all founding members compute the
+// same IDs without communicating. For a member that is added later, the hash also includes the time, so a
+// member that is removed and added again gets a new ID. The cluster ID is a hash of the founding members'
+// IDs.
 
 import type { MemberId } from "#proto";
 import { byId, hexId, type Member } from "./member.js";
@@ -12,7 +13,7 @@ export type Parsed<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: string };
 
-/** The members of a new cluster, by id. @param listed `parseInitialCluster`'s result */
+/** Returns the members of a new cluster, sorted by ID. `listed` is the result of `parseInitialCluster`. */
 export function initialMembers(
   listed: ReadonlyMap<string, readonly string[]>,
   token: string,
@@ -28,8 +29,11 @@ export function initialMembers(
   return { ok: true, value: Array.from(members.values()).sort(byId) };
 }
 
-/** Gives the members of the configuration the ids (and roles) that the running cluster has for them, by peer URLs.
- *  @param sameUrls whether two sorted lists of URLs mean the same; the caller may resolve names */
+/**
+ * Matches the configured members to the running cluster's by peer URLs, and gives them that cluster's IDs and
+ * learner status.
+ * @param sameUrls compares two sorted lists of URLs. It may take resolved host names into account.
+ */
 export function matchMembers(
   configured: readonly Member[],
   running: readonly Member[],
@@ -51,11 +55,14 @@ export function matchMembers(
   return { ok: true, value: matched.sort(byId) };
 }
 
-/** SHA-1, handed in: the module has no cryptography of its own. */
+/** A SHA-1 function. It is injected because this pure module cannot import node:crypto. */
 export type Sha1 = (bytes: Uint8Array) => Uint8Array;
 
-/** @param token initial-cluster-token; empty for a member added at run time
- *  @param addedAtSeconds when it is added to a running cluster: seconds since 1970 */
+/**
+ * Computes a member ID as etcd does.
+ * @param token the --initial-cluster-token, or empty for a member that is added at run time
+ * @param addedAtSeconds the Unix time at which the member is added to a running cluster
+ */
 export function memberIdOf(
   peerUrls: readonly string[],
   token: string,
@@ -66,7 +73,7 @@ export function memberIdOf(
   return firstEightBytes(sha1(Buffer.from(byBytes(peerUrls).join("") + token + time)));
 }
 
-/** @param members ids of the first members, in any order */
+/** Computes the cluster ID from the IDs of the founding members, in any order. */
 export function clusterIdOf(members: readonly MemberId[], sha1: Sha1): bigint {
   const bytes = Buffer.alloc(8 * members.length);
   const sorted = members.slice().sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
@@ -76,7 +83,7 @@ export function clusterIdOf(members: readonly MemberId[], sha1: Sha1): bigint {
   return firstEightBytes(sha1(bytes));
 }
 
-/** Sorted by their UTF-8 bytes, as Go sorts strings. */
+/** Sorts strings by their UTF-8 bytes, as Go does. */
 export function byBytes(texts: readonly string[]): string[] {
   return texts.slice().sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 }

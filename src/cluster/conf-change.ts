@@ -1,7 +1,9 @@
-// What a configuration change means for the membership. The change itself (raftpb.ConfChange) names a node and a kind;
-// its context is JSON of the member it is about, with "isPromote" when a learner becomes a voter. Whether a change is
-// valid is judged when it is applied, by every member alike: a change may have become invalid since it was proposed. An
-// invalid one changes nothing; raft applies it as a change of node 0.
+// Validates Raft configuration changes and computes their effect on the member list. A raftpb.ConfChange has
+// a node ID and a type. Its context is the member as JSON, with "isPromote" added when a learner becomes a
+// voter.
+//
+// A change can become invalid between being proposed and being committed, so every member validates it,
+// identically, when it is applied. An invalid change has no effect, and is passed to Raft with node ID 0.
 
 import { panic, utf8, utf8Text } from "#base";
 import {
@@ -18,13 +20,13 @@ import {
 } from "#proto";
 import { type Member, memberJson, parseMember, parseObject } from "./member.js";
 
-/** The context of a change that adds, promotes or updates a member. */
+/** Encodes the context of a change that adds, promotes or updates a member. */
 export function changeContext(member: Member, isPromote: boolean): Uint8Array {
   const json = memberJson(member);
   return utf8(isPromote ? `${json.slice(0, -1)},"isPromote":true}` : json);
 }
 
-/** The context of the changes that a new cluster's log starts with. */
+/** Encodes the context of one of the changes with which a new cluster's log begins. */
 export function bootstrapContext(member: Member): Uint8Array {
   return utf8(memberJson(member));
 }
@@ -33,8 +35,11 @@ function fail(error: RpcError): Outcome<never> {
   return { ok: false, error };
 }
 
-/** Judges a committed change against the members of that moment. Malformed contexts stop the member: they were written
- *  by a member, and the others would have understood them. @returns what the member is afterwards; undefined if it is removed */
+/**
+ * Validates a committed change against the current members. A malformed context causes a panic, because a
+ * member wrote it and the other members may have understood it.
+ * @returns an error, or the member after the change, which is undefined if it is removed
+ */
 export function judge(
   change: ConfChange,
   members: ReadonlyMap<MemberId, Member>,
@@ -54,7 +59,7 @@ export function judge(
       if (known === undefined) return fail(ErrMemberNotFound);
       const { peerUrls } = contextOf(change);
       if (urlsTaken(peerUrls, members, id)) return fail(ErrPeerURLExist);
-      // Nothing but the URLs: a learner that gets new URLs stays a learner.
+      // Change only the URLs, so that a learner stays a learner.
       return { ok: true, value: { ...known, peerUrls } };
     }
     default:

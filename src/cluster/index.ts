@@ -1,4 +1,5 @@
-// cluster: who belongs to the cluster, under which id and in which version. Start with membership.ts.
+// The cluster module: the member list, member and cluster IDs, the cluster version, and the safety rules for
+// reconfiguration. Start reading at membership.ts.
 
 export * from "./bootstrap.js";
 export * from "./conf-change.js";

@@ -1,7 +1,9 @@
-// One member of the cluster, and its JSON form, which etcd uses everywhere: in the backend, as context of a
-// configuration change, in the peers' /members answer and (in two halves) inside the v2 store of a snapshot. Ids are 64
-// bits and appear as JSON numbers, beyond what JSON.parse keeps, so they are taken out of the text before and put into
-// it after.
+// A cluster member and its JSON encoding. etcd uses that encoding in the backend, in the context of a
+// configuration change, in the response of the peer endpoint /members, and (split into two parts) in the v2
+// store of a snapshot.
+//
+// Member IDs are 64-bit JSON numbers, which JSON.parse would round. They are therefore quoted before parsing,
+// and written into the string directly when encoding.
 
 import type { MemberId } from "#proto";
 
@@ -14,29 +16,29 @@ export interface Member {
   readonly isLearner: boolean;
 }
 
-/** A member that has published its name has been up at least once. */
+/** Returns true if the member has started at least once, which is when it publishes its name. */
 export function isStarted(member: Member): boolean {
   return member.name !== "";
 }
 
-/** Lower-case hexadecimal without padding, as ids appear in keys, URLs and logs. */
+/** Formats an ID as it appears in keys, URLs and logs: lowercase hexadecimal without padding. */
 export function hexId(id: MemberId): string {
   return id.toString(16);
 }
 
-/** JSON text as Go's encoder writes it: also <, > and & are escaped. */
+/** Encodes JSON as Go does, which also escapes <, > and &. */
 export function goJson(value: unknown): string {
   return JSON.stringify(value).replace(/[<>&\u2028\u2029]/g, (char) => {
     return `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`;
   });
 }
 
-/** The half that the log decides: {"peerURLs":[…],"isLearner":true}. */
+/** Encodes the attributes that configuration changes set: {"peerURLs":[…],"isLearner":true}. */
 export function raftAttributesJson(member: Member): string {
   return goJson({ peerURLs: member.peerUrls, isLearner: member.isLearner || undefined });
 }
 
-/** The half that the member publishes: {"name":…,"clientURLs":[…]}. */
+/** Encodes the attributes that the member publishes itself: {"name":…,"clientURLs":[…]}. */
 export function attributesJson(member: Pick<Member, "name" | "clientUrls">): string {
   return goJson({
     name: member.name || undefined,
@@ -44,25 +46,33 @@ export function attributesJson(member: Pick<Member, "name" | "clientUrls">): str
   });
 }
 
-/** {"id":…,"peerURLs":[…],"isLearner":true,"name":…,"clientURLs":[…]}; empty fields but the first two are left out. */
+/**
+ * Encodes {"id":…,"peerURLs":[…],"isLearner":true,"name":…,"clientURLs":[…]}. The last three fields are
+ * omitted if they are empty or false.
+ */
 export function memberJson(member: Member): string {
   const rest = attributesJson(member).slice(1, -1);
   return `{"id":${member.id},${raftAttributesJson(member).slice(1, -1)}${rest === "" ? "" : `,${rest}`}}`;
 }
 
-/** The fields of a member's JSON that are there; undefined when the text is not JSON of that shape. */
+/**
+ * Parses a member, using defaults for missing fields. Returns undefined if the string is not a JSON object.
+ */
 export function parseMember(text: string): Member | undefined {
   const fields = parseObject(withTextIds(text));
   return fields === undefined ? undefined : memberOf(fields);
 }
 
-/** The members in the JSON array that `/members` answers; undefined when the text is something else. */
+/** Parses the response of `/members`. Returns undefined if it is not a JSON array of objects. */
 export function parseMembers(text: string): Member[] | undefined {
   const list = parseJson(withTextIds(text));
   return Array.isArray(list) && list.every(isObject) ? list.map(memberOf) : undefined;
 }
 
-/** Ids as strings. Inside a string of the JSON the quotes would have backslashes, so only fields match. */
+/**
+ * Turns numeric IDs into strings. Quotes inside a JSON string are escaped, so the pattern matches only real
+ * fields.
+ */
 function withTextIds(text: string): string {
   return text.replace(/"id"\s*:\s*(\d+)/g, '"id":"$1"');
 }
@@ -78,7 +88,7 @@ function memberOf(fields: Readonly<Record<string, unknown>>): Member {
   };
 }
 
-/** A JSON object, or undefined for any other text. */
+/** Parses a JSON object. Returns undefined for any other input. */
 export function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
   const value = parseJson(text);
   return isObject(value) ? value : undefined;

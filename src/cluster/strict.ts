@@ -1,6 +1,7 @@
-// Strict reconfiguration: before a change of members is proposed, the member that was asked makes sure that the cluster
-// will have a quorum afterwards. "Started" counts members that have published a name at some time; "connected" counts
-// those that this member has had a connection to for a while. The rules are functions of that data alone.
+// The checks of --strict-reconfig-check. Before a membership change is proposed, the member that received the
+// request verifies that the cluster will still have a quorum afterwards. A member counts as "started" if it
+// has ever published its name, and as "connected" if this member has been connected to it for
+// HEALTH_INTERVAL_MS. The checks are pure functions of that information.
 
 import {
   ErrLearnerNotReady,
@@ -11,17 +12,17 @@ import {
 } from "#proto";
 import { isStarted, type Member } from "./member.js";
 
-/** How long a member must have been connected to count, in milliseconds. */
+/** How long a connection must have been up for the member to count as connected. */
 export const HEALTH_INTERVAL_MS = 5000;
 
-/** A learner may be promoted when it has this share of the leader's log. */
+/** A learner may be promoted once its log has reached this fraction of the leader's. */
 const READY_SHARE = 0.9;
 
-/** What the member that is asked sees of the others. */
+/** This member's view of its connections to the others. */
 export interface Connectivity {
   readonly selfId: MemberId;
   readonly nowMs: number;
-  /** Since when there has been a connection to a member, undefined while there is none. */
+  /** Returns the time since which a member has been connected, or undefined if it is disconnected. */
   activeSince(id: MemberId): number | undefined;
 }
 
@@ -45,35 +46,37 @@ function connectedCount(members: readonly Member[], view: Connectivity): number 
   }).length;
 }
 
-/** Why a member may not be added now, undefined if it may. */
+/** Returns an error if adding a member now would endanger the quorum. */
 export function addError(members: readonly Member[], isLearner: boolean, view: Connectivity) {
   const voters = votersOf(members);
-  // A cluster of one may always grow: that is how a cluster is restored from one member.
+  // A single-member cluster may always grow, because that is how a cluster is rebuilt from one member.
   if (voters.length <= 1) return undefined;
   const after = quorum(voters.length + 1);
   if (!isLearner && startedCount(voters) < after) return ErrMemberNotEnoughStarted;
   return connectedCount(voters, view) < after ? ErrUnhealthy : undefined;
 }
 
-/** Why a member may not be removed now, undefined if it may. */
+/** Returns an error if removing the member now would endanger the quorum. */
 export function removeError(members: readonly Member[], id: MemberId, view: Connectivity) {
   if (members.some((member) => member.id === id && member.isLearner)) return undefined;
   const voters = votersOf(members);
   const others = voters.filter((member) => member.id !== id);
   if (startedCount(others) < quorum(others.length)) return ErrMemberNotEnoughStarted;
-  // One that is down is not part of the quorum that holds now.
+  // A member that is down does not contribute to the current quorum, so removing it is safe.
   if (id !== view.selfId && view.activeSince(id) === undefined) return undefined;
   return connectedCount(voters, view) - 1 < quorum(voters.length - 1) ? ErrUnhealthy : undefined;
 }
 
-/** Why a learner may not be promoted now as far as quorum goes, undefined if it may. */
+/** Returns an error if promoting a learner now would endanger the quorum. */
 export function promoteError(members: readonly Member[]): RpcError | undefined {
   const voters = votersOf(members);
   return startedCount(voters) + 1 < quorum(voters.length + 1) ? ErrMemberNotEnoughStarted : undefined;
 }
 
-/** Why a learner is not ready, undefined if it is.
- *  @param learnerMatch last index known to be in the learner's log, undefined when the leader tracks no such learner */
+/**
+ * Returns an error if a learner has not caught up enough to be promoted.
+ * @param learnerMatch the learner's match index, or undefined if the leader is not tracking it
+ */
 export function readyError(learnerMatch: number | undefined, leaderMatch: number): RpcError | undefined {
   const ready = learnerMatch !== undefined && learnerMatch >= leaderMatch * READY_SHARE;
   return ready ? undefined : ErrLearnerNotReady;

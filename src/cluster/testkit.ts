@@ -1,11 +1,11 @@
-// For the tests of this module: what a member up to 3.6 reads out of a v2 store.
+// A test helper that decodes the v2 store in a Raft snapshot, as etcd members up to 3.6 do.
 
 import { utf8Text } from "#base";
 import type { MemberId } from "#proto";
 import { byId, isObject, type Member, parseMember, parseObject } from "./member.js";
 import type { MembershipState } from "./membership.js";
 
-/** The membership in a raft snapshot's data; undefined when the data is not a v2 store. */
+/** Returns the membership in a Raft snapshot's data, or undefined if the data is not a v2 store. */
 export function decodeV2Store(data: Uint8Array): MembershipState | undefined {
   const store = parseObject(utf8Text(data));
   const root = store?.["Root"];

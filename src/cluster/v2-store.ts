@@ -1,14 +1,15 @@
-// The v2 store: etcd's first key space, long gone but for one use. A raft snapshot's data is still its JSON, holding
-// the membership, and members up to 3.6 read it from there when they are sent a snapshot or start from one. This file
-// writes just that tree:
+// Encodes the membership in the JSON format of etcd's v2 store. The v2 API is long gone, but the data of a
+// Raft snapshot still has this format, and members up to 3.6 read the membership from it when they receive a
+// snapshot or start from one. Only this tree is written:
 //
 //   /0/members/<hex id>/raftAttributes   {"peerURLs":[…],"isLearner":true}
-//   /0/members/<hex id>/attributes       {"name":…,"clientURLs":[…]}, absent before the member has published
+//   /0/members/<hex id>/attributes       {"name":…,"clientURLs":[…]}, absent until the member publishes
 //   /0/removed_members/<hex id>          empty
 //   /0/version                           X.Y.0, absent while undecided
-//   /1                                   empty; once the users' keys
+//   /1                                   empty; it used to hold the v2 keys
 //
-// The rest (indexes, an event history of 1000 empty places) only has to be there and well formed.
+// The other fields (indexes, and an event history with 1000 empty slots) only need to be present and well
+// formed.
 
 import { utf8 } from "#base";
 import { attributesJson, goJson, hexId, isStarted, type Member, raftAttributesJson } from "./member.js";
@@ -36,9 +37,9 @@ function nodeOf(path: string, index: number, value: string, children: Node["Chil
   };
 }
 
-/** The data of a raft snapshot. */
+/** Returns the data of a Raft snapshot with the given membership. */
 export function encodeV2Store(state: MembershipState): Uint8Array {
-  /** Numbers the nodes as if they had been created one after the other. */
+  /** Nodes are numbered as if they had been created one after another. */
   let index = 0;
   const leaf = (path: string, value: string): Node => nodeOf(path, ++index, value, null);
   const directory = (path: string, children: Record<string, Node>): Node =>
