@@ -1,13 +1,15 @@
-// Checkpoints: the primary tells the others every few minutes how much of a long lease is left, so that a new primary
-// goes on from there instead of granting the whole TTL again; with frequent elections a lease would never end. Only
-// leases that live longer than the interval take part. A renewal makes the last checkpoint wrong (too short), which is
-// why the server clears it through the log before it answers the renewal. The same goes for one that is on its way through the log.
+// Lease checkpoints. Every few minutes the primary replicates the remaining TTL of each long lease, so that a
+// new primary continues from there instead of restarting the full TTL. Without this, frequent elections could
+// keep a lease alive forever. Only leases whose TTL exceeds the checkpoint interval are checkpointed.
+//
+// A renewal makes the last checkpoint too short, so the server clears the checkpoint through the log before
+// it responds to the renewal. It does the same for a checkpoint that has been proposed but not yet applied.
 
 import type { LeaseId } from "#proto";
 import { FOREVER, type Lease } from "./lease.js";
 import { CHECKPOINT_BATCH_MS, CHECKPOINTS_PER_BATCH_MAX } from "./limits.js";
 
-/** leasepb's LeaseCheckpoint: seconds left of a lease. */
+/** Mirrors the LeaseCheckpoint message: a lease's remaining TTL in seconds. */
 export interface LeaseCheckpoint {
   readonly id: LeaseId;
   readonly remainingTtl: number;
@@ -18,22 +20,23 @@ export class Checkpoints {
 
   constructor(private readonly intervalMs: number) {}
 
-  /** Plans the next checkpoint of a lease, if it lives long enough to need one. */
+  /** Schedules a lease's next checkpoint, if its TTL is long enough to need one. */
   schedule(lease: Lease, nowMs: number): void {
     lease.checkpointMs = lease.effectiveTtl * 1000 > this.intervalMs ? nowMs + this.intervalMs : FOREVER;
   }
 
-  /** The checkpoints of `leases` to propose now as one entry; empty when none is due. */
+  /** Returns the checkpoints that are due, to be proposed as one entry. The list may be empty. */
   take(leases: Iterable<Lease>, nowMs: number): LeaseCheckpoint[] {
     const batch: LeaseCheckpoint[] = [];
     if (nowMs < this.nextBatchMs) return batch;
     this.nextBatchMs = nowMs + CHECKPOINT_BATCH_MS;
     for (const lease of leases) {
       if (lease.checkpointMs > nowMs) continue;
-      // Unconfirmed, or no different from no checkpoint: look again after an interval. A confirmed one is planned anew.
+      // Check again after an interval in case this checkpoint is skipped or lost. Applying it reschedules the
+      // lease.
       lease.checkpointMs = nowMs + this.intervalMs;
       const remainingTtl = Math.ceil((lease.expiryMs - nowMs) / 1000);
-      // One that has expired is about to be revoked.
+      // Skip a lease that has expired and is about to be revoked, or that still has its full TTL.
       if (remainingTtl <= 0 || remainingTtl >= lease.ttl) continue;
       lease.isCheckpointing = true;
       batch.push({ id: lease.id, remainingTtl });

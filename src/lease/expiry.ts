@@ -1,7 +1,7 @@
-// Which leases have expired, and which of them may be revoked now. Expiry is only a proposal: a lease lives until its
-// revocation comes back through the log, so what was proposed is remembered and, if it does not come back in time,
-// proposed again. Two brakes keep a million leases that end at once from filling the log: few leases are taken up per
-// pass, and few revocations are under way at a time.
+// Finds expired leases and decides which of them to revoke now. A lease stays valid until its revocation is
+// applied from the log, so proposed revocations are tracked and retried if they are not applied in time. Two
+// rate limits stop a million simultaneous expirations from flooding the log: one on the leases collected per
+// scan, and one on the revocations in flight.
 
 import { Ring } from "#base";
 import type { LeaseId } from "#proto";
@@ -9,18 +9,20 @@ import { FOREVER, type Lease } from "./lease.js";
 import { EXPIRED_PER_PASS_MAX, EXPIRY_PASS_MS, REVOKES_IN_FLIGHT_MAX } from "./limits.js";
 
 export class Expiry {
-  /** Found expired, not proposed yet. May hold leases that have ended since. */
+  /**
+   * Expired leases whose revocation has not been proposed yet. Some may have been revoked in the meantime.
+   */
   private readonly due = new Ring<Lease>();
-  /** Proposed: lease -> when to propose again. */
+  /** The leases whose revocation has been proposed, each with the time at which to retry. */
   private readonly inFlight = new Map<Lease, number>();
   private nextPassMs = 0;
-  /** Leases found expired since start. */
+  /** The number of leases that have expired since startup. */
   expiredTotal = 0;
 
-  /** @param retryMs time after which a revocation without a result is proposed again */
+  /** @param retryMs how long to wait for a revocation to be applied before proposing it again */
   constructor(private readonly retryMs: number) {}
 
-  /** Sets or moves the end of a lease. */
+  /** Sets or changes the time at which a lease expires. */
   schedule(lease: Lease, atMs: number): void {
     lease.expiryMs = atMs;
     lease.isExpired = false;
@@ -37,7 +39,7 @@ export class Expiry {
     this.nextPassMs = 0;
   }
 
-  /** Those of `leases` to revoke now: expired, and within the brakes. @param limit most leases to return */
+  /** Returns up to `limit` expired leases to revoke now, within the rate limits. */
   take(leases: Iterable<Lease>, nowMs: number, limit: number): LeaseId[] {
     this.requeueUnconfirmed(nowMs);
     if (nowMs >= this.nextPassMs) {
@@ -48,14 +50,17 @@ export class Expiry {
     while (ids.length < limit && this.inFlight.size < REVOKES_IN_FLIGHT_MAX) {
       const lease = this.due.shift();
       if (lease === undefined) break;
-      if (lease.expiryMs > nowMs) continue; // ended by other means meanwhile
+      if (lease.expiryMs > nowMs) continue; // It was revoked in the meantime.
       this.inFlight.set(lease, nowMs + this.retryMs);
       ids.push(lease.id);
     }
     return ids;
   }
 
-  /** The revocation was refused, as while a leadership is handed over. It may be proposed again after a pass. */
+  /**
+   * Records that a revocation was rejected, for example during a leadership transfer. It is retried after one
+   * scan interval.
+   */
   refused(lease: Lease, nowMs: number): void {
     if (this.inFlight.has(lease)) this.inFlight.set(lease, nowMs + EXPIRY_PASS_MS);
   }

@@ -1,4 +1,4 @@
-// lease: which leases exist, when they end, and which keys go with them. Start with lessor.ts.
+// The lease module: tracks leases, their expiry and their attached keys. Start reading at lessor.ts.
 
 export type { LeaseCheckpoint } from "./checkpoints.js";
 export { FOREVER, type Lease } from "./lease.js";

@@ -1,32 +1,38 @@
-// One lease: how long it was granted for, when it ends if this member is the one who judges that, and the keys that go
-// with it. Keys are held as latin1 strings, one byte per byte, whose order is the order of the bytes.
+// One lease: its TTL, its expiry time (on the primary only), and its attached keys. Keys are stored as
+// Latin-1 strings, which take one byte per character and sort in the same order as the bytes.
 
 import { latin1Text, printable } from "#base";
 import type { LeaseId } from "#proto";
 
-/** The deadline of a lease on a member that does not judge expiry. */
+/** The expiry time of a lease on a member that is not the primary. */
 export const FOREVER = Number.POSITIVE_INFINITY;
 
 export class Lease {
-  /** On the primary: a checkpoint was proposed and is not applied yet, as far as is known. */
+  /** Primary only: a checkpoint has been proposed and is not known to have been applied. */
   isCheckpointing = false;
-  /** When it ends, on the lessor's clock in milliseconds; FOREVER on a member that is not primary. */
+  /** The expiry time in milliseconds on the lessor's clock, or FOREVER if this member is not the primary. */
   expiryMs = FOREVER;
-  /** On the primary: the end was noticed, and the revocation is proposed or about to be. */
+  /** Primary only: the expiry has been detected, and the revocation is proposed or queued. */
   isExpired = false;
-  /** On the primary: when the next checkpoint is due. */
+  /** Primary only: when the next checkpoint is due. */
   checkpointMs = FOREVER;
   private keySet: Set<string> | undefined = undefined;
 
   constructor(
     readonly id: LeaseId,
-    /** Granted seconds, after the minimum was applied. */
+    /** The granted TTL in seconds, after it was raised to the minimum. */
     readonly ttl: number,
-    /** Seconds that were left at the last checkpoint; 0 when there is none, or a renewal cleared it. */
+    /**
+     * The remaining TTL in seconds at the last checkpoint. It is 0 if there is no checkpoint, or if a renewal
+     * cleared it.
+     */
     public remainingTtl: number,
   ) {}
 
-  /** Seconds that a new primary grants it: what the last checkpoint left, otherwise all. */
+  /**
+   * The TTL in seconds that a new primary starts from: the checkpointed remainder if there is one, otherwise
+   * the full TTL.
+   */
   get effectiveTtl(): number {
     return this.remainingTtl > 0 ? this.remainingTtl : this.ttl;
   }
@@ -48,7 +54,7 @@ export class Lease {
     return this.keySet === undefined ? [] : Array.from(this.keySet).sort().map(bytesOf);
   }
 
-  /** @param nowMs the lessor's clock */
+  /** Describes the lease. `nowMs` is the time on the lessor's clock. */
   describe(nowMs: number): string {
     const left = this.expiryMs === FOREVER ? "forever" : `${this.expiryMs - nowMs}ms`;
     const checkpointed = this.remainingTtl > 0 ? ` remaining=${this.remainingTtl}` : "";

@@ -1,12 +1,14 @@
-// The lessor: all leases of the cluster as this member knows them. Grants, revocations and checkpoints arrive through
-// the log and happen on every member alike; time counts on one of them only, the primary, which is the raft leader. On
-// the others a lease has no end, so that no member but the leader can judge one expired, and when a member becomes the
-// leader it gives every lease its full time again (or what the last checkpoint left) plus an election timeout: it
-// is not known how much was used up before. Keys therefore live at least their TTL, and a little longer when leaders
-// change.
+// The lessor manages this member's copy of the cluster's leases. Grants, revocations and checkpoints arrive
+// through the Raft log and are applied identically on every member.
 //
-// Time is an argument: milliseconds on a clock that never goes back. Leases are stored in bucket `lease`; which keys
-// belong to which lease is not: the store tells that when it is restored, because every key carries its lease.
+// Only the primary, which is the Raft leader, tracks expiry. On the other members leases never expire. A new
+// leader does not know how much of each TTL has elapsed, so it restarts every lease with its full TTL (or the
+// checkpointed remainder) plus an election timeout. Keys therefore live for at least their TTL, and somewhat
+// longer if the leader changes.
+//
+// The current time is passed in, as milliseconds on a monotonic clock. Leases are persisted in the `lease`
+// bucket, but their attached keys are not. Each key records its lease, so the store reattaches the keys when
+// it is restored.
 
 import { exponentialBounds, Histogram } from "#base";
 import {
@@ -29,7 +31,7 @@ import {
 } from "./limits.js";
 import { decodeLease, encodeLease, leaseKey } from "./record.js";
 
-/** The part of the backend that leases live in. */
+/** The subset of the backend interface that the lessor uses. */
 export interface LeaseBackend {
   put(bucket: "lease", key: Uint8Array, value: Uint8Array): void;
   delete(bucket: "lease", key: Uint8Array): void;
@@ -37,42 +39,51 @@ export interface LeaseBackend {
 }
 
 export interface LessorOptions {
-  /** Least TTL in seconds; see `ttlSecondsMin`. */
+  /** The minimum TTL in seconds. See `ttlSecondsMin`. */
   readonly ttlMin: number;
-  /** How long a proposed revocation may stay unconfirmed. */
+  /** How long to wait for a proposed revocation to be applied before retrying it. */
   readonly revokeRetryMs: number;
-  /** Gate LeaseCheckpoint: propose checkpoints while primary. */
+  /** The LeaseCheckpoint feature gate: the primary proposes checkpoints. */
   readonly checkpoints: boolean;
   readonly checkpointIntervalMs?: number;
-  /** Whether checkpoints are stored: gate LeaseCheckpointPersist, or cluster version 3.6. Equal on all members at the same place of the log. */
+  /**
+   * Returns true if checkpoints are persisted, which the LeaseCheckpointPersist feature gate or cluster
+   * version 3.6 enables. It must give the same result on all members at the same log index.
+   */
   readonly storesCheckpoints: () => boolean;
 }
 
-/** In milliseconds, alike on all members. */
+/** The Raft timing settings, which must be the same on all members. */
 export interface ElectionTimes {
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
 }
 
-/** The least TTL in seconds: a lease must outlive an election. Members store it with each lease, so all have to round alike. */
+/**
+ * Returns the minimum TTL in seconds, chosen so that a lease outlives an election. It is stored in leases, so
+ * all members must round it in the same way.
+ */
 export function ttlSecondsMin({ electionTimeoutMs, heartbeatIntervalMs }: ElectionTimes): number {
   const electionTicks = Math.floor(electionTimeoutMs / heartbeatIntervalMs);
   return Math.ceil((Math.floor((3 * electionTicks) / 2) * heartbeatIntervalMs) / 1000);
 }
 
-/** Why a lease was not renewed. `expired`: its revocation is under way, the answer is "not found" once that is
- *  applied. `checkpointed`: there is a checkpoint, or one is on its way through the log; another with remaining TTL 0 must be
- *  applied first, then renew again. */
+/**
+ * The reason why a lease was not renewed. Two of them need further action from the caller:
+ * - `expired`: the lease is being revoked. Respond with "not found" once the revocation has been applied.
+ * - `checkpointed`: the lease has a checkpoint, or one is in flight. Apply a checkpoint with a remaining TTL
+ *   of 0 to clear it, and then retry.
+ */
 export type RenewFailure = "not found" | "not primary" | "expired" | "checkpointed";
 
 export class Lessor {
   isPrimary = false;
 
-  // Read by metrics.
+  // Counters for metrics.
   grantedTotal = 0;
   revokedTotal = 0;
   renewedTotal = 0;
-  /** Seconds of each lease granted. */
+  /** The distribution of granted TTLs, in seconds. */
   readonly grantedTtls = new Histogram(exponentialBounds(1, 2, 24));
   private readonly leases = new Map<LeaseId, Lease>();
   private readonly expiry: Expiry;
@@ -94,7 +105,10 @@ export class Lessor {
     return this.expiry.expiredTotal;
   }
 
-  /** Reads all leases, forgetting what was known; their keys must be attached again. The member is not primary afterwards. */
+  /**
+   * Reloads all leases from the backend. Afterwards their keys must be reattached, and the member is not the
+   * primary.
+   */
   restore(): void {
     this.demote();
     this.leases.clear();
@@ -105,9 +119,12 @@ export class Lessor {
     });
   }
 
-  // What the log brings.
+  // Changes that are applied from the Raft log.
 
-  /** @param ttl seconds asked for @returns those granted, after the least TTL was applied */
+  /**
+   * Grants a lease with the requested `ttl` in seconds. Returns the actual TTL, which is raised to the
+   * minimum if necessary.
+   */
   grant(id: LeaseId, ttl: number, nowMs: number): Outcome<number> {
     if (id === NO_LEASE) return { ok: false, error: ErrLeaseNotFound };
     if (ttl > TTL_SECONDS_MAX) return { ok: false, error: ErrLeaseTTLTooLarge };
@@ -121,7 +138,10 @@ export class Lessor {
     return { ok: true, value: lease.ttl };
   }
 
-  /** Ends a lease. @returns its keys in order, for the store to delete in one revision; undefined for an unknown one */
+  /**
+   * Removes a lease and returns its keys in sorted order, for the store to delete in one revision. Returns
+   * undefined if the lease does not exist.
+   */
   revoke(id: LeaseId): readonly Uint8Array[] | undefined {
     const lease = this.leases.get(id);
     if (lease === undefined) return undefined;
@@ -132,7 +152,10 @@ export class Lessor {
     return lease.sortedKeys();
   }
 
-  /** Takes over how much of a lease is left. 0 clears. @returns false for an unknown lease */
+  /**
+   * Applies a checkpoint. A `remainingTtl` of 0 clears the checkpoint. Returns false if the lease does not
+   * exist.
+   */
   checkpoint(id: LeaseId, remainingTtl: number, nowMs: number): boolean {
     const lease = this.leases.get(id);
     if (lease === undefined) return false;
@@ -143,7 +166,7 @@ export class Lessor {
     return true;
   }
 
-  // The store's view: which key belongs to which lease.
+  // The store calls these methods to attach keys to leases.
 
   exists(id: LeaseId): boolean {
     return this.leases.has(id);
@@ -153,21 +176,21 @@ export class Lessor {
     this.leases.get(id)?.attach(key);
   }
 
-  /** A lease that has just been revoked is gone by the time the store deletes its keys. */
+  /** Ignores an unknown lease, because a revoked lease is removed before the store deletes its keys. */
   detach(id: LeaseId, key: Uint8Array): void {
     this.leases.get(id)?.detach(key);
   }
 
-  // What clients ask.
+  // Client requests.
 
-  /** Gives a lease its full time again. Only the primary can. */
+  /** Resets a lease to its full TTL. Only the primary can do this. */
   renew(id: LeaseId, nowMs: number): Lease | RenewFailure {
     if (!this.isPrimary) return "not primary";
     const lease = this.leases.get(id);
     if (lease === undefined) return "not found";
     if (lease.expiryMs <= nowMs) return "expired";
     if (lease.remainingTtl > 0 || lease.isCheckpointing) {
-      // None may follow the entry that clears it.
+      // Postpone the next checkpoint, so that it cannot follow the entry that clears this one.
       if (this.options.checkpoints) this.checkpoints.schedule(lease, nowMs);
       return "checkpointed";
     }
@@ -180,32 +203,39 @@ export class Lessor {
     return this.leases.get(id);
   }
 
-  /** Whole seconds left of a lease, 0 when it has expired and is not revoked yet. Meaningful on the primary only. */
+  /**
+   * Returns the remaining TTL in whole seconds, or 0 if the lease has expired but is not yet revoked. It is
+   * meaningful only on the primary.
+   */
   timeToLive(lease: Lease, nowMs: number): number {
     return Math.max(0, Math.floor((lease.expiryMs - nowMs) / 1000));
   }
 
-  /** All ids, those that end first in front; on a member that is not primary in order of id. */
+  /**
+   * Returns all lease IDs, soonest expiry first. On a member that is not the primary, they are sorted by ID.
+   */
   list(): LeaseId[] {
     return Array.from(this.leases.values())
       .sort((a, b) => (a.expiryMs === b.expiryMs ? byId(a, b) : a.expiryMs - b.expiryMs))
       .map(({ id }) => id);
   }
 
-  // Leadership and time.
+  // Leadership changes and expiry.
 
-  /** This member became the leader: every lease starts anew, `extendMs` longer. */
+  /** Makes this member the primary. Every lease restarts its TTL, extended by `extendMs`. */
   promote(nowMs: number, extendMs: number): void {
     this.isPrimary = true;
     this.expiry.clear();
     for (const lease of this.leases.values()) {
-      lease.isCheckpointing = false; // what earlier leaders proposed is applied or lost
+      // A checkpoint that an earlier leader proposed has been either applied or lost.
+      lease.isCheckpointing = false;
       this.refresh(lease, extendMs, nowMs);
     }
     if (this.leases.size < SPREAD_FROM) return;
-    // Leases of one TTL would all end at the same moment now, and their revocations would crowd out everything else. So some end later:
-    // each a second after the one that is SPREAD_PER_SECOND places before it. Their ids do not matter: to compare those of a million leases
-    // takes seconds, in which the other members would elect another leader.
+    // All leases with the same TTL would now expire at once, and their revocations would crowd out other
+    // requests. Spread them out: each lease expires at least one second after the one that is
+    // SPREAD_PER_SECOND places before it. Ties are not broken by ID, because comparing a million IDs takes
+    // seconds, long enough for the other members to elect a new leader.
     const sorted = Array.from(this.leases.values()).sort((a, b) => a.expiryMs - b.expiryMs);
     for (let i = SPREAD_PER_SECOND; i < sorted.length; i++) {
       const soonest = sorted[i - SPREAD_PER_SECOND].expiryMs + 1000;
@@ -213,33 +243,36 @@ export class Lessor {
     }
   }
 
-  /** This member is not the leader any more: leases have no end here, and nothing is revoked from here. */
+  /** Stops being the primary. Leases no longer expire on this member, and it proposes no revocations. */
   demote(): void {
     this.isPrimary = false;
     this.expiry.clear();
     for (const lease of this.leases.values()) lease.expiryMs = FOREVER;
   }
 
-  /** The leases to propose revocations for now. To be called every tick, and again when a revocation was applied;
-   *  what it returned counts as under way until `revoke` or until the retry time. */
+  /**
+   * Returns the leases whose revocation should be proposed now. Call it on every tick, and again after a
+   * revocation was applied. A returned lease counts as in flight until `revoke` is called or the retry
+   * timeout passes.
+   */
   expired(nowMs: number, limit = EXPIRED_PER_PASS_MAX): LeaseId[] {
     return this.isPrimary ? this.expiry.take(this.leases.values(), nowMs, limit) : [];
   }
 
-  /** A revocation that `expired` asked for was refused; it is asked for again soon. */
+  /** Records that a revocation returned by `expired` was rejected, so that it is retried soon. */
   revocationRefused(id: LeaseId, nowMs: number): void {
     const lease = this.leases.get(id);
     if (lease !== undefined) this.expiry.refused(lease, nowMs);
   }
 
-  /** The checkpoints to propose now, as one entry. To be called every tick. */
+  /** Returns the checkpoints to propose now, as one entry. Call it on every tick. */
   dueCheckpoints(nowMs: number): LeaseCheckpoint[] {
     return this.isPrimary && this.options.checkpoints
       ? this.checkpoints.take(this.leases.values(), nowMs)
       : [];
   }
 
-  /** Short deterministic text, a line per lease by id. */
+  /** Returns a short, deterministic description with one line per lease, sorted by ID. */
   describe(nowMs: number): string {
     const sorted = Array.from(this.leases.values()).sort(byId);
     const lines = sorted.map((lease) => `\n  ${lease.describe(nowMs)}`);

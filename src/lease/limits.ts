@@ -1,20 +1,21 @@
-// The bounds of the lessor, with etcd's values where clients or operators can tell.
+// The limits and intervals of the lessor. They have etcd's values wherever clients or operators could notice
+// a difference.
 
-/** Largest TTL a client may ask for, in seconds. */
+/** The largest TTL that a client may request. */
 export const TTL_SECONDS_MAX = 9_000_000_000;
 
-/** How often expired leases are looked for. */
+/** The interval between scans for expired leases. */
 export const EXPIRY_PASS_MS = 500;
-/** Expired leases taken up per pass. */
+/** The maximum number of expired leases that one scan collects. */
 export const EXPIRED_PER_PASS_MAX = 500;
-/** Revocations proposed and not yet applied. */
+/** The maximum number of revocations that are proposed but not yet applied. */
 export const REVOKES_IN_FLIGHT_MAX = 16;
-/** Leases that a new leader lets expire per second at most, when it has at least `SPREAD_FROM` of them. */
+/** A new leader with at least `SPREAD_FROM` leases lets at most this many of them expire per second. */
 export const SPREAD_PER_SECOND = 750;
 export const SPREAD_FROM = 1000;
 
-/** How often a lease that lives longer than this has its remaining time replicated. */
+/** The interval between checkpoints of a lease. Leases with a shorter TTL are not checkpointed. */
 export const CHECKPOINT_INTERVAL_MS = 300_000;
 export const CHECKPOINTS_PER_BATCH_MAX = 1000;
-/** At most one batch of checkpoints in this time. */
+/** The minimum interval between two batches of checkpoints. */
 export const CHECKPOINT_BATCH_MS = 1000;

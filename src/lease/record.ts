@@ -1,5 +1,6 @@
-// How a lease is stored: bucket `lease`, key = the id as 8 bytes big-endian, value = leasepb.Lease { 1 ID int64,
-// 2 TTL int64, 3 RemainingTTL int64 }. The same in every etcd, so that data moves between them.
+// The storage format of a lease. In the `lease` bucket, the key is the ID as 8 big-endian bytes, and the
+// value is leasepb.Lease { 1 ID int64, 2 TTL int64, 3 RemainingTTL int64 }. It is the same as etcd's, so that
+// either implementation can read the other's database.
 
 import { WireReader, WireWriter } from "#base";
 import type { LeaseId } from "#proto";
@@ -23,7 +24,7 @@ export function encodeLease(lease: Lease): Uint8Array {
 
 const reader = new WireReader();
 
-/** @param ttlMin the least TTL of this member's configuration, which raises what was stored under another */
+/** Decodes a lease. A TTL that was stored under another configuration is raised to this member's `ttlMin`. */
 export function decodeLease(value: Uint8Array, ttlMin: number): Lease {
   reader.reset(value, 0, value.length);
   let id = 0n;
