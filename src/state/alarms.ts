@@ -1,13 +1,17 @@
-// Alarms: flags on members that survive restarts and change what the cluster accepts. NOSPACE refuses growth, CORRUPT
-// refuses nearly everything. They change only by log entries, so every member has the same ones. Kept in bucket `alarm`
-// under the encoded AlarmMember, as etcd does.
+// The cluster's active alarms. An alarm is raised for a member, survives restarts, and restricts the whole
+// cluster: NOSPACE rejects writes that would grow the database, and CORRUPT rejects nearly all requests.
+// Alarms change only through log entries, so every member has the same set. As in etcd, each is stored in the
+// `alarm` bucket with the encoded AlarmMember as its key.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { EMPTY_BYTES } from "#base";
 import { ErrCorrupt, ErrNoSpace, messageBytes, type RpcError, rpcpb } from "#proto";
 
 export type AlarmType = rpcpb.AlarmType;
-/** As in the schema, which costs a start milliseconds and is loaded when a message needs it. */
+/**
+ * Duplicates the generated enum, because loading the schema would add milliseconds to startup. The schema is
+ * loaded when a message first needs it.
+ */
 export const AlarmType: typeof rpcpb.AlarmType = {
   NONE: 0,
   NOSPACE: 1,
@@ -29,9 +33,9 @@ export interface Alarm {
 }
 
 export class Alarms {
-  /** Sorted by member and type, so that a member that restarted lists them in the same order as the others. */
+  /** Sorted by member and type, so that a restarted member lists them in the same order as the others. */
   private active: Alarm[] = [];
-  /** Cached answers of `isActive` for the two types that the write path asks about. */
+  /** Whether any member has an alarm of each type, cached for the write path. */
   noSpace = false;
   corrupt = false;
 
@@ -47,7 +51,7 @@ export class Alarms {
     this.refresh();
   }
 
-  /** Active alarms of one type, or of every type for NONE. */
+  /** Returns the active alarms of one type, or of all types for NONE. */
   list(type: AlarmType): Alarm[] {
     return type === AlarmType.NONE ? [...this.active] : this.active.filter((alarm) => alarm.type === type);
   }
@@ -56,7 +60,7 @@ export class Alarms {
     return this.active.some((alarm) => alarm.memberId === memberId && alarm.type === type);
   }
 
-  /** Raises an alarm; raising it again changes nothing. */
+  /** Raises an alarm. Raising an active alarm again has no effect. */
   activate(memberId: bigint, type: AlarmType): Alarm {
     const known = this.active.find((alarm) => alarm.memberId === memberId && alarm.type === type);
     if (known !== undefined) return known;
@@ -67,7 +71,7 @@ export class Alarms {
     return alarm;
   }
 
-  /** Clears an alarm. @returns the alarm, or undefined when it was not active */
+  /** Disarms an alarm and returns it, or returns undefined if it was not active. */
   deactivate(memberId: bigint, type: AlarmType): Alarm | undefined {
     const at = this.active.findIndex((alarm) => alarm.memberId === memberId && alarm.type === type);
     if (at < 0) return undefined;
@@ -77,7 +81,7 @@ export class Alarms {
     return alarm;
   }
 
-  /** Names of the active types, for example NOSPACE. */
+  /** Returns the names of the active alarm types, such as NOSPACE. */
   names(): string[] {
     const names: string[] = [];
     if (this.noSpace) names.push("NOSPACE");
@@ -85,7 +89,10 @@ export class Alarms {
     return names;
   }
 
-  /** Why an entry is not applied that was proposed before an alarm was raised. @param grows whether it needs space */
+  /**
+   * Returns the error for an entry that was proposed before an alarm was raised and must now be rejected.
+   * `grows` is true if the entry would grow the database.
+   */
   refusal(grows: boolean): RpcError | undefined {
     if (this.corrupt) return ErrCorrupt;
     return grows && this.noSpace ? ErrNoSpace : undefined;

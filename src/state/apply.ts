@@ -1,4 +1,6 @@
-// What the operations of the log do that change more than keys: a row each. For their outcome the same holds as for all entries (state.ts).
+// Applies the log entries other than KV requests: compactions, leases, alarms, auth changes and cluster
+// metadata. Each operation is one row in a table. Like all entries, they must have the same outcome on every
+// member (see state.ts).
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import { AUTH_OPERATIONS, type Auth, Identity } from "#auth";
@@ -25,7 +27,7 @@ import { type Alarm, type Alarms, AlarmType } from "./alarms.js";
 import { logUserChange } from "./change-log.js";
 import { applyV2Request, V2_OPERATION } from "./v2-request.js";
 
-/** What entries change. */
+/** The parts of the state that entries can change. */
 export interface Applied {
   readonly alarms: Alarms;
   readonly auth: Auth;
@@ -36,19 +38,19 @@ export interface Applied {
   readonly watch: WatchHub;
 }
 
-/** An entry while it is applied. */
+/** The context of the entry that is being applied. */
 export interface Applying {
   readonly from: ParsedRequest;
   readonly entry: Entry;
   readonly nowMs: number;
-  /** Gets the response's fields after its header; undefined if no request waits for them. */
+  /** Receives the response's fields after its header. Undefined if no client is waiting on this member. */
   readonly out: WireWriter | undefined;
   readonly outcome: EntryOutcome;
 }
 
 type Effect = (state: Applied, applying: Applying) => void;
 
-/** By number. Those of users and roles are in AUTH_OPERATIONS. */
+/** Keyed by the operation's protobuf field number. Operations on users and roles are in AUTH_OPERATIONS. */
 const EFFECTS: ReadonlyMap<number, Effect> = new Map<number, Effect>([
   refusable(Operation.Compaction, compact),
   refusable(Operation.LeaseGrant, grant),
@@ -71,7 +73,7 @@ const EFFECTS: ReadonlyMap<number, Effect> = new Map<number, Effect>([
   ],
 ]);
 
-/** A row: `apply` gets the decoded request. */
+/** Builds a table row that decodes the request and passes it to `apply`. */
 function effect<Desc extends DescMessage>(
   operation: LogOperation<Desc>,
   apply: (state: Applied, request: MessageShape<Desc>, applying: Applying) => void,
@@ -85,7 +87,7 @@ function effect<Desc extends DescMessage>(
   ];
 }
 
-/** As `effect`, of an operation that returns why it was refused. */
+/** Like `effect`, for an operation that can be rejected. `apply` returns the error. */
 function refusable<Desc extends DescMessage>(
   operation: LogOperation<Desc>,
   apply: (state: Applied, request: MessageShape<Desc>, applying: Applying) => RpcError | undefined,
@@ -101,7 +103,8 @@ export function applyMore(state: Applied, applying: Applying): void {
   const apply = EFFECTS.get(field);
   if (apply !== undefined) return apply(state, applying);
   const authOperation = AUTH_OPERATIONS.get(field);
-  // An operation of a newer version: guessing at its effect would make this member differ from the others.
+  // This operation is from a newer version. Skipping it or guessing its effect would make this member diverge
+  // from the others.
   if (authOperation === undefined)
     panic("log entry holds an operation that this version does not know", { field });
   const { auth, logger } = state;

@@ -1,12 +1,13 @@
-// The log lines that tell afterwards who became or ceased to be a member, and what happened to users and their rights. The texts are
-// etcd's: tools wait for some of them, and operators search for all. No line has a key.
+// Writes the log lines that record changes to the membership, users, roles and permissions. The messages are
+// the same as etcd's, because tools wait for some of them and operators search for them. No line contains a
+// key.
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import type { Logger } from "#base";
 import type { Member } from "#cluster";
 import { type LogOperation, type MemberId, Operation, type ParsedRequest } from "#proto";
 
-/** @param before undefined for a new member, as `after` is for a removed one */
+/** Logs a membership change. `before` is undefined for an added member, and `after` for a removed one. */
 export function logMember(
   logger: Logger,
   id: MemberId,
@@ -71,7 +72,7 @@ function row<Desc extends DescMessage>(
   return [operation.field, [text, (data, { start, end }) => fields(operation.decode(data, start, end))]];
 }
 
-/** @param from an operation on users or roles that has had its effect */
+/** Logs a successfully applied operation on users or roles. */
 export function logUserChange(logger: Logger, data: Uint8Array, from: ParsedRequest): void {
   const line = USER_LINES.get(from.field);
   if (line === undefined || !logger.isEnabled("info")) return;

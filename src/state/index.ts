@@ -1,4 +1,4 @@
-// state: what log entries do. Start with state.ts.
+// The state module: the replicated state machine, which applies committed log entries. Start at state.ts.
 
 export { type Alarm, Alarms, AlarmType } from "./alarms.js";
 export { GRPC_OVERHEAD_BYTES, State } from "./state.js";

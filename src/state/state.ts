@@ -1,8 +1,12 @@
-// The replicated state of a member: everything that log entries change, over one backend. `apply` takes entries in log order. The outcome
-// must be the same on every member: it may depend on the entry and on the state that earlier entries made, and on nothing else. A refusal is
-// an outcome. Bytes that are no request at all cannot have been proposed by a healthy member: they stop this one.
+// The replicated state machine of a member: the key-value store, leases, alarms, users and membership, all
+// stored in one backend. `apply` receives committed entries in log order.
 //
-// Pure: time is an argument, files and raft are elsewhere. Hot: `apply` for puts (bench: put rows of `npm run bench`).
+// Applying must be deterministic: the outcome may depend only on the entry and on the state that earlier
+// entries produced. A rejection is an ordinary outcome. An entry that cannot be parsed is not, because no
+// healthy member could have proposed it, so it stops this member.
+//
+// The module is pure: the time is passed in, and files and Raft are handled elsewhere. Applying a put is a
+// hot path, which the put rows of `npm run bench` measure.
 
 import { Auth, type TokenProvider } from "#auth";
 import { type Logger, panic } from "#base";
@@ -29,7 +33,10 @@ import { Alarms } from "./alarms.js";
 import { applyMore, identityOf } from "./apply.js";
 import { logMember } from "./change-log.js";
 
-/** Gives clients room beside the largest request: gRPC's receive limit and the fragment size of watch responses are this much above it. */
+/**
+ * The allowance on top of --max-request-bytes for gRPC's receive limit and for the fragment size of watch
+ * responses.
+ */
 export const GRPC_OVERHEAD_BYTES = 512 * 1024;
 
 export class State {
@@ -42,7 +49,11 @@ export class State {
 
   readonly logger: Logger;
 
-  /** Reads the backend. @param tokens the kind that this member gives out and accepts @param keptIndex see `Store.restore` */
+  /**
+   * Loads the state from the backend.
+   * @param tokens the provider of the auth tokens that this member issues and accepts
+   * @param keptIndex see `Store.restore`
+   */
   constructor(
     backend: Backend,
     tokens: TokenProvider,
@@ -74,10 +85,12 @@ export class State {
     this.restore(keptIndex);
   }
 
-  /** Reads everything again: at start, and after a database image replaced the content of the backend. */
+  /**
+   * Reloads all state from the backend, at startup or after a snapshot has replaced the backend's content.
+   */
   restore(keptIndex?: readonly ArrayBuffer[]): void {
     this.members.restore();
-    // Before the store, which attaches the keys to their leases.
+    // Leases must be restored before the store, which reattaches keys to them.
     this.leases.restore();
     this.store.restore(undefined, keptIndex);
     this.alarms.restore();
@@ -85,7 +98,10 @@ export class State {
     this.watch.requeueAll();
   }
 
-  /** Applies a committed change. A refused one has no effect, for raft either: `effective` is then a change of node 0. */
+  /**
+   * Applies a committed configuration change. `effective` is the change to pass to Raft. If it was rejected,
+   * its node ID is 0, so Raft ignores it too.
+   */
   applyChange(change: ConfChange): { readonly effective: ConfChange; readonly error: RpcError | undefined } {
     const before = this.members.member(change.nodeId);
     const outcome = this.members.apply(change);
@@ -96,16 +112,18 @@ export class State {
     return { effective: new ConfChange(change.id, change.type, NO_MEMBER), error: outcome.error };
   }
 
-  /** The part of the state that a log snapshot contains: the members, in the form that Go members read. */
+  /** Returns the data for a Raft snapshot: the membership, in the format that Go etcd members read. */
   snapshotData(): Uint8Array {
     return encodeV2Store(this.members.state());
   }
 
   /**
    * Applies one request.
-   * @param from what the entry's payload says
-   * @param nowMs monotonic milliseconds; moves only the ends of leases, which each member counts for itself
-   * @param outcome reset by the caller; gets error, revision and, if wanted, the body
+   * @param from the parsed header and operation of the entry
+   * @param nowMs monotonic time. It affects only the expiry of leases and tokens, which each member tracks on
+   *   its own.
+   * @param outcome must be reset by the caller. It receives the error, the revision and, if requested, the
+   *   response body.
    */
   apply(from: ParsedRequest, entry: Entry, nowMs: number, outcome: EntryOutcome): void {
     const { store } = this;
@@ -147,9 +165,12 @@ export class State {
     outcome.revision = result.revision;
   }
 
-  /** Whether alarms and the user's permissions let the request pass. If not, `outcome` gets the reason. Lease grants, compactions and
-   *  alarms are checked by the member that proposes them, and not here: members of the Go etcd do not check them here either, and every
-   *  member must have the same outcome. */
+  /**
+   * Returns true if the active alarms and the user's permissions allow the request. Otherwise it stores the
+   * error in `outcome`. Permissions for lease grants, compactions and alarms are checked only by the member
+   * that proposes them. The Go etcd does not check them when applying, and every member must reach the same
+   * outcome.
+   */
   private admits(from: ParsedRequest, request: RequestOp, grows: boolean, outcome: EntryOutcome): boolean {
     const { alarms, auth } = this;
     if (!auth.enabled && !alarms.noSpace && !alarms.corrupt) return true;
