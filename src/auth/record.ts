@@ -4,7 +4,8 @@
 //   bucket     key           value
 //   auth       authEnabled   00 or 01
 //   auth       authRevision  8 bytes, big-endian
-//   authUsers  user name     authpb.User { 1 name, 2 password (bcrypt), 3 roles, 4 options { 1 no_password } }
+//   authUsers  user name     authpb.User { 1 name, 2 password (bcrypt hash), 3 roles,
+//                                          4 options { 1 no_password } }
 //   authRoles  role name     authpb.Role { 1 name, 2 keyPermission { 1 permType, 2 key, 3 range_end } }
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
