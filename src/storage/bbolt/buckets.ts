@@ -1,5 +1,6 @@
-// The root bucket: a small tree whose elements are the buckets. The value of an element is a header, which names the root page of the
-// bucket. The only leaf of a small bucket stands right behind the header instead; then the root page is 0.
+// Reads and encodes the root bucket, a small tree with one element per bucket. Each element's value is a
+// bucket header with the bucket's root page. A small bucket is stored inline instead: its root page is 0, and
+// its only leaf follows the header.
 
 import { concatBytes, EMPTY_BYTES, utf8Text } from "#base";
 import { BUCKET_HEADER, ELEMENT, PAGE_HEADER, readUint64LE, viewOf, writeUint64LE } from "./format.js";
@@ -7,20 +8,20 @@ import { isLeaf, type TreePage } from "./merge.js";
 
 export interface Bucket {
   readonly name: string;
-  /** Page of the root, or the only leaf when the bucket lies in place. */
+  /** The root page number or, for an inline bucket, its only leaf. */
   readonly root: number | TreePage;
-  /** etcd's counter for the bucket, as it stands in the header. */
+  /** bbolt's per-bucket sequence counter, as the raw bytes from the header. */
   readonly sequence: Uint8Array;
 }
 
 const EMPTY_LEAF = new Uint8Array(PAGE_HEADER);
 
-/** A bucket that is to be made. */
+/** Returns a new, empty inline bucket. */
 export function emptyBucket(name: string): Bucket {
   return { name, root: { bytes: EMPTY_LEAF, view: viewOf(EMPTY_LEAF) }, sequence: new Uint8Array(8) };
 }
 
-/** The buckets below `root` in the order of their names. They do not refer to the memory of pages. */
+/** Returns the buckets under `root`, sorted by name. They hold no references to page buffers. */
 export function bucketsOf(root: number, read: (page: number) => TreePage): Bucket[] {
   const { bytes, view } = read(root);
   const count = view.getUint16(10, true);
@@ -39,7 +40,9 @@ export function bucketsOf(root: number, read: (page: number) => TreePage): Bucke
   });
 }
 
-/** The element of a bucket in the root bucket: its name, behind it the header, and the leaf of a small bucket. */
+/**
+ * Encodes a bucket's element in the root bucket: the name, the header and, for an inline bucket, its leaf.
+ */
 export function bucketElement(name: Uint8Array, root: number | Uint8Array, sequence: Uint8Array): Uint8Array {
   const page = new Uint8Array(8);
   if (typeof root === "number") writeUint64LE(viewOf(page), 0, root);

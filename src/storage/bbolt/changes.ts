@@ -1,31 +1,37 @@
-// What one transaction changes, bucket by bucket. Changes name their bytes by place, so that those of many writes are not copied, and lists of
-// them can go to another thread.
+// The write set of one transaction, grouped by bucket. A change refers to its key and value by buffer and
+// offset, so that writes are not copied and the lists can be sent to another thread cheaply.
 
 import { concatBytes, EMPTY_BYTES } from "#base";
 import { compareKeys, significantBytes } from "./keys.js";
 
-/** In place of a value's length. */
+/** The value length that marks a deletion. */
 export const DELETED = -1;
-/** Changes nothing, but the pages on the way to the key are written to another place. */
+/**
+ * The value length that marks a move: the data is unchanged, but the pages on the path to the key are
+ * rewritten elsewhere.
+ */
 export const MOVED = -2;
 const FIRST_SIZE = 8;
 
-/** The changes of a list, as they can be sent to another thread. */
+/** The fields of a `ChangeList` that are sent to another thread. */
 export type ChangeFields = Pick<ChangeList, "parts" | "partOf" | "starts" | "keyLengths" | "valueLengths">;
 
 /** The changes of one bucket. */
 export class ChangeList {
   count = 0;
-  /** The memory in which the changes lie. */
+  /** The buffers that contain the keys and values. */
   parts: Uint8Array[] = [];
-  /** Of each change: the part that it is in, and where its key begins there. The value stands right behind the key. */
+  /**
+   * For each change, the index of its buffer. `starts` has the key's offset there, and the value directly
+   * follows the key.
+   */
   partOf = new Uint32Array(FIRST_SIZE);
   starts = new Uint32Array(FIRST_SIZE);
   keyLengths = new Uint32Array(FIRST_SIZE);
-  /** Or DELETED or MOVED. */
+  /** For each change, the length of the value, or DELETED or MOVED. */
   valueLengths = new Int32Array(FIRST_SIZE);
 
-  /** How many of the first changes are known to be in the order of their keys, each once. */
+  /** The length of the prefix that is known to be sorted and free of duplicate keys. */
   private sorted = 0;
   private lastPart: Uint8Array | undefined;
 
@@ -59,7 +65,7 @@ export class ChangeList {
     };
   }
 
-  /** Forgets all changes. */
+  /** Discards all changes. */
   clear(): void {
     this.count = 0;
     this.parts = [];
@@ -71,7 +77,9 @@ export class ChangeList {
     return this.parts[this.partOf[at]];
   }
 
-  /** Puts the changes in the order of their keys, the last one of each key only. Most come in order already. */
+  /**
+   * Sorts the changes by key, and keeps only the last change to each key. They are usually sorted already.
+   */
   sort(): void {
     while (this.sorted < this.count && (this.sorted === 0 || this.compare(this.sorted - 1, this.sorted) < 0))
       this.sorted++;
@@ -82,7 +90,7 @@ export class ChangeList {
     let kept = 0;
     for (let i = 0; i < order.length; i++) {
       const isLast = i + 1 === order.length || this.compare(order[i], order[i + 1]) !== 0;
-      // A move may follow or precede a change of the same key; it must not hide it.
+      // A move must not override a real change to the same key, whichever of them came first.
       if (!isLast && this.valueLengths[order[i + 1]] === MOVED) order[i + 1] = order[i];
       else if (isLast) order[kept++] = order[i];
     }
@@ -90,7 +98,10 @@ export class ChangeList {
     this.sorted = this.count;
   }
 
-  /** Position of the change of this key, or -1. For a sorted list. @param guess a position to try first */
+  /**
+   * Returns the position of the change to this key, or -1. The list must be sorted. The position `guess` is
+   * tried first.
+   */
   find(key: Uint8Array, start: number, length: number, guess = 0): number {
     if (this.count === 0 || this.compareTo(0, key, start, length) > 0) return -1;
     if (guess < this.count && this.compareTo(guess, key, start, length) === 0) return guess;
@@ -98,7 +109,7 @@ export class ChangeList {
     return at < this.count && this.compareTo(at, key, start, length) === 0 ? at : -1;
   }
 
-  /** Position of the first change in [from, to) whose key does not sort before the given one. */
+  /** Returns the position of the first change in [from, to) whose key is >= the given key. */
   lowerBound(from: number, to: number, key: Uint8Array, start: number, length: number): number {
     let low = from;
     let high = to;
@@ -136,11 +147,13 @@ export class ChangeList {
   }
 }
 
-/** The changes of one transaction, in any order; the last one of a key counts. */
+/** The changes of one transaction, in any order. The last change to a key wins. */
 export class Changes {
   readonly buckets = new Map<string, ChangeList>();
 
-  /** The bucket's changes. Asking for them creates the bucket if it is missing. */
+  /**
+   * Returns a bucket's changes. Calling this makes the transaction create the bucket if it does not exist.
+   */
   of(bucket: string): ChangeList {
     let list = this.buckets.get(bucket);
     if (list === undefined) {
@@ -158,7 +171,7 @@ export class Changes {
     this.of(bucket).add(key, 0, key.length, DELETED);
   }
 
-  /** Has the pages on the way to the key written to another place. */
+  /** Makes the transaction rewrite the pages on the path to the key, which relocates them. */
   move(bucket: string, key: Uint8Array = EMPTY_BYTES): void {
     this.of(bucket).add(key, 0, key.length, MOVED);
   }

@@ -1,5 +1,5 @@
-// A database file, opened: its meta pages are read, and its page table, which is made anew by reading the whole tree when etcd has written
-// to the file. See DESIGN.md.
+// Creates and opens database files. Opening reads the meta pages and the page table. If etcd wrote the last
+// transaction, there is no valid page table, and it is rebuilt by reading the whole tree. See DESIGN.md.
 
 import { type Disk, type DiskFile, EMPTY_BYTES } from "#base";
 import { CorruptBackendError } from "../backend/backend.js";
@@ -22,15 +22,15 @@ import { TreeWriter, type WriterOptions } from "./tree-writer.js";
 
 const PAGE_SIZE = 4096;
 const FIRST_ROOT = 2;
-/** Longest run of pages that is looked for: a value of 64 MB. */
+/** The longest run of pages that `isOverwritten` searches for. It corresponds to a 64 MB value. */
 const RUN_PAGES_MAX = 16384;
 
 const DEFAULTS: WriterOptions = { unsafeNoFsync: false, isBlocking: false };
 
 /**
- * Opens or creates the file for reading, with a whole page table. No writer may have it open. Throws CorruptBackendError when it is damaged and
- * DiskError when the disk refuses.
- * @param buckets made if they are missing
+ * Opens or creates the file for reading, and ensures that it has a valid page table. No writer may have the
+ * file open. Throws CorruptBackendError if the file is corrupt, and DiskError on an I/O error.
+ * @param buckets the buckets to create if they do not exist
  */
 export async function openReader(
   disk: Disk,
@@ -61,15 +61,16 @@ export async function openReader(
 }
 
 /**
- * The last meta page may be in the system's cache only: the process was killed before its sync, or the sync failed, and then no later one saves
- * what was not written again. New pages must not take the place of what it replaced before it is durable.
+ * Rewrites and fsyncs both meta pages. The latest one may exist only in the page cache, because the process
+ * was killed before its fsync or because that fsync failed. After a failure, a later fsync persists only data
+ * that is written again. The pages that this transaction freed must not be reused until it is durable.
  */
 async function saveMetas(file: DiskFile, pageSize: number): Promise<void> {
   await file.write(0, await file.read(0, 2 * pageSize));
   await file.datasync();
 }
 
-/** Opens a file that `openReader` has opened before, for writing. */
+/** Opens a file for writing. `openReader` must have opened it first. */
 export async function openWriter(
   disk: Disk,
   path: string,
@@ -80,7 +81,7 @@ export async function openWriter(
   return new TreeWriter(file, meta, table, filePages, { ...DEFAULTS, ...options });
 }
 
-/** Makes a file without buckets. After a crash it is there whole or not at all. */
+/** Atomically creates a database without buckets. After a crash, the file is either complete or absent. */
 export async function createDatabase(disk: Disk, path: string): Promise<void> {
   const temporary = `${path}.new`;
   const file = await disk.open(temporary, "w+");
@@ -110,13 +111,14 @@ export interface OpenTable {
   readonly meta: Meta;
   readonly table: PageTable;
   readonly filePages: number;
-  /** The file has no table for its last transaction: this one was made by reading the tree. */
+  /** True if the file has no page table for its last transaction, so `table` was rebuilt from the tree. */
   readonly isStale: boolean;
 }
 
 /**
- * Reads what a writer or reader needs to begin with. Throws CorruptImageError when the file is damaged.
- * @param onLostSums called when the checksums of the pages are damaged; if it returns, the pages are taken as they are
+ * Reads the current meta page and the page table. Throws CorruptImageError if the file is corrupt.
+ * @param onLostSums called if the page table is corrupt. If it returns instead of throwing, the pages are
+ *   accepted without verifying their checksums.
  */
 export function readTable(file: DiskFile, size: number, onLostSums = refuse): OpenTable {
   const read = readerOf(file, size);
@@ -146,14 +148,17 @@ function refuse(error: CorruptImageError): void {
   throw error;
 }
 
-/** etcd takes the pages of the table as free. One that ended during its first transaction has written there, and damaged nothing. */
+/**
+ * Returns true if tree pages have overwritten these pages of the table. etcd treats them as free, so an etcd
+ * that was stopped during its first transaction may have written there. That is not corruption.
+ */
 function isOverwritten(first: number, count: number, readHeader: (page: number) => Uint8Array): boolean {
   for (let page = first; page < first + count; page++) {
     for (let start = page; start >= Math.max(2, page - RUN_PAGES_MAX); start--) {
       const header = viewOf(readHeader(start));
       const isRun = header.byteLength === PAGE_HEADER && readUint64LE(header, 0) === start;
       if (!isRun || start + header.getUint32(12, true) < page) continue;
-      // Those of the table have no kind.
+      // The table's own pages have no type flag.
       if ((header.getUint16(8, true) & (FLAG_BRANCH | FLAG_LEAF)) !== 0) return true;
       break;
     }
@@ -162,8 +167,9 @@ function isOverwritten(first: number, count: number, readHeader: (page: number) 
 }
 
 /**
- * What a database has in common with no other one, nor with itself after a change: its current meta page, which has the sum of the page table,
- * which has those of all pages. Undefined when etcd has written the last transaction.
+ * Returns a fingerprint of the database's content, which changes with every commit. It is the current meta
+ * page, which contains the checksum of the page table, which in turn contains those of all pages. Returns
+ * undefined if etcd wrote the last transaction.
  */
 export async function contentId(file: DiskFile): Promise<Uint8Array | undefined> {
   const [meta] = readMetas(readerOf(file, await file.size()));

@@ -1,4 +1,5 @@
-// The database as one file, and the writing and the check of such a file that comes from elsewhere.
+// Database snapshots, which the code calls images: streams a consistent copy of the database file while
+// writes continue, and stores and verifies a copy that was received from elsewhere.
 
 import type { Disk, DiskFile } from "#base";
 import { CorruptBackendError } from "../backend/backend.js";
@@ -13,13 +14,14 @@ import { CONTINUED, endOfRun, FREE, pagesOfTable } from "./page-table.js";
 import type { TreePin } from "./tree-reader.js";
 import { TreeWriter } from "./tree-writer.js";
 
-/** Pages read at once. */
+/** The number of pages per read. */
 const CHUNK_PAGES = 256;
 
 /**
- * The file as the transaction has it: both meta pages name its tree. Each run of pages is compared with its sum on the way. Free pages are
- * zeros, because later transactions write there, and every reading of an image has to give the same bytes. The next chunk takes the memory of
- * the one before.
+ * Streams the database file as of the pinned transaction, with both meta pages pointing to its tree. Every
+ * run of pages is verified against its checksum. Free pages are replaced with zeros, because later
+ * transactions write to them and every read of the same snapshot must give the same bytes. Each chunk reuses
+ * the buffer of the previous one.
  */
 export async function* imageOf(file: DiskFile, { entries, state }: TreePin): AsyncGenerator<Uint8Array> {
   const { pages, pageSize } = state;
@@ -34,7 +36,7 @@ export async function* imageOf(file: DiskFile, { entries, state }: TreePin): Asy
   const memory = new Uint8Array(CHUNK_PAGES * pageSize);
   for (let first = 2, end: number; first < pages; first = end) {
     end = Math.min(first + CHUNK_PAGES, pages);
-    // A run of pages is not divided, since its sum covers all of it.
+    // Do not split a run of pages across chunks, because its checksum covers all of it.
     while (end > first + 1 && entries[end] === CONTINUED) end--;
     if (entries[end] === CONTINUED) end = endOfRun(entries, first, pages);
     const length = (end - first) * pageSize;
@@ -51,7 +53,10 @@ export async function* imageOf(file: DiskFile, { entries, state }: TreePin): Asy
   }
 }
 
-/** Fills a new file with an image. It is left in the system's cache if it fits there, since it is read next. @returns its length */
+/**
+ * Writes a snapshot to a new file and returns its length. The data stays in the page cache if it fits into
+ * memory, because it is read next.
+ */
 export function writeImage(file: DiskFile, chunks: AsyncIterable<Uint8Array>): Promise<number> {
   return writeLong(file, chunks, (head) => {
     const [meta] = readMetas((position, length) => head.subarray(position, position + length));
@@ -59,7 +64,10 @@ export function writeImage(file: DiskFile, chunks: AsyncIterable<Uint8Array>): P
   });
 }
 
-/** Reads a whole file. Throws CorruptImageError if it is damaged. A file without a page table gets one. Afterwards the file is durable. */
+/**
+ * Verifies a whole file, adds a page table if it has none, and fsyncs it. Throws CorruptImageError if the
+ * file is corrupt.
+ */
 export async function verifyFile(disk: Disk, path: string): Promise<void> {
   const file = await disk.open(path, "r+");
   try {

@@ -1,14 +1,17 @@
-// The order of keys. Bytes decide, shorter keys come first. In the revision log only the first 17 bytes count: the mark of a tombstone,
-// which may follow them, is no part of the revision's name.
+// The order of keys within a bucket: lexicographic by bytes. In the revision log (the `key` bucket), only the
+// first 17 bytes are compared, because the tombstone marker that may follow them is not part of the revision.
 
 export const REVISION_KEY = 17;
 
-/** How many bytes of a key tell it from others in this bucket. */
+/** Returns how many leading bytes identify a key in this bucket. */
 export function significantBytes(bucket: string): number {
   return bucket === "key" ? REVISION_KEY : Number.MAX_SAFE_INTEGER;
 }
 
-/** Negative, zero or positive as the first key sorts before, with or after the second. */
+/**
+ * Returns a negative number, zero or a positive number if the first key sorts before, equal to or after the
+ * second.
+ */
 export function compareKeys(
   a: Uint8Array,
   aStart: number,

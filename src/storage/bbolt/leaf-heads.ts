@@ -1,18 +1,22 @@
-// What a start needs of the revision log: its records without the values of their keys. Of a database with large values this is a hundredth,
-// in a file of its own.
+// The `keys.heads` cache file, which speeds up rebuilding the key index of a large database. The rebuild
+// needs every record of the revision log, but not the user's value inside it. This file holds copies of the
+// leaves with those values removed. If the values are large, that is about a hundredth of the database.
 //
-// The file belongs to leaves, not to a database. It gives one only if the database has the same page with the same checksum, and if the branch
-// above names the same first record. All others are read from the database. So it does not matter what was done to the database since, or whose
-// it was: a start finds what it would find without the file.
+// The cache is validated leaf by leaf. A cached leaf is used only if the database's page table has the same
+// checksum for that page, and its parent branch has the same first key. Every other leaf is read from the
+// database. Startup therefore gets the same result as without the cache, even if the database has since been
+// changed or replaced.
 //
 //   block                                 leaf
 //   offset size                           offset size
-//   0      4    magic "HDS1"              0      4    page
+//   0      4    magic "HDS1"              0      4    page number
 //   4      4    length of the content     4      4    its checksum in the page table
-//   8      4    CRC-32C of the content     8      4    length of the content
-//   12          leaves in order           12          a leaf page (format.ts). The flags of an element say how many bytes its value lacks
+//   8      4    CRC-32C of the content    8      4    length of the content
+//   12          leaves in key order       12          a leaf page (format.ts), in which each element's
+//                                                     flags hold the number of value bytes removed
 //
-// A leaf of small values has no content here, as reading it from the database takes hardly longer. Damage is the end of the file.
+// A leaf with small values is stored without content, because reading it from the database is almost as fast.
+// A corrupt block is treated as the end of the file.
 
 import { copyInto, crc32c, type Disk, DiskError, type DiskFile, EMPTY_BYTES, WireReader } from "#base";
 import { passValue } from "#proto";
@@ -25,28 +29,31 @@ import type { TreeState } from "./tree-writer.js";
 const BUCKET = "key";
 const MAGIC = 0x31534448;
 const HEAD_BYTES = 12;
-/** A block is written once it has this many bytes. It has at most twice as many. */
+/** A block is written once it reaches this size. It never exceeds twice this size. */
 const BLOCK_BYTES = 4 << 20;
-/** A leaf is kept only if its values take almost all of it. */
+/** A leaf's content is cached only if removing the values shrinks it to this fraction or less. */
 const SHARE_MAX = 1 / 8;
 
-/** The file, read once from its beginning along the leaves of a tree. */
+/** Reads the cache file sequentially, in step with a walk over the tree's leaves. */
 export class LeafHeads {
   private block: TreePage = { bytes: EMPTY_BYTES, view: viewOf(EMPTY_BYTES) };
-  /** Of the blocks, one after the other: fresh memory costs more than reading into it. */
+  /**
+   * The buffer that is reused for all blocks, because allocating fresh memory costs more than reading into
+   * it.
+   */
   private memory = EMPTY_BYTES;
   private position = 0;
-  /** The present leaf: its page, its sum, and the place of its content in the block. */
+  /** The current leaf: its page number, its checksum, and the range of its content in the block. */
   private page = 0;
   private sum = 0;
   private start = 0;
   private end = 0;
   private isPassed = true;
 
-  /** @param file undefined when there is none */
+  /** @param file undefined if there is no cache file */
   constructor(private file: DiskFile | undefined) {}
 
-  /** Visits all records of the revision log, most of them without values. */
+  /** Visits all records of the revision log. Those that come from the cache lack their values. */
   walk(reader: TreeReader, visit: PlaceVisitor): void {
     const isLarge = reader.eachLeaf(BUCKET, (page, branch, at) => {
       const isKept = this.find(reader, page, branch, at) && this.end > this.start;
@@ -56,17 +63,22 @@ export class LeafHeads {
     if (!isLarge) reader.walk(BUCKET, undefined, visit);
   }
 
-  /** Whether the file has this leaf, and so `content`. To be called for each leaf in order. */
+  /**
+   * Returns true if the cache has this leaf, in which case `content` is set. Call it for each leaf in order.
+   */
   find(reader: TreeReader, page: number, branch: TreePage, at: number): boolean {
     if (this.isPassed) this.advance();
-    // One that is still in the tree comes up later.
+    // Skip cached leaves that are no longer in the tree. One that is still in it will be requested later.
     while (this.file !== undefined && reader.entryOf(this.page) !== this.sum) this.advance();
     if (this.file === undefined || this.page !== page) return false;
     this.isPassed = true;
     return this.end === this.start || beginsAs(this.block, this.start, branch, at);
   }
 
-  /** What the file has of the leaf that was found last; empty for small values. Valid until the next call of `find`. */
+  /**
+   * The cached content of the leaf that was found last, which is empty if its values are small. It is valid
+   * until the next `find`.
+   */
   get content(): Uint8Array {
     return this.block.bytes.subarray(this.start, this.end);
   }
@@ -94,7 +106,7 @@ export class LeafHeads {
     if (!isWhole || crc32c(0, bytes) !== sum) this.file = undefined;
   }
 
-  /** The next bytes, in the place of those before. */
+  /** Reads the next bytes into the shared buffer, overwriting the previous ones. */
   private read(length: number): Uint8Array {
     if (length > this.memory.length) this.memory = new Uint8Array(2 * length);
     try {
@@ -108,7 +120,10 @@ export class LeafHeads {
   }
 }
 
-/** Writes the file anew for a transaction of the database. Only leaves that the present one does not have are read. */
+/**
+ * Rewrites the cache file for the given transaction. Only the leaves that the existing cache lacks are read
+ * from the database.
+ */
 export async function saveHeads(
   database: DiskFile,
   state: TreeState,
@@ -132,7 +147,7 @@ export async function saveHeads(
   } finally {
     await file.close();
     await present?.close();
-    // What is there of it may have taken the last of the disk.
+    // Remove the partial file, because it may have used up the last free disk space.
     if (!isWhole) await disk.remove(`${path}.new`);
   }
   await disk.rename(`${path}.new`, path);
@@ -142,11 +157,11 @@ class HeadsWriter {
   private readonly memory: Uint8Array;
   private readonly view: DataView;
   private readonly record = new WireReader();
-  /** Where the next leaf begins. */
+  /** The offset in the block at which the next leaf starts. */
   private at = HEAD_BYTES;
   private position = 0;
 
-  /** @param bytesMax what the leaves may take together */
+  /** @param bytesMax an upper bound on the total size of the leaves */
   constructor(
     private readonly file: DiskFile,
     bytesMax: number,
@@ -155,13 +170,13 @@ class HeadsWriter {
     this.view = viewOf(this.memory);
   }
 
-  /** Puts the content of the next leaf in its place. @returns its length */
+  /** Copies the content of the next leaf into the block, and returns its length. */
   copy(content: Uint8Array): number {
     this.memory.set(content, this.at + HEAD_BYTES);
     return content.length;
   }
 
-  /** As `copy`, without values. Puts nothing there if that would not be much less. */
+  /** Like `copy`, but removes the values. Returns 0 if that would not make the leaf much smaller. */
   copyHeads({ bytes, view }: TreePage): number {
     if (bytes.length > BLOCK_BYTES / 2) return 0;
     const { memory, record } = this;
@@ -187,7 +202,7 @@ class HeadsWriter {
     return end - to <= SHARE_MAX * bytes.length ? end - to : 0;
   }
 
-  /** Adds the next leaf. @param length of its content, which is in its place */
+  /** Completes the next leaf, whose content of `length` bytes has already been copied into the block. */
   add(page: number, sum: number, length: number): void {
     const { view, at } = this;
     view.setUint32(at, page, true);
@@ -197,7 +212,7 @@ class HeadsWriter {
     if (this.at >= BLOCK_BYTES) this.flush();
   }
 
-  /** Each block is synced by itself, since one sync of all would hold up those of the log. */
+  /** Writes and fsyncs one block. A single large fsync at the end would delay the WAL's fsyncs. */
   flush(): void {
     const { memory, view, at, file } = this;
     if (at === HEAD_BYTES) return;
@@ -211,7 +226,7 @@ class HeadsWriter {
   }
 }
 
-/** Whether the first record of a leaf, which begins at `leafAt`, is the one that the branch above names. */
+/** Returns true if the first key of the leaf at offset `leafAt` equals the key in its parent branch. */
 function beginsAs(leaf: TreePage, leafAt: number, { bytes, view }: TreePage, at: number): boolean {
   const element = PAGE_HEADER + at * ELEMENT;
   const start = element + view.getUint32(element, true);

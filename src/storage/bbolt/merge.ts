@@ -1,6 +1,7 @@
-// One transaction on one tree: a merge of the tree with sorted changes, from left to right. Pages on the way to a change are read and
-// built anew, all others are taken over as they are. What is left of a page after deletions is joined with what comes next, so the
-// pages stay well filled. Nothing is written over: the old tree stays whole until its pages are released.
+// Applies one transaction to one B+tree, by merging the tree with the sorted changes from left to right.
+// Pages on the path to a change are read and rebuilt, and all others are reused. A page that deletions leave
+// underfull is combined with the next one, so pages stay well filled. The merge is copy-on-write: the old
+// tree remains intact until its pages are released.
 
 import { type ChangeList, DELETED, MOVED } from "./changes.js";
 import { ELEMENT, FLAG_LEAF, PAGE_HEADER, readUint64LE } from "./format.js";
@@ -9,32 +10,41 @@ import { PageBuilder, type PageTarget } from "./page-builder.js";
 
 const NO_FLAGS = 0;
 
-/** A run of pages as read from the file, or a bucket that lies in place. */
+/** A run of pages that was read from the file, or the leaf of an inline bucket. */
 export interface TreePage {
   readonly bytes: Uint8Array;
   readonly view: DataView;
 }
 
 export interface MergeFile extends PageTarget {
-  /** Reads and checks a run of pages. The bytes must not change during the transaction. */
+  /** Reads and verifies a run of pages. The buffer must stay unchanged for the rest of the transaction. */
   read(page: number): TreePage;
-  /** Nothing refers to the page that was read last. Without this, a transaction that deletes large values would hold all of them in memory. */
+  /**
+   * Releases the buffer of the most recently read page, to which nothing refers. Otherwise a transaction that
+   * deletes large values would hold all of them in memory.
+   */
   forget(page: TreePage): void;
-  /** The run of pages belongs to the tree no more. */
+  /** Records that a run of pages is no longer part of the tree. */
   drop(page: number): void;
 }
 
 export class Merge {
   private readonly builders: PageBuilder[] = [];
 
-  /** @param changes sorted @param flags of the elements that are put */
+  /**
+   * @param changes must be sorted
+   * @param flags the element flags for the records that are put
+   */
   constructor(
     private readonly file: MergeFile,
     private readonly changes: ChangeList,
     private readonly flags = NO_FLAGS,
   ) {}
 
-  /** @param root the old root: its page, or the leaf itself when it lies in place @returns page of the new root */
+  /**
+   * Merges the changes into the tree at `root` (a page number or an inline leaf), and returns the new root
+   * page.
+   */
   run(root: number | TreePage): number {
     if (typeof root === "number") this.visit(root, this.heightOf(root), 0, this.changes.count);
     else this.mergeLeaf(root, 0, this.changes.count);
@@ -77,7 +87,7 @@ export class Merge {
     }
   }
 
-  /** @returns whether an element of the page stays */
+  /** Merges a leaf with the changes [from, to). Returns true if any of the leaf's elements is retained. */
   private mergeLeaf({ bytes, view }: TreePage, from: number, to: number): boolean {
     const { changes, flags } = this;
     const { significant } = changes;
@@ -115,7 +125,10 @@ export class Merge {
       leaf.add(this.changes.sourceOf(at), starts[at], keyLengths[at], length, flags);
   }
 
-  /** Writes what is held below `level`, so that a child may be taken over there. False when that would leave a page nearly empty. */
+  /**
+   * Flushes the buffered elements below `level`, so that an unchanged child can be reused at that level.
+   * Returns false if that would create an underfull page.
+   */
   private settle(level: number): boolean {
     for (let below = 0; below < level; below++) {
       const builder = this.builder(below);
@@ -125,7 +138,7 @@ export class Merge {
     return true;
   }
 
-  /** Writes what is left, level by level, until one page is on top of all. */
+  /** Flushes the remaining elements, level by level, until a single root page is left. */
   private finish(): number {
     for (let level = 0; ; level++) {
       const builder = this.builder(level);

@@ -1,14 +1,16 @@
-// The two meta pages. Each names a whole tree; the valid one with the higher transaction counts. Behind etcd's part, in the same
-// sector and so written with it or not at all, stands where this transaction's page table (page-table.ts) lies:
+// Reads and writes the two meta pages. Each points to a complete tree, and the valid one with the higher
+// transaction ID is the current one. After bbolt's own fields, we add the location of the transaction's page
+// table (page-table.ts). It is in the same sector, so both are written atomically:
 //
 //   offset in the page  size
 //   128                 4    magic "PTBL"
-//   132                 4    parts of the table
-//   136                 8    first page of its index
+//   132                 4    number of parts in the table
+//   136                 8    first page of the table's index
 //   144                 4    CRC-32 of the index
-//   148                 4    CRC-32 of etcd's part and the fields before this one
+//   148                 4    CRC-32 of bbolt's fields and of the fields above
 //
-// etcd writes zeros there: after a transaction of etcd the table is stale. Anything else than these two is damage, and the page does not count.
+// etcd writes zeros there, which marks the table as stale. Any other content is corruption, and makes the
+// meta page invalid.
 
 import { crc32 } from "node:zlib";
 import {
@@ -27,11 +29,11 @@ import {
 const TABLE_MAGIC = 0x4c425450;
 const TABLE_PLACE = 128;
 const TABLE_SUM = 148;
-/** What has to be read of a meta page. */
+/** The number of bytes of a meta page that need to be read. */
 export const META_SECTOR = 512;
 const NO_FREE_LIST = 0xffffffffffffffffn;
 
-/** Where the page table lies. */
+/** The location of the page table. */
 export interface TablePlace {
   readonly parts: number;
   readonly indexPage: number;
@@ -42,17 +44,21 @@ export interface Meta {
   readonly pageSize: number;
   /** Root page of the root bucket. */
   readonly root: number;
-  /** Pages of the file that count: those behind are no part of it. */
+  /** The number of pages in the database. Any data beyond them in the file is ignored. */
   readonly pages: number;
   readonly transaction: number;
   /** Absent when etcd wrote the transaction. */
   readonly table: TablePlace | undefined;
 }
 
-/** The valid meta pages, the current one first. `read` returns fewer bytes than asked for at the end of the file. */
+/**
+ * Returns the valid meta pages, the current one first. At the end of the file, `read` may return fewer bytes
+ * than requested.
+ */
 export function readMetas(read: (position: number, length: number) => Uint8Array): Meta[] {
-  // The second meta page lies one page further, and the page size is known only from a valid one. Behind the two any bytes may stand, also
-  // a client's value that looks like a meta page: so the smallest size that fits is the one.
+  // The offset of the second meta page is the page size, which only a valid meta page reveals, so try each
+  // size. Take the smallest that works, because later pages may contain a client's value that looks like a
+  // meta page.
   for (let pageSize = 512; pageSize <= 65536; pageSize *= 2) {
     const metas = [0, 1].flatMap((number) => parseMeta(read(number * pageSize, META_SECTOR), pageSize) ?? []);
     if (metas.length > 0) return metas.sort((a, b) => b.transaction - a.transaction);
@@ -60,7 +66,10 @@ export function readMetas(read: (position: number, length: number) => Uint8Array
   return [];
 }
 
-/** The page that a transaction ends with; it goes to page `transaction % 2`, unless `number` says otherwise. */
+/**
+ * Encodes the meta page that commits a transaction. It belongs at page `transaction % 2`, unless `number`
+ * overrides that.
+ */
 export function metaPage(meta: Meta, number = meta.transaction % 2): Uint8Array {
   const page = new Uint8Array(meta.pageSize);
   const view = viewOf(page);
@@ -115,7 +124,7 @@ function parseMeta(page: Uint8Array, pageSize: number): Meta | undefined {
   };
 }
 
-/** Undefined: etcd wrote this page. Null: it is damaged. */
+/** Returns the table's location, undefined if etcd wrote this page, or null if the fields are corrupt. */
 function parsePlace(page: Uint8Array, view: DataView): TablePlace | undefined | null {
   if (page.subarray(TABLE_PLACE, TABLE_SUM + 4).every((byte) => byte === 0)) return undefined;
   if (page.length < META_SECTOR || view.getUint32(TABLE_PLACE, true) !== TABLE_MAGIC) return null;

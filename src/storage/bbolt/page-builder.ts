@@ -1,49 +1,56 @@
-// Builds the pages of one level of a tree from their elements in key order. A page is full to its end, but the last two share what is
-// left evenly, so that none stays nearly empty; only at the right edge of a tree, which grows on, the last page takes the rest.
+// Packs the elements of one tree level, given in key order, into pages. Each page is filled completely,
+// except that the last two share the remainder evenly so that neither is nearly empty. At the right edge of
+// the tree, where more records will be appended, the last page simply gets the remainder.
 //
-// Where records are so long that a page would stay half empty, a leaf is a run of several pages: it goes on until little is left of its last
-// page.
+// If records are so large that a page would be left half empty, the leaf is extended with overflow pages
+// until little of its last page is unused.
 
 import { copyInto } from "#base";
 import { ELEMENT, FLAG_BRANCH, FLAG_LEAF, PAGE_HEADER } from "./format.js";
 
-/** Branch pages have at least two children, however long the keys: or the tree would never end. */
+/**
+ * A branch page has at least two children, however long the keys are. Otherwise building the tree would never
+ * terminate.
+ */
 const CHILDREN_MIN = 2;
-/** A leaf of more than one page ends when its elements take this share of them. */
+/** A leaf of several pages is complete once it is this full. */
 const FILL_MIN = 0.8;
-/** A leaf ends at this many pages, since one record is read with all of them. Only a record that needs more has more. */
+/**
+ * The maximum number of pages in a leaf, because reading one record reads all of them. Only a larger record
+ * gets more.
+ */
 const RUN_MAX = 4;
 const FIRST_SIZE = 16;
 
-/** Takes the content of a finished run of pages. */
+/** The destination of finished runs of pages. */
 export interface PageTarget {
   readonly pageSize: number;
-  /** A place for a run of pages. Behind its header there is whatever was there before. */
+  /** Allocates a run of pages. The bytes after its header are uninitialized. */
   begin(pages: number): { readonly page: number; readonly bytes: Uint8Array; readonly view: DataView };
-  /** The run is complete. */
+  /** Called when the run has been filled in. */
   end(page: number, bytes: Uint8Array): void;
 }
 
-/** Learns of each run of pages and the first key in it. */
+/** Receives each finished run of pages with its first key, to add it to the parent level. */
 export type ChildSink = (source: Uint8Array, start: number, keyLength: number, page: number) => void;
 
 export class PageBuilder {
-  /** A copy: it is read for each record, and there are two kinds of targets. */
+  /** Cached, because it is read for every record and the access to `target` is polymorphic. */
   private readonly pageSize: number;
   private readonly capacity: number;
-  /** Elements held: [head, tail) of the arrays. */
+  /** The buffered elements are at [head, tail) in the arrays. */
   private head = 0;
   private tail = 0;
-  /** Bytes of the elements held. */
+  /** The total size of the buffered elements. */
   private bytes = 0;
-  /** End of those that fill the first page, once it is full; else `head`. */
+  /** Once the first buffered page is full, the end of its elements. Otherwise equal to `head`. */
   private full = 0;
   private fullBytes = 0;
   private sources: Uint8Array[] = [];
   private starts = new Uint32Array(FIRST_SIZE);
   private keyLengths = new Uint32Array(FIRST_SIZE);
   private valueLengths = new Uint32Array(FIRST_SIZE);
-  /** Of a leaf the flags, of a branch the child's page. */
+  /** Each element's flags in a leaf, or its child page in a branch. */
   private marks = new Float64Array(FIRST_SIZE);
 
   constructor(
@@ -59,17 +66,20 @@ export class PageBuilder {
     return this.tail - this.head;
   }
 
-  /** Whether what is held is too little for a page of its own. */
+  /** True if elements are buffered, but they would fill less than half a page. */
   get isScant(): boolean {
     return this.bytes > 0 && this.bytes < this.capacity / 2;
   }
 
-  /** The only child held. */
+  /** The page number of the only buffered child. */
   get child(): number {
     return this.marks[this.head];
   }
 
-  /** Takes an element whose key, and behind it the value, begins at `start`. The bytes must not change until the page is written. */
+  /**
+   * Adds an element whose key starts at `start` and is followed by its value. The bytes must stay unchanged
+   * until the page is written.
+   */
   add(source: Uint8Array, start: number, keyLength: number, valueLength: number, mark: number): void {
     const size = ELEMENT + keyLength + valueLength;
     this.makeRoom(size);
@@ -83,7 +93,10 @@ export class PageBuilder {
     this.bytes += size;
   }
 
-  /** Writes all that is held. @param isRightEdge the pages behind are still to grow */
+  /**
+   * Writes all buffered elements. `isRightEdge` is true at the end of the tree, where the last page will keep
+   * growing.
+   */
   flush(isRightEdge: boolean): void {
     if (this.full > this.head) {
       const end = isRightEdge ? this.full : this.evenSplit();
@@ -111,7 +124,10 @@ export class PageBuilder {
     this.fullBytes = this.bytes;
   }
 
-  /** Where the elements are to be divided into two pages of about the same size, if each half fits one. */
+  /**
+   * Returns the position that splits the elements into two pages of similar size, provided that each half
+   * fits into one.
+   */
   private evenSplit(): number {
     const least = this.isLeaf ? 1 : CHILDREN_MIN;
     let bytes = 0;
@@ -136,7 +152,7 @@ export class PageBuilder {
     view.setUint16(10, end - head, true);
     let element = PAGE_HEADER;
     let data = PAGE_HEADER + (end - head) * ELEMENT;
-    // Elements that are neighbours in their source, as most are, are copied at once.
+    // Elements that are adjacent in their source buffer, as most are, are copied in one call.
     let copied = head;
     let copiedTo = data;
     let sourceEnd = starts[head];
@@ -172,7 +188,7 @@ export class PageBuilder {
     this.onPage(sources[head], starts[head], keyLengths[head], page);
   }
 
-  /** Moves the elements held to the front of the arrays, or makes these longer. */
+  /** Moves the buffered elements to the front of the arrays, growing the arrays if necessary. */
   private compact(): void {
     const { head, tail } = this;
     const size = tail - head > this.starts.length / 2 ? this.starts.length * 2 : this.starts.length;
@@ -187,7 +203,9 @@ export class PageBuilder {
   }
 }
 
-/** Whether a leaf whose elements take `used` bytes ends before one of `size` bytes. */
+/**
+ * Returns true if a leaf that holds `used` bytes should be closed before an element of `size` bytes is added.
+ */
 function endsLeaf(used: number, size: number, pageSize: number): boolean {
   const pages = Math.ceil((PAGE_HEADER + used) / pageSize);
   const isFilled = PAGE_HEADER + used >= FILL_MIN * pages * pageSize;
@@ -196,7 +214,7 @@ function endsLeaf(used: number, size: number, pageSize: number): boolean {
   return isFilled || pages >= RUN_MAX || size > RUN_MAX * pageSize;
 }
 
-/** Bytes of the file for each of many records whose key and value take this many. */
+/** Returns the average file space per record, for many records whose key and value total `bytes`. */
 export function spaceOfRecord(bytes: number, pageSize: number): number {
   const size = ELEMENT + bytes;
   let count = Math.max(1, Math.floor((pageSize - PAGE_HEADER) / size));

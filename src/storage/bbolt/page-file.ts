@@ -1,4 +1,5 @@
-// Runs of pages as they are read from the database file: whole, and with the sum that the page table has for them.
+// Reads runs of pages from the database file and verifies them against their checksums in the page table. A
+// short read or a mismatch is reported as corruption.
 
 import type { DiskFile } from "#base";
 import { CorruptBackendError } from "../backend/backend.js";
@@ -10,14 +11,14 @@ export class PageFile {
     readonly pageSize: number,
   ) {}
 
-  /** Reads `count` pages to the start of `target`, without a check. */
+  /** Reads `count` pages into the start of `target`, without verifying them. */
   read(page: number, count: number, target: Uint8Array): void {
     const length = count * this.pageSize;
     const got = this.file.readSync(page * this.pageSize, target, 0, length);
     if (got < length) this.damaged("the file ends early", page);
   }
 
-  /** @param bytes the run that begins at `page` @param entry what the page table says of it */
+  /** Verifies `bytes`, the run that starts at `page`, against its page table entry. */
   check(page: number, bytes: Uint8Array, entry: number): void {
     if (entry <= CONTINUED) this.damaged("a page in use counts as free", page);
     if (sumOfPages(bytes) !== entry) this.damaged("checksum mismatch", page);

@@ -1,15 +1,16 @@
-// What the writer knows of each page: the list of free pages and the checksums in one table of 32-bit numbers.
+// The page table, which serves as both the page allocator and the list of checksums. It has one 32-bit entry
+// per page:
 //
 //   0      free
-//   1      belongs to the run of pages that begins before it
-//   2      belongs to this table; stands as free in the file, where the table's own index names these pages
-//   3      was dropped, but an open view or the older meta page still needs it; stands as free in the file
-//   other  CRC-32 of the run that begins here
+//   1      an overflow page of the run that starts before it
+//   2      a page of this table; stored as free, because the table's own index lists these pages
+//   3      dropped, but an open view or the older meta page still needs it; stored as free
+//   other  the CRC-32 of the run that starts here
 //
-// In the file the table is divided into parts of one page each, behind an index of the parts. A transaction writes anew the parts that it
-// changes, and the index. Every change can be taken back until `settle`, since a disk may refuse a transaction.
-//
-//   index, after the page header: for each part 4 bytes page, 4 bytes CRC-32
+// In the file, the table is split into one-page parts, which an index lists. After its page header, the index
+// has 4 bytes of page number and 4 bytes of CRC-32 for each part. A transaction rewrites the index and the
+// parts that it changed. Until `settle` is called, all changes can be rolled back, because the commit may
+// fail.
 
 import { assert } from "#base";
 import { crc32 } from "../disk/native-crc.js";
@@ -24,13 +25,16 @@ const SUM_MIN = 4;
 const FIRST_PAGE = 2;
 const INDEX_ENTRY = 8;
 
-/** The sum of a run of pages as it stands in the table. */
+/** Returns the table entry for a run of pages: its CRC-32, adjusted to avoid the reserved values. */
 export function sumOfPages(bytes: Uint8Array): number {
   const sum = crc32(bytes);
   return sum < SUM_MIN ? sum + SUM_MIN : sum;
 }
 
-/** Gives the place where a run of pages is to be written, zeroed but for its number and length. */
+/**
+ * Provides the buffer for a run of pages that is about to be written. It is zeroed except for the page number
+ * and length.
+ */
 export type PagePlace = (
   page: number,
   pages: number,
@@ -46,31 +50,34 @@ interface Layout {
 const NO_LAYOUT: Layout = { partPages: [], partSums: [], indexPage: 0, indexPages: 0 };
 
 export class PageTable {
-  /** Free pages, those that are still needed included. */
+  /** The number of free pages, including dropped ones that cannot be reused yet. */
   free = 0;
   entries: Uint32Array;
   private layout: Layout = NO_LAYOUT;
   private settledLayout: Layout = NO_LAYOUT;
   private settledPages: number;
   private readonly dirtyParts = new Set<number>();
-  /** Changes since `settle`, for taking them back and for telling readers. */
+  /** The pages changed since `settle` and their previous entries, for rollback and for updating readers. */
   private readonly changed: number[] = [];
   private readonly before: number[] = [];
-  /** Dropped pages by the transaction that dropped them. */
+  /** The pages that are waiting to be reused, grouped by the transaction that dropped them. */
   private held: { transaction: number; pages: number[] }[] = [];
   private dropped: number[] = [];
-  /** Pages that were put to use after the newest open view began: when they are dropped, no view needs them. */
+  /**
+   * Marks the pages that were allocated after the newest open view was created. No view needs them once they
+   * are dropped.
+   */
   private young = new Uint8Array(0);
   private newestView: number | undefined;
   private droppedYoung: number[] = [];
-  /** No free page lies below. */
+  /** There is no free page below this one. */
   private lowest = FIRST_PAGE;
-  /** By length of a run: the page below which no free run of that length begins. Cleared by `release`. */
+  /** For each run length, the page below which no free run of that length starts. Cleared by `release`. */
   private readonly lowestRuns = new Map<number, number>();
 
   constructor(
     readonly pageSize: number,
-    /** Pages of the file, free ones included. */
+    /** The number of pages in the file, including free ones. */
     public pages: number,
   ) {
     this.settledPages = pages;
@@ -79,8 +86,8 @@ export class PageTable {
   }
 
   /**
-   * Reads the table of a transaction. Undefined when there is none, or when it is not whole.
-   * @param onLost gets the pages of the table that is not whole
+   * Reads the table of a transaction. Returns undefined if there is none, or if it is corrupt.
+   * @param onLost called with the table pages that failed their checksum
    */
   static load(
     meta: Meta,
@@ -119,32 +126,35 @@ export class PageTable {
     return table;
   }
 
-  /** The entries as readers need them, and as the file has them. */
+  /** Returns a copy of the entries in their stored form, which is what readers use. */
   copy(): Uint32Array {
     const entries = this.entries.slice();
-    // They are few among millions, and `indexOf` is many times as fast as a loop.
+    // Only a few of the millions of entries match, and `indexOf` is many times faster than a loop.
     for (const mark of [TABLE, HELD])
       for (let page = entries.indexOf(mark); page >= 0; page = entries.indexOf(mark, page))
         entries[page] = FREE;
     return entries;
   }
 
-  /** Enters a run of pages that is in use. */
+  /** Marks a run of pages as in use, with the given checksum. */
   use(page: number, count: number, sum: number): void {
     this.set(page, sum);
     for (let i = 1; i < count; i++) this.set(page + i, CONTINUED);
   }
 
-  /** Pages that the run beginning at `page` takes. */
+  /** Returns the length of the run that starts at `page`. */
   runAt(page: number): number {
     return endOfRun(this.entries, page, this.pages) - page;
   }
 
-  /** The lowest free run of `count` pages, at the end of the file if there is none. It stays free until `use`. */
+  /**
+   * Finds the lowest free run of `count` pages, extending the file if there is none. The run stays free until
+   * `use` is called.
+   */
   allocate(count: number): number {
     const { entries, lowestRuns } = this;
     let at = this.lowest;
-    // Where a shorter run did not fit, this one does not either.
+    // Skip the region in which even a shorter run did not fit.
     for (const [length, lowest] of lowestRuns) if (length <= count && lowest > at) at = lowest;
     let length = 0;
     for (; length < count && at < this.pages; at++) length = entries[at] === FREE ? length + 1 : 0;
@@ -155,14 +165,14 @@ export class PageTable {
     return start;
   }
 
-  /** The pages of the run that begins at `page` are no longer part of the tree. */
+  /** Records that the run that starts at `page` is no longer part of the tree. */
   drop(page: number): void {
     this.hold(page, this.runAt(page));
   }
 
   /**
-   * Pages that were dropped by transactions up to `transaction` may be used again.
-   * @param newestView the transaction that the newest open view shows, if one is open
+   * Allows reuse of the pages that were dropped by transactions up to and including `transaction`.
+   * @param newestView the transaction of the newest open view, if there is one
    */
   release(transaction: number, newestView?: number): void {
     if (newestView !== this.newestView)
@@ -184,7 +194,7 @@ export class PageTable {
     this.settledPages = this.pages;
   }
 
-  /** Makes the next transaction write its part of the table to another place, if the page is one of the table's. */
+  /** If the page belongs to the table itself, makes the next transaction relocate it, and returns true. */
   moveOwn(page: number): boolean {
     if (this.entries[page] !== TABLE) return false;
     const part = this.layout.partPages.indexOf(page);
@@ -192,14 +202,16 @@ export class PageTable {
     return true;
   }
 
-  /** First page of the run that the page belongs to, undefined when it holds nothing of a tree. */
+  /**
+   * Returns the first page of the run that contains `page`, or undefined if the page is not part of a tree.
+   */
   runOf(page: number): number | undefined {
     let first = page;
     while (this.entries[first] === CONTINUED) first--;
     return this.entries[first] >= SUM_MIN ? first : undefined;
   }
 
-  /** Writes what has changed of the table. Afterwards only `settle` or `takeBack` may follow. */
+  /** Writes the changed parts and the index. The next call must be `settle` or `takeBack`. */
   write(place: PagePlace): TablePlace {
     const { layout, pageSize } = this;
     const parts = Math.ceil(this.pages / entriesPerPart(pageSize));
@@ -226,7 +238,10 @@ export class PageTable {
     return { parts, indexPage, indexSum: crc32(bytes) };
   }
 
-  /** The changes have become durable with `transaction`. Returns pages and their new entries, in turn, as readers need them. */
+  /**
+   * Records that `transaction` is durable. Returns the changes for readers, as alternating page numbers and
+   * entries.
+   */
   settle(transaction: number): Uint32Array {
     const changes = new Uint32Array(this.changed.length * 2);
     for (let i = 0; i < this.changed.length; i++) {
@@ -246,7 +261,7 @@ export class PageTable {
     return changes;
   }
 
-  /** Undoes every change since `settle`. */
+  /** Rolls back every change since `settle`. */
   takeBack(): void {
     for (let i = this.changed.length - 1; i >= 0; i--) {
       const page = this.changed[i];
@@ -325,7 +340,7 @@ export class PageTable {
   }
 }
 
-/** The pages of the table itself, which stand as free in it. */
+/** Returns the pages that hold the table itself, which the stored table lists as free. */
 export function pagesOfTable(
   { pageSize, table }: Pick<Meta, "pageSize" | "table">,
   read: (page: number, count: number) => Uint8Array,
@@ -340,7 +355,7 @@ export function pagesOfTable(
   return pages;
 }
 
-/** Where the run of pages that begins at `page` ends. @param pages how many there are in all */
+/** Returns the page after the run that starts at `page`. `pages` is the total number of pages. */
 export function endOfRun(entries: Uint32Array, page: number, pages: number): number {
   let end = page + 1;
   while (end < pages && entries[end] === CONTINUED) end++;

@@ -1,4 +1,5 @@
-// Checks a snapshot that was just written against the SHA-256 behind its pages.
+// Verifies a freshly written snapshot file by reading it back from the disk and comparing it with the SHA-256
+// at its end.
 
 import { createHash } from "node:crypto";
 import { compareBytes, type DiskFile } from "#base";
@@ -7,16 +8,17 @@ import { TRAILER_BYTES } from "./format.js";
 
 const READ_BYTES = 1 << 20;
 
-/** What etcd says of a snapshot whose pages have another sum than it names; undefined if they have that one. */
+/** Returns etcd's error message for a snapshot hash mismatch, or undefined if the hashes are equal. */
 export function mismatchOf(expected: Uint8Array, found: Uint8Array): string | undefined {
   if (compareBytes(expected, found) === 0) return undefined;
   return `expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`;
 }
 
 /**
- * Reads the file from the disk: the system's cache would give back what it was given.
- * @param beforeRead may throw, to break it off
- * @returns as `mismatchOf`
+ * Hashes the file, bypassing the page cache where possible, because the cache would only return what was just
+ * written.
+ * @param beforeRead called before each read. It may throw to cancel the check.
+ * @returns the result of `mismatchOf`
  */
 export async function readBack(file: DiskFile, beforeRead = (): void => {}): Promise<string | undefined> {
   const end = (await file.size()) - TRAILER_BYTES;

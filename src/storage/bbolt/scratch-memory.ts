@@ -1,22 +1,26 @@
-// Memory that a transaction takes piece by piece and gives back all at once. It is used again by the next one: buffers made anew would
-// be garbage that the collector only finds late, and memory shared with another thread stays until the collectors of both have found it.
+// An arena allocator for a transaction's buffers, which are all released at once and reused by the next
+// transaction. Fresh buffers would be garbage that is collected late, and memory that is shared with another
+// thread is freed only after both threads have collected it.
 
 import { EMPTY_BYTES } from "#base";
 import { mappedMemory } from "../disk/mapped-memory.js";
 
 const CHUNK_BYTES = 1 << 20;
-/** Chunks that are kept: about what is written between two commits under a load of large values. */
+/**
+ * The number of chunks retained by `reset`: about what is written between two commits under a load of large
+ * values.
+ */
 const CHUNKS_KEPT = 32;
 
 export class ScratchMemory {
-  /** The chunk that the last piece is in. */
+  /** The chunk that contains the latest allocation. */
   chunk: Uint8Array = EMPTY_BYTES;
   private chunks: Uint8Array[] = [];
-  /** Chunks in use, and what is taken of the last one. */
+  /** The number of chunks in use. `used` is the allocated size of the last one. */
   private count = 0;
   private used = 0;
 
-  /** Returns where in `chunk` the piece begins. Its content is whatever was there before. */
+  /** Allocates uninitialized bytes, and returns their offset in `chunk`. */
   take(bytes: number): number {
     while (this.used + bytes > this.chunk.length) {
       if (this.count === this.chunks.length) this.chunks.push(mappedMemory(Math.max(CHUNK_BYTES, bytes)));
@@ -28,12 +32,12 @@ export class ScratchMemory {
     return start;
   }
 
-  /** The last piece taken, of this many bytes, may be overwritten from now on. */
+  /** Releases the latest allocation, whose size must be `bytes`. */
   giveBack(bytes: number): void {
     this.used -= bytes;
   }
 
-  /** Everything taken may be overwritten from now on. */
+  /** Releases all allocations. */
   reset(): void {
     this.chunks = this.chunks.filter(({ length }) => length === CHUNK_BYTES).slice(0, CHUNKS_KEPT);
     this.chunk = EMPTY_BYTES;

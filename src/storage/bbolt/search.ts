@@ -1,10 +1,10 @@
-// Looking for a key in one page.
+// Binary search for a key within one branch or leaf page of the B+tree.
 
 import { ELEMENT, PAGE_HEADER, readUint64LE } from "./format.js";
 import { compareKeys } from "./keys.js";
 import type { TreePage } from "./merge.js";
 
-/** Position of the child that the key belongs to. */
+/** Returns the position of the child whose subtree would contain the key. */
 export function childOf({ bytes, view }: TreePage, key: Uint8Array, significant: number): number {
   let low = 1;
   let high = view.getUint16(10, true);
@@ -23,7 +23,7 @@ export function childAt({ view }: TreePage, at: number): number {
   return readUint64LE(view, PAGE_HEADER + at * ELEMENT + 8);
 }
 
-/** Position of the first element of a leaf that does not sort before the key. */
+/** Returns the position of the first element in a leaf that is >= the key. */
 export function elementOf(leaf: TreePage, key: Uint8Array, significant: number): number {
   let low = 0;
   let high = leaf.view.getUint16(10, true);
@@ -35,7 +35,10 @@ export function elementOf(leaf: TreePage, key: Uint8Array, significant: number):
   return low;
 }
 
-/** Negative, zero or positive as the element at this position of a leaf sorts before, with or after the key. */
+/**
+ * Returns a negative number, zero or a positive number if the leaf's element at `at` sorts before, equal to
+ * or after the key.
+ */
 export function orderAt({ bytes, view }: TreePage, at: number, key: Uint8Array, significant: number): number {
   const element = PAGE_HEADER + at * ELEMENT;
   const start = element + view.getUint32(element + 4, true);

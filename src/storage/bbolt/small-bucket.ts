@@ -1,15 +1,18 @@
-// Small buckets lie in the root bucket, right behind their header, as etcd has them: with a page for each of its ten buckets a young
-// database would be four times as large.
+// Applies changes to inline buckets. As in etcd, a small bucket is stored in the root bucket, directly after
+// its header. With a separate page for each of the ten buckets, a new database would be four times as large.
 
 import { EMPTY_BYTES, panic } from "#base";
 import { type ChangeList, DELETED } from "./changes.js";
 import { ELEMENT, PAGE_HEADER, viewOf } from "./format.js";
 import { Merge, type MergeFile, type TreePage } from "./merge.js";
 
-/** A bucket may take this share of a page in the root bucket. */
+/** The largest fraction of a page that an inline bucket may occupy. */
 const SHARE_MAX = 1 / 4;
 
-/** @returns the bucket's only leaf with the changes made, or undefined when they may be too many for it */
+/**
+ * Returns the bucket's leaf with the changes applied, or undefined if the result might be too large to stay
+ * inline.
+ */
 export function mergeInPlace(leaf: TreePage, changes: ChangeList, pageSize: number): Uint8Array | undefined {
   const { count, keyLengths, valueLengths } = changes;
   let bytesMax = leaf.bytes.length;
@@ -21,7 +24,7 @@ export function mergeInPlace(leaf: TreePage, changes: ChangeList, pageSize: numb
   return memory.leaf;
 }
 
-/** In place of the file: the one leaf of a small bucket has no pages below it. */
+/** An in-memory stand-in for the file. An inline leaf has no child pages, so nothing is ever read. */
 class LeafMemory implements MergeFile {
   leaf = EMPTY_BYTES;
   readonly read = (page: number): never => panic("a bucket in place refers to a page", { page });
@@ -41,7 +44,7 @@ class LeafMemory implements MergeFile {
   }
 }
 
-/** Where the last element of a leaf ends. */
+/** Returns the offset at which a leaf's last element ends. */
 function endOf(leaf: Uint8Array): number {
   const view = viewOf(leaf);
   const count = view.getUint16(10, true);

@@ -1,4 +1,4 @@
-// Database files on a disk in memory, for tests.
+// Test helpers for creating and inspecting database files on an in-memory disk.
 
 import { type Disk, hexOf } from "#base";
 import { recordsOf } from "../backend/inspect.js";
@@ -16,13 +16,15 @@ export class Database {
     private readonly writer: TreeWriter,
   ) {}
 
-  /** Opens or creates the file. Throws CorruptBackendError when it is damaged and DiskError when the disk refuses. */
+  /**
+   * Opens or creates the file. Throws CorruptBackendError if it is corrupt, and DiskError on an I/O error.
+   */
   static async open(disk: Disk, path: string, options: Partial<WriterOptions> = {}): Promise<Database> {
     const { reader } = await openReader(disk, path, options);
     return new Database(reader, await openWriter(disk, path, options));
   }
 
-  /** Makes the changes durable, all or none. One call at a time. Afterwards the reader sees them. */
+  /** Commits the changes atomically and makes them visible to the reader. Calls must not overlap. */
   async commit(changes: Changes, options?: CommitOptions): Promise<Committed> {
     const committed = await this.writer.commit(changes, options);
     this.reader.advance(committed);
@@ -45,7 +47,7 @@ async function diskWith(path: string, bytes: Uint8Array): Promise<MemoryDisk> {
   return disk;
 }
 
-/** Reads the whole tree without the file's own page table, so that nothing is trusted. */
+/** Validates and reads the whole tree without relying on the file's own page table. */
 export async function readUntrusted(
   disk: Disk,
   path: string,
@@ -57,7 +59,7 @@ export async function readUntrusted(
   return { reader, usedPages: meta.pages - table.free };
 }
 
-/** A line for each record. */
+/** Formats a snapshot with one line per record. */
 export async function linesOfImage(image: Uint8Array): Promise<string[]> {
   const { reader } = await readUntrusted(await diskWith("/image", image), "/image");
   return Array.from(recordsOf(reader), ({ bucket, key, value }) => `${bucket} ${hexOf(key)} ${hexOf(value)}`);

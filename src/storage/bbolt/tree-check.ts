@@ -1,6 +1,6 @@
-// Reads a whole tree that another program wrote, and enters each of its pages in a new page table. Nothing is trusted: page numbers,
-// kinds, element bounds, key order, and that no page is reached twice. Any bytes lead to a table or to a CorruptImageError that names the
-// position.
+// Validates a whole tree that another program wrote, and builds a page table for it. Nothing in the file is
+// trusted: this checks page numbers, page types, element bounds and key order, and that no page is referenced
+// twice. Any input results in either a table or a CorruptImageError with the position of the problem.
 
 import { compareBytes, type DiskFile } from "#base";
 import {
@@ -29,7 +29,7 @@ export function tableOfTree(file: DiskFile, meta: Meta): PageTable {
 
 interface BucketHeader {
   readonly bytes: Uint8Array;
-  /** Position in the file. */
+  /** The header's position in the file. */
   readonly offset: number;
 }
 
@@ -37,11 +37,11 @@ class TreeCheck {
   readonly table: PageTable;
   private readonly buckets: BucketHeader[] = [];
   private isRootBucket = true;
-  /** The last key that was read of the bucket. */
+  /** The last key that was read in the current bucket. */
   private previous: Uint8Array | undefined;
-  /** Whether `previous` stands in a branch: the next key may be equal to it. */
+  /** True if `previous` came from a branch page, in which case the next key may be equal to it. */
   private isBound = false;
-  /** Of all leaves of the bucket. */
+  /** The depth that all leaves of the current bucket must have. */
   private leafDepth: number | undefined;
 
   constructor(
@@ -81,7 +81,7 @@ class TreeCheck {
     this.check(bytes, offset, depth);
   }
 
-  /** @param bytes a run of pages, or a bucket that lies in place */
+  /** Validates `bytes`, which is a run of pages or the leaf of an inline bucket. */
   private check(bytes: Uint8Array, offset: number, depth: number): void {
     if (bytes.length < PAGE_HEADER) this.damaged(offset, "a page without a header");
     const view = viewOf(bytes);
@@ -100,7 +100,7 @@ class TreeCheck {
       const value = start + view.getUint32(element + (isBranch ? 4 : 8), true);
       const end = value + (isBranch ? 0 : view.getUint32(element + 12, true));
       if (start < data || end > bytes.length) this.damaged(offset, "an element runs out of its page");
-      // The first key of a branch is not used to find anything.
+      // Lookups never use the first key of a branch, so its order does not matter.
       if (!isBranch || element > PAGE_HEADER)
         this.checkOrder(bytes.subarray(start, value), isBranch, offset + start);
       if (isBranch) this.visit(readUint64LE(view, element + 8), depth + 1);
@@ -108,7 +108,7 @@ class TreeCheck {
     }
   }
 
-  /** The keys of a bucket ascend; that of a branch may be the first one below it. */
+  /** Checks that keys are strictly increasing, except that a branch key may equal the first key below it. */
   private checkOrder(key: Uint8Array, isBound: boolean, offset: number): void {
     const order = this.previous === undefined ? -1 : compareBytes(this.previous, key);
     if (order > 0 || (order === 0 && !this.isBound)) this.damaged(offset, "keys out of order");

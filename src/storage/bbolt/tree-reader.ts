@@ -1,6 +1,6 @@
-// Reads the tree of one transaction, within the call. Branch pages stay in memory. Leaves are read from the system's page cache; when they
-// are asked for one after the other, as by a scan or by a range of keys that were written together, ever more neighbours come with the same
-// read.
+// Reads the B+tree of one committed transaction synchronously, verifying the checksum of every page. Branch
+// pages are cached in memory. Leaves are read from the OS page cache. When they are accessed sequentially, as
+// in a scan or a range of keys that were written together, the readahead doubles with each read.
 
 import { DiskError, type DiskFile, panic } from "#base";
 import { type Bucket, bucketsOf } from "./buckets.js";
@@ -12,11 +12,14 @@ import { endOfRun, FREE, PageTable } from "./page-table.js";
 import { childAt, childOf, elementOf, orderAt } from "./search.js";
 import type { Committed, TreeState } from "./tree-writer.js";
 
-/** Pages read at once, at most. */
+/** The maximum readahead in pages. */
 const AHEAD_MAX = 64;
 
-/** Sees a record whose key is `bytes[key, value)` and whose value is `bytes[value, end)`; stops when it returns false.
- *  @param leftOut bytes of the value that are not there (leaf-heads.ts) */
+/**
+ * Receives a record whose key is `bytes[key, value)` and whose value is `bytes[value, end)`. Return false to
+ * stop.
+ * @param leftOut the number of value bytes that were removed (see leaf-heads.ts)
+ */
 export type PlaceVisitor = (
   bytes: Uint8Array,
   key: number,
@@ -25,17 +28,17 @@ export type PlaceVisitor = (
   leftOut?: number,
 ) => unknown;
 
-/** Sees the page of a leaf, and the branch above with the position at which it names the leaf. */
+/** Receives a leaf's page number, its parent branch, and its position in that branch. */
 export type LeafVisitor = (page: number, branch: TreePage, at: number) => void;
 
-/** What a reader of one transaction needs beside the file. */
+/** The state that a reader needs, in addition to the file, to read one transaction. */
 export interface TreePin {
-  /** The page table, of which a reader needs sums and lengths. */
+  /** The page table, which provides checksums and run lengths. */
   readonly entries: Uint32Array;
   readonly state: TreeState;
 }
 
-/** Reads the page table for a brief pin. */
+/** Completes a pin that was created without its page table, by reading the table from the file. */
 export function completePin(file: DiskFile, state: TreeState): TreePin {
   const pages = new PageFile(file, state.pageSize);
   const read = (page: number, count: number): Uint8Array => {
@@ -51,25 +54,25 @@ export class TreeReader {
   readonly path: string;
   private readonly pages: PageFile;
   readonly pageSize: number;
-  /** Pages that are new since the start. */
+  /** The number of pages written since this reader was created. */
   pagesWritten = 0;
-  /** The page table, of which a reader needs sums and lengths. */
+  /** The page table, which provides checksums and run lengths. */
   private entries: Uint32Array;
   private state: TreeState;
   private found: Map<string, Bucket> | undefined;
   private readonly branches = new Map<number, TreePage>();
   private passing: TreePage | undefined;
-  /** The pages of the last read: `ahead` of them from `first` on. */
+  /** The read buffer. It holds `ahead` pages, starting with page `first`. */
   private memory: Uint8Array;
   private first = 0;
   private ahead = 0;
-  /** The leaves among these pages whose checksums were compared. */
+  /** The leaves in the read buffer whose checksums have been verified. */
   private readonly leaves = new Map<number, TreePage>();
-  /** The leaf that the last key was in, one of `leaves`. */
+  /** The leaf that served the last lookup. It is one of `leaves`. */
   private recent: TreePage | undefined;
   private recentBucket = "";
 
-  /** The entries are the reader's own from now on. */
+  /** The reader takes ownership of `entries`. */
   constructor(file: DiskFile, { entries, state }: TreePin) {
     const { pageSize } = state;
     this.path = file.path;
@@ -84,7 +87,7 @@ export class TreeReader {
     return this.state.transaction;
   }
 
-  /** Bytes of the file, free pages included. */
+  /** The size of the database in bytes, including free pages. */
   get fileBytes(): number {
     return this.state.pages * this.pageSize;
   }
@@ -93,13 +96,16 @@ export class TreeReader {
     return this.state.free * this.pageSize;
   }
 
-  /** The present transaction, for another reader. Its pages must not be used again meanwhile.
-   *  @param isBrief without the page table, which `completePin` finds in the file */
+  /**
+   * Returns the current transaction, for use by another reader. The caller must prevent its pages from being
+   * reused meanwhile.
+   * @param isBrief omits the page table, which `completePin` can read from the file later
+   */
   pin(isBrief = false): TreePin {
     return { entries: this.entries.slice(0, isBrief ? 0 : this.state.pages), state: this.state };
   }
 
-  /** Goes on with a later transaction. */
+  /** Switches to a newly committed transaction. */
   advance(next: Committed): void {
     const { changed } = next;
     if (next.pages > this.entries.length) {
@@ -123,17 +129,17 @@ export class TreeReader {
     return this.pages.file.close();
   }
 
-  /** The buckets in the order of their names. */
+  /** Returns the bucket names in sorted order. */
   buckets(): readonly string[] {
     return [...this.known().keys()];
   }
 
-  /** The value as a view that is valid until the next call. */
+  /** Returns the key's value as a view that is valid until the next call. */
   get(bucket: string, key: Uint8Array): Uint8Array | undefined {
     const root = this.known().get(bucket)?.root;
     if (root === undefined) return undefined;
     const significant = significantBytes(bucket);
-    // The next key of a range is mostly in the same leaf.
+    // The next key of a range is usually in the same leaf.
     const { recent } = this;
     if (recent !== undefined && this.recentBucket === bucket && spans(recent, key, significant))
       return valueIn(recent, key, significant);
@@ -144,7 +150,7 @@ export class TreeReader {
     return valueIn(page, key, significant);
   }
 
-  /** A copy of the bucket's last key, undefined when it has none. */
+  /** Returns a copy of the bucket's last key, or undefined if the bucket is empty. */
   lastKey(bucket: string): Uint8Array | undefined {
     const root = this.known().get(bucket)?.root;
     if (root === undefined) return undefined;
@@ -158,7 +164,10 @@ export class TreeReader {
     return bytes.slice(start, start + view.getUint32(element + 8, true));
   }
 
-  /** Visits the records of a bucket in order, from the given key on. The visitor makes no call here, and its views are valid during the call. */
+  /**
+   * Visits a bucket's records in order, starting at `from`. The visitor must not call this reader, and its
+   * buffers are valid only during the call.
+   */
   scan(
     bucket: string,
     from: Uint8Array | undefined,
@@ -169,14 +178,17 @@ export class TreeReader {
     );
   }
 
-  /** Visits the records of a bucket, from a key on, by their place in the page: no view is made. */
+  /** Like `scan`, but passes offsets into the page instead of allocating views. */
   walk(bucket: string, from: Uint8Array | undefined, visit: PlaceVisitor): void {
     const root = this.known().get(bucket)?.root;
     if (root === undefined) return;
     this.visit(this.load(root), from, significantBytes(bucket), visit);
   }
 
-  /** Visits the leaves of a bucket in order, without reading them. False if no branch names them, because there is at most one. */
+  /**
+   * Visits a bucket's leaves in order, without reading them. Returns false, and visits nothing, if the bucket
+   * has no branch page.
+   */
   eachLeaf(bucket: string, visit: LeafVisitor): boolean {
     const root = this.known().get(bucket)?.root;
     if (root === undefined) return false;
@@ -195,7 +207,10 @@ export class TreeReader {
     }
   }
 
-  /** A branch that is not kept, valid until the next one: those above the leaves of 30 GB are 80 MB, in objects that each collection visits. */
+  /**
+   * Reads a branch without caching it. The result is valid until the next call. In a 30 GB database the
+   * lowest branch level is 80 MB of objects, which every garbage collection would have to visit.
+   */
   private loadOnce(page: number): TreePage {
     const count = endOfRun(this.entries, page, this.state.pages) - page;
     if (this.passing?.bytes.length !== count * this.pageSize) {
@@ -207,7 +222,7 @@ export class TreeReader {
     return this.passing;
   }
 
-  /** What the page table says of a page. */
+  /** Returns a page's entry in the page table. */
   entryOf(page: number): number | undefined {
     return this.entries[page];
   }
@@ -219,7 +234,9 @@ export class TreeReader {
     return this.found;
   }
 
-  /** Visits all below this page from the key on. False when the visitor wants no more. */
+  /**
+   * Visits all records under this page, starting at `from`. Returns false if the visitor stopped the walk.
+   */
   private visit(
     page: TreePage,
     from: Uint8Array | undefined,
@@ -236,7 +253,10 @@ export class TreeReader {
     return true;
   }
 
-  /** Reads and checks the run of pages at `page`, or takes the leaf that lies in place. A leaf is valid until the next call. */
+  /**
+   * Reads and verifies the run of pages at `page`. An inline leaf is returned as it is. A leaf is valid until
+   * the next call.
+   */
   load(page: number | TreePage): TreePage {
     if (typeof page !== "number") return page;
     const known = this.branches.get(page) ?? this.leaves.get(page);
@@ -257,7 +277,7 @@ export class TreeReader {
     return branch;
   }
 
-  /** Reads these pages, and as many more as is likely to pay. */
+  /** Reads these pages into the read buffer, with readahead if the access is sequential. */
   private fetch(page: number, count: number): void {
     const isNext = this.ahead > 0 && page === this.first + this.ahead;
     const likely = isNext ? Math.min(this.ahead * 2, AHEAD_MAX, this.state.pages - page) : 1;
@@ -270,7 +290,9 @@ export class TreeReader {
     this.ahead = ahead;
   }
 
-  /** A member that cannot read its data must stop, as one whose data are damaged. */
+  /**
+   * An I/O error is fatal. A member that cannot read its data must stop, just like one whose data is corrupt.
+   */
   private read(page: number, count: number, target: Uint8Array): void {
     try {
       this.pages.read(page, count, target);
@@ -280,7 +302,7 @@ export class TreeReader {
     }
   }
 
-  /** The memory of the last read gets other pages, or they are no longer those of the tree. */
+  /** Invalidates the read buffer, because it is about to be overwritten or the tree has changed. */
   private forget(): void {
     this.ahead = 0;
     this.leaves.clear();
@@ -288,13 +310,13 @@ export class TreeReader {
   }
 }
 
-/** Whether the key lies between the first and the last one of this leaf. */
+/** Returns true if the key is between the leaf's first and last keys, inclusive. */
 function spans(leaf: TreePage, key: Uint8Array, significant: number): boolean {
   const last = leaf.view.getUint16(10, true) - 1;
   return last >= 0 && orderAt(leaf, 0, key, significant) <= 0 && orderAt(leaf, last, key, significant) >= 0;
 }
 
-/** The value of the key in this leaf, as a view. */
+/** Returns a view of the key's value in this leaf, or undefined if the key is not there. */
 function valueIn(leaf: TreePage, key: Uint8Array, significant: number): Uint8Array | undefined {
   const { bytes, view } = leaf;
   const at = elementOf(leaf, key, significant);
@@ -304,7 +326,9 @@ function valueIn(leaf: TreePage, key: Uint8Array, significant: number): Uint8Arr
   return new Uint8Array(bytes.buffer, bytes.byteOffset + start, view.getUint32(element + 12, true));
 }
 
-/** @param start where the page begins in its bytes; without a `from` */
+/**
+ * Visits a leaf's records. `start` is the page's offset in its buffer, and cannot be combined with `from`.
+ */
 export function visitLeaf(
   page: TreePage,
   from: Uint8Array | undefined,

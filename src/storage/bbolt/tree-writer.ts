@@ -1,5 +1,6 @@
-// The one writer of a database file. A transaction builds its new pages in memory, in places that nothing refers to, writes them,
-// syncs, and then makes them the tree by writing one meta page. See DESIGN.md.
+// The single writer of a database file, which commits transactions by copy-on-write. A commit builds its new
+// pages in memory, writes them to free locations, and calls fsync. It then switches to the new tree
+// atomically, by writing and fsyncing one meta page. See DESIGN.md.
 
 import { type DiskFile, EMPTY_BYTES, Panic, utf8 } from "#base";
 import { type Bucket, bucketElement, bucketsOf, emptyBucket } from "./buckets.js";
@@ -13,29 +14,29 @@ import { ScratchMemory } from "./scratch-memory.js";
 import { childAt, childOf } from "./search.js";
 import { mergeInPlace } from "./small-bucket.js";
 
-/** A transaction, as readers see it. */
+/** A committed transaction, as readers see it. */
 export interface TreeState extends Meta {
-  /** How many of the pages are free. */
+  /** The number of free pages. */
   readonly free: number;
 }
 
-/** What a commit changes for readers. */
+/** The information that readers need to switch to a new commit. */
 export interface Committed extends TreeState {
-  /** Pages whose content has changed, each followed by its entry in the page table. */
+  /** The changed page table entries, as alternating page numbers and entries. */
   readonly changed: Uint32Array;
 }
 
 export interface WriterOptions {
   readonly unsafeNoFsync: boolean;
-  /** Waits for the disk within the calls, as a thread of its own may. */
+  /** Use synchronous I/O, which is appropriate on a dedicated thread. */
   readonly isBlocking: boolean;
 }
 
 export interface CommitOptions {
-  /** The oldest and the newest transaction that open views show, if there are any. */
+  /** The transactions of the oldest and the newest open view, if there are any. */
   readonly oldestView?: number;
   readonly newestView?: number;
-  /** How many pages at the end of the file to move down into free ones. */
+  /** The number of pages to move from the end of the file into free space. */
   readonly moves?: number;
 }
 
@@ -52,15 +53,18 @@ export class TreeWriter implements MergeFile {
   private readonly readMemory = new ScratchMemory();
   private readonly writeMemory = new ScratchMemory();
   private writes: PendingWrite[] = [];
-  /** Set once it is uncertain which transaction the disk has: another one could write over its pages. */
+  /**
+   * Set after a failed meta page write. It is then unknown which transaction the disk has, and another commit
+   * could overwrite that transaction's pages.
+   */
   private uncertain: Panic | undefined;
 
-  /** @param table of the transaction that `meta` ends */
+  /** @param table the page table of the transaction that `meta` describes */
   constructor(
     private readonly file: DiskFile,
     private meta: Meta,
     private readonly table: PageTable,
-    /** Pages that the file has, and those that one of the two meta pages counts. */
+    /** The file's length in pages. `neededPages` is the larger of the lengths in the two meta pages. */
     private filePages: number,
     private readonly options: WriterOptions,
   ) {
@@ -70,8 +74,8 @@ export class TreeWriter implements MergeFile {
   }
 
   /**
-   * Makes the changes durable, all or none. Rejects with a DiskError when the disk refuses: then nothing has changed. Rejects with a Panic
-   * when it is uncertain which transaction the disk has, and from then on.
+   * Commits the changes atomically and durably. If it rejects with a DiskError, nothing has changed. If it
+   * rejects with a Panic, it is unknown which transaction the disk has, and all later commits fail too.
    */
   async commit(
     changes: Changes,
@@ -79,7 +83,7 @@ export class TreeWriter implements MergeFile {
   ): Promise<Committed> {
     if (this.uncertain !== undefined) throw this.uncertain;
     const { table } = this;
-    // A view is sent with the free pages at its end.
+    // Do not truncate while a view is open, because a snapshot of it includes the free pages at its end.
     if (oldestView === undefined) await this.cut();
     table.release(Math.min(oldestView ?? this.meta.transaction, this.meta.transaction), newestView);
     try {
@@ -143,7 +147,7 @@ export class TreeWriter implements MergeFile {
   private place(page: number, count: number): { bytes: Uint8Array; view: DataView } {
     const bytes = takeFrom(this.writeMemory, count * this.pageSize);
     const last = this.writes.at(-1);
-    // Neighbours in the file that are neighbours in memory too are written at once.
+    // Coalesce pages that are adjacent both in the file and in memory into one write.
     const end = last === undefined ? -1 : last.bytes.byteOffset + last.bytes.length;
     if (
       last !== undefined &&
@@ -161,7 +165,7 @@ export class TreeWriter implements MergeFile {
     return { bytes, view };
   }
 
-  /** Builds the new tree. @returns its root */
+  /** Builds the new tree and returns its root page. */
   private build(changes: Changes, moves: number): number {
     const buckets = bucketsOf(this.meta.root, (page) => this.read(page));
     if (moves > 0) this.moveDown(changes, buckets, moves);
@@ -179,11 +183,14 @@ export class TreeWriter implements MergeFile {
     return new Merge(this, roots, ELEMENT_BUCKET).run(this.meta.root);
   }
 
-  /** Has some of the file's last pages written anew, which takes them to free places lower down. */
+  /**
+   * Marks some pages at the end of the file to be rewritten, which relocates them to free space nearer the
+   * start.
+   */
   private moveDown(changes: Changes, buckets: readonly Bucket[], moves: number): void {
     const { table } = this;
     let left = moves;
-    // The file needs no more pages than are in use: those before that end may stay.
+    // A fully compacted file would end here, so pages before this point need not move.
     const end = table.pages - table.free;
     for (let page = table.pages - 1; page >= end && left > 0; page--) {
       const first = table.runOf(page);
@@ -199,7 +206,7 @@ export class TreeWriter implements MergeFile {
     }
   }
 
-  /** Whether the way from `root` to the key passes `page`. */
+  /** Returns true if the path from `root` to the key includes `page`. */
   private leadsTo(root: number, key: Uint8Array, page: number): boolean {
     for (let at = root; at !== page; ) {
       const branch = this.read(at);
@@ -222,7 +229,7 @@ export class TreeWriter implements MergeFile {
     else await file.datasync();
   }
 
-  /** After a failure here the disk may have either transaction. */
+  /** If this fails, the disk may have either the old or the new transaction. */
   private async writeMeta(meta: Meta): Promise<void> {
     const { file, pageSize } = this;
     const position = (meta.transaction % 2) * pageSize;
@@ -238,7 +245,7 @@ export class TreeWriter implements MergeFile {
     this.meta = meta;
   }
 
-  /** Gives the end of the file back, once neither meta page counts it. */
+  /** Truncates the end of the file once neither meta page includes it. */
   private async cut(): Promise<void> {
     if (this.filePages <= this.neededPages) return;
     await this.file.truncate(this.neededPages * this.pageSize);
@@ -251,7 +258,7 @@ function takeFrom(memory: ScratchMemory, length: number): Uint8Array {
   return new Uint8Array(memory.chunk.buffer, start, length);
 }
 
-/** A copy of the page's first key, empty for a page without elements. */
+/** Returns a copy of the page's first key, or an empty key if the page has no elements. */
 function firstKey({ bytes, view }: TreePage): Uint8Array {
   if (view.getUint16(10, true) === 0) return EMPTY_BYTES;
   const isInLeaf = isLeaf({ bytes, view });

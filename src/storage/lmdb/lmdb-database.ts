@@ -1,18 +1,19 @@
-// The database of earlier releases, `db.lmdb`, for reading: it is taken over when a member starts.
-// One tree holds everything; the first byte of a key tells the small bucket, and the revision log comes last.
+// Decodes `db.lmdb`, the database of earlier releases, so that it can be migrated at startup (take-over.ts).
+// Everything is in one LMDB tree. The first byte of a key identifies its bucket, and the revision log sorts
+// last.
 //
 //   key of the revision log          key of a small bucket
 //   offset size                      offset size
 //   0      1    0x80                 0      1    number of the bucket, 1..9
-//   1      7    main, big-endian     1      n    the key, cut at 1024 bytes; if cut:
-//   8      0|4  sub, big-endian;     1+n    32   SHA-256 of the whole key
+//   1      7    main, big-endian     1      n    the key, truncated to 1024 bytes
+//   8      0|4  sub, big-endian;     1+n    32   if it was truncated: SHA-256 of the whole key
 //               absent when 0
 //
 //   value
-//   0      1    flags: 1 tombstone, 2 the key was cut and stands in full before the value, 4 the sum is a CRC-32
-//   1      0|4  (flag 2) length of the key, little-endian, then the key
+//   0      1    flags: 1 tombstone, 2 the key was truncated, 4 the checksum is a CRC-32
+//   1      0|4  with flag 2: the length of the whole key, little-endian, followed by that key
 //   .      n    the value
-//   .      4    CRC-32C, or CRC-32 (flag 4), over the lmdb key and everything before this field, little-endian
+//   .      4    CRC-32C (CRC-32 with flag 4) of the LMDB key and the fields above, little-endian
 
 import { crc32 } from "node:zlib";
 import { compareBytes, copyBytes, crc32c, type DiskFile } from "#base";
@@ -30,17 +31,23 @@ const SUM_BYTES = 4;
 export class LmdbDatabase {
   readonly tree: LmdbTree;
 
-  /** Throws CorruptBackendError when this is no such file; so do the methods when they meet damage. */
+  /**
+   * Throws CorruptBackendError if the file is not an LMDB database. The methods throw it too if they find
+   * corruption.
+   */
   constructor(file: DiskFile, size: number) {
     this.tree = new LmdbTree(file, size);
   }
 
-  /** All records as etcd's file has them: buckets by name, keys ascending, the revision log as bucket "key". */
+  /**
+   * Yields all records in the order of a bbolt file: by bucket name, then by key. The revision log is the
+   * bucket "key".
+   */
   records(): Generator<StoredRecord> {
     return recordsOf(this.entries());
   }
 
-  /** The records of the small buckets, without reading the revision log. */
+  /** Returns the records of all other buckets, without reading the revision log. */
   smallRecords(): StoredRecord[] {
     const small: StoredRecord[] = [];
     for (const [stored, value] of this.entries()) {
@@ -65,9 +72,10 @@ export class LmdbDatabase {
   }
 }
 
-/** The records that were stored as these entries, which come in the order of their keys. */
+/** Converts LMDB entries, which must be in key order, to records. */
 export function* recordsOf(entries: Iterable<LmdbEntry>): Generator<StoredRecord> {
-  // The small buckets come first. They are held in memory until it is their turn.
+  // LMDB has the small buckets first. Buffer them, because in the output some of them follow the revision
+  // log.
   const small: StoredRecord[] = [];
   const key = Buffer.alloc(EXCHANGE_KEY_MAX);
   let isLog = false;
@@ -96,7 +104,10 @@ function smallRecord(stored: Buffer, value: Buffer): StoredRecord {
   };
 }
 
-/** The records of some buckets. Keys that were cut stand in the tree in the order of their hashes. */
+/**
+ * Filters the records by bucket and sorts them. Sorting is needed because LMDB orders truncated keys by their
+ * hashes.
+ */
 function sorted(records: readonly StoredRecord[], isWanted: (bucket: string) => boolean): StoredRecord[] {
   return records
     .filter(({ bucket }) => isWanted(bucket))

@@ -1,6 +1,7 @@
-// Reads the pages of an lmdb data file, in key order, without lmdb: for the databases of earlier releases. Whatever the bytes are, the
-// outcome is every entry or a CorruptBackendError: page numbers, kinds, bounds and the order of keys are checked, and in
-// the end the tree's own count of entries, so that nothing can be missing.
+// A read-only parser for LMDB data files, used to migrate the databases of earlier releases without depending
+// on the LMDB library. For any input it yields either all entries, in key order, or a CorruptBackendError. It
+// checks page numbers, page types, bounds and key order, and finally the tree's own entry count, so that
+// nothing can be missed silently.
 //
 // Format (lmdb 0.9.90 as shipped with lmdb-js 3, data version 2; little-endian):
 //
@@ -9,16 +10,20 @@
 //   0      8    page number           0      4    magic 0xBEEFC0DE
 //   8      8    transaction           4      4    data version
 //   18     2    flags: 1 branch,      24     4    page size
-//               2 leaf, 4 overflow,   72     48   the tree: -, -, depth (2, at 6), entries (8, at 32), root page (8; all
-//               8 meta                            ones: empty)
+//               2 leaf, 4 overflow,   72     48   the tree: depth (2 bytes at 6), entries (8 at 32),
+//               8 meta                            root page (8 at 40; all ones if empty)
 //   20     2    bytes of node table   120    8    last page
-//   22     2    end of free space     128    8    transaction; the meta page with the higher one counts
-//   20     4    (overflow) pages
+//   22     2    end of free space     128    8    transaction; the higher one is current
+//   20     4    overflow only: number of pages
 //
-//   Behind the header of a branch or leaf stands the node table: 16-bit offsets, counted from the end of the header, of nodes
-//   { low 16 and high 16 bits of the data size (leaf) or page number (branch), flags (2; in a branch the top bits of the page
-//   number), key size (2), key, data }. Flag 1 of a leaf node: the data is { first page (8), transaction (8), page count (8) } of
-//   an overflow run, whose bytes start behind its page header.
+// In a branch or leaf, the header is followed by the node table: 16-bit node offsets, relative to the end of
+// the header. A node consists of:
+// - 4 bytes: the data size in a leaf, or the low bits of the child's page number in a branch.
+// - 2 bytes: the flags in a leaf, or the high bits of the page number in a branch.
+// - 2 bytes: the key size, followed by the key and the data.
+//
+// If a leaf node has flag 1, its data refers to an overflow run: first page, transaction and page count, 8
+// bytes each. The value starts after that run's page header.
 
 import type { DiskFile } from "#base";
 import { CorruptBackendError } from "../backend/backend.js";
@@ -32,7 +37,7 @@ const LEAF = 2;
 const OVERFLOW = 4;
 const META = 8;
 const LARGE_VALUE = 1;
-/** Bytes of what stands in a node in place of a large value. */
+/** The size of the reference that a node holds instead of a large value. */
 const REFERENCE = 24;
 const NO_PAGE = 0xffffffffffffffffn;
 const DEPTH_MAX = 32;
@@ -43,12 +48,14 @@ interface LmdbRoot {
   readonly page: number;
   readonly depth: number;
   readonly entries: number;
-  /** Pages that the file counts, free ones included. Those at its end may never have been written. */
+  /**
+   * The number of pages in the database, including free ones. The last of them may never have been written.
+   */
   readonly pages: number;
   readonly transaction: number;
 }
 
-/** Whether a file is one of lmdb's. */
+/** Returns true if the file has LMDB's magic number. */
 export function isLmdb(file: DiskFile): boolean {
   const magic = Buffer.alloc(4);
   return file.readSync(HEADER, magic, 0, 4) === 4 && magic.readUInt32LE(0) === MAGIC;
@@ -73,7 +80,7 @@ export class LmdbTree {
     if (this.root.depth > DEPTH_MAX) this.damaged("impossible depth of a tree", { depth: this.root.depth });
   }
 
-  /** All entries in key order. */
+  /** Yields all entries in key order. */
   *entries(): Generator<LmdbEntry> {
     let count = 0;
     let previous: Buffer | undefined;
@@ -102,7 +109,7 @@ export class LmdbTree {
       yield* this.leaves(page.readUInt16LE(node + 4) * 0x100000000 + page.readUInt32LE(node), level + 1);
   }
 
-  /** Where the nodes of a page begin. */
+  /** Returns the offsets of a page's nodes. */
   private nodesOf(page: Buffer): number[] {
     const nodes = Array.from(
       { length: page.readUInt16LE(20) >>> 1 },
@@ -122,7 +129,9 @@ export class LmdbTree {
     return [page.subarray(node + NODE_HEADER, start), value];
   }
 
-  /** A value with pages of its own. One that was written over a longer one keeps the pages of that. */
+  /**
+   * Reads a value from overflow pages. If it replaced a longer value, it may have more pages than it needs.
+   */
   private readLarge(page: Buffer, reference: number, size: number): Buffer {
     const first = Number(page.readBigUInt64LE(reference));
     const pages = Number(page.readBigUInt64LE(reference + 16));

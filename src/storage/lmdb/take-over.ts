@@ -1,8 +1,10 @@
-// Earlier releases kept the database in `db.lmdb`. A start writes its records into etcd's file, `db`, and then removes the old one.
+// Migrates the database of earlier releases, `db.lmdb`, to the bbolt file `db` at startup, and then removes
+// the old file.
 //
-// `db` is built under another name, synced and renamed, and only then `db.lmdb` is removed. So a crash at any step leaves a whole
-// database, and the next start goes on from there. If both files are there, the one that has applied more of the log is
-// the current one, because both follow the same log: an etcd may have run in this directory as well.
+// The migration is crash safe. `db` is built under a temporary name, fsynced and renamed before `db.lmdb` is
+// removed, so a crash at any step leaves a complete database and the next start continues from there. If both
+// files exist, for example because a Go etcd has also run in this directory, the one with the higher applied
+// index wins, since both follow the same log.
 
 import { type Disk, equalBytes, type Logger, readUint64BE, utf8 } from "#base";
 import type { StoredRecord } from "../backend/exchange.js";
@@ -13,13 +15,17 @@ import { isLmdb } from "./lmdb-tree.js";
 
 const APPLIED_INDEX = utf8("consistent_index");
 
-/** Has no effect without `db.lmdb`. Throws CorruptBackendError when a file is damaged, and leaves both as they are. */
+/**
+ * Does nothing if there is no `db.lmdb`. If a file is corrupt, it throws CorruptBackendError and leaves both
+ * files unchanged.
+ */
 export async function takeOverLmdb(disk: Disk, snapDirectory: string, logger: Logger): Promise<void> {
   const old = `${snapDirectory}/db.lmdb`;
   const current = `${snapDirectory}/db`;
   const stat = await disk.stat(old);
   if (stat === undefined) return;
-  // Releases before the first start had ended could leave an empty file after a power cut. It is no database.
+  // Earlier releases could leave an empty file after a power failure during their first start. It contains no
+  // data.
   if (stat.size > 0) {
     const file = await disk.open(old, "r");
     try {
@@ -39,7 +45,10 @@ export async function takeOverLmdb(disk: Disk, snapDirectory: string, logger: Lo
   logger.info("removed the database of an earlier release", { path: old });
 }
 
-/** Members of those releases sent each other such files. One that was received but not installed yet is installed after this. */
+/**
+ * Converts LMDB snapshots that were received from a leader of an earlier release but not yet installed. They
+ * are installed after this.
+ */
 async function convertImages(disk: Disk, snapDirectory: string): Promise<void> {
   for (const name of await disk.list(snapDirectory)) {
     if (!name.endsWith(".snap.db")) continue;
@@ -54,7 +63,7 @@ async function convertImages(disk: Disk, snapDirectory: string): Promise<void> {
   }
 }
 
-/** The last entry of the log whose effects the file has; -1 when there is no file. */
+/** Returns the applied index of a bbolt file, or -1 if the file does not exist or is empty. */
 async function appliedInFile(disk: Disk, path: string): Promise<number> {
   if (((await disk.stat(path))?.size ?? 0) === 0) return -1;
   const { reader } = await openReader(disk, path);
