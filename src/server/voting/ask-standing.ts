@@ -1,4 +1,6 @@
-// Asks another member for its standing. Members of etcd do not know the question, so `/members` and `/version` have to do.
+// Queries a peer for its standing: its term, its log position, and what it knows about this member (see
+// DESIGN.md). Go etcd members do not support that query, so their standing is approximated from `/members`
+// and `/version`.
 
 import { parseMembers } from "#cluster";
 import type { PeerAddress, Standing } from "#peer";
@@ -6,14 +8,14 @@ import type { MemberId } from "#proto";
 import type { Questions } from "../peers.js";
 import { BIRTH_TERM } from "./judge.js";
 
-/** The member that asks. */
+/** The member that sends the query. */
 export interface Asking {
   readonly clusterId: bigint;
   readonly id: MemberId;
   readonly hadPublished: boolean;
 }
 
-/** Resolves to undefined if there is no answer from a member of this cluster. */
+/** Resolves to undefined if the peer does not respond, or if it belongs to another cluster. */
 export async function askStanding(
   ask: Questions,
   { peerUrls }: Pick<PeerAddress, "peerUrls">,
@@ -23,7 +25,10 @@ export async function askStanding(
   return answer === "unsupported" ? standingBySigns(ask, peerUrls, asking, false) : answer;
 }
 
-/** @param isCurrent the member has applied what is committed */
+/**
+ * Approximates the standing of a Go etcd member. `isCurrent` is true once that member is known to have
+ * applied all committed entries.
+ */
 async function standingBySigns(
   ask: Questions,
   peerUrls: readonly string[],
@@ -35,7 +40,8 @@ async function standingBySigns(
   const own = parseMembers(list.value.json)?.find(({ id }) => id === asking.id);
   const isNew = versions.value.etcdcluster === "not_decided";
   const isUnstarted = own?.clientUrls.length === 0;
-  // One of etcd 3.5 that has just started lists the members of some time ago, until it has applied its log.
+  // An etcd 3.5 member that has just started reports a stale member list until it has applied its log. Its
+  // response to the downgrade query shows that it has, so ask again after that.
   const mayBeOutdated = isUnstarted && !isNew && !isCurrent && asking.hadPublished;
   if (mayBeOutdated && (await ask.isDowngradeEnabled(peerUrls)).ok)
     return standingBySigns(ask, peerUrls, asking, true);

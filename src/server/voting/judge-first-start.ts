@@ -1,36 +1,40 @@
-// Whether a member without data may start under its id. One that has published its client URLs was ready once: it must not come back as an
-// empty voter. The lists of members that the others answer show that. Members that do not answer do not hold up the start, since all members
-// of a new cluster may start at the same moment; judge.ts asks them again.
+// Decides whether a member with an empty data directory may start under its configured ID, based on the
+// member lists that its peers report.
 //
-// A cluster that runs admits no member that starts as one of a new cluster: this member was removed from it, or never added. Another
-// --initial-cluster-token makes the members others, so a new cluster may take the place of a running one, machine by machine.
+// A member that has published its client URLs has run before, and must not rejoin as a voter with an empty
+// log. Peers that do not respond do not delay the start, because all members of a new cluster may be starting
+// at once. judge.ts checks with them later.
+//
+// A member that is configured as part of a new cluster is also rejected if that cluster is already running
+// without it, since it was either removed or never added. A different --initial-cluster-token gives different
+// member IDs, so a new cluster can still replace a running one, machine by machine.
 
 import { hexId, type Member } from "#cluster";
 import type { MemberId } from "#proto";
 import type { Refusal } from "./judge.js";
 
-/** The cluster that the member's settings describe, or that it has been added to. */
+/** The cluster that the member's settings describe, or to which it has been added. */
 export interface Beginning {
   readonly clusterId: bigint;
   readonly localId: MemberId;
   readonly members: readonly Pick<Member, "id" | "peerUrls">[];
-  /** The cluster is new. Otherwise it runs, and has this member in its list. */
+  /** True for a new cluster. Otherwise the cluster is running and already lists this member. */
   readonly isNew: boolean;
 }
 
-/** What another member knows. */
+/** The member list that a peer reported. */
 export interface MemberList {
   readonly clusterId: bigint;
   readonly members: readonly Member[];
 }
 
-/** The refusal, and the member that it is about. */
+/** A refusal to start, with the existing member that it concerns. */
 export interface FirstStartRefusal extends Refusal {
   readonly former: Pick<Member, "id" | "isLearner">;
   readonly members: readonly Member[];
 }
 
-/** @returns undefined if the member may start */
+/** Returns the reason why the member must not start, or undefined if it may. */
 export function judgeFirstStart(
   own: Beginning,
   answers: readonly MemberList[],
@@ -38,12 +42,12 @@ export function judgeFirstStart(
   const { localId, isNew } = own;
   const lists = answers.filter((answer) => isOfSameCluster(own, answer)).map(({ members }) => members);
   const urls = own.members.find(({ id }) => id === localId)?.peerUrls ?? [];
-  // The id comes from settings that may have changed since; the peer URLs still lead here.
+  // Match by peer URL too, because the ID is derived from settings that may have changed.
   const isSame = ({ id, peerUrls }: Member): boolean =>
     id === localId || peerUrls.some((url) => urls.includes(url));
   const known = lists.flatMap((members) => members.filter(isSame));
   const former = known.find(({ clientUrls }) => clientUrls.length > 0);
-  // Some may not know yet that it was replaced at the same URLs.
+  // Some peers may not know yet that the member was replaced by a new one with the same URLs.
   const added = known.find(({ id, clientUrls }) => clientUrls.length === 0 && id !== former?.id);
   if (added?.id === localId) return undefined;
   const self = { id: localId, isLearner: false };
@@ -51,7 +55,7 @@ export function judgeFirstStart(
     const reason = `a running cluster has added this member as ${hexId(added.id)}, but these settings make it ${hexId(localId)}`;
     return { do: "refuse", reason, remedy: "join as it was added", former: self, members: [] };
   }
-  // Members publish their URLs after they know all those of the beginning.
+  // A member publishes its URLs only after it knows all founding members, so that peer's list is complete.
   const isRunning = lists.some((members) => members.some(({ clientUrls }) => clientUrls.length > 0));
   if (isNew && known.length === 0 && isRunning) {
     const reason =
@@ -64,7 +68,10 @@ export function judgeFirstStart(
   return { do: "refuse", reason, remedy: "replace it", former, members };
 }
 
-/** The id of a cluster and those of its first members come from the same settings. Members that were added later have others. */
+/**
+ * The cluster ID and the founding members' IDs are derived from the same settings, so a match of either
+ * identifies the cluster. Members that were added later have unrelated IDs.
+ */
 function isOfSameCluster({ clusterId, members }: Beginning, answer: MemberList): boolean {
   return (
     answer.clusterId === clusterId || answer.members.some(({ id }) => members.some((own) => own.id === id))

@@ -1,8 +1,9 @@
-// Whether a member that has started may vote. A disk can be lost or replaced by an old copy, so a member's own log is not proof enough: it
-// takes part in no election until the other members have said where the cluster is. DESIGN.md has the argument, and a table of cases.
+// Decides whether a member that has just started may vote. Its disk may have been lost or replaced with an
+// old copy, which its own log cannot reveal, so it abstains from elections until its peers have reported
+// their terms and log positions. DESIGN.md explains the rules and has a table of cases.
 //
-// The decision is a value. It depends on what the member knows of itself, on what others have answered, and on the time since its start.
-// duties/voting-right.ts asks and obeys.
+// The decision is a pure function of the member's own state, its peers' responses and the time since startup.
+// duties/voting-right.ts polls the peers and carries out the decision.
 
 import { hexId } from "#cluster";
 import type { Standing } from "#peer";
@@ -10,35 +11,44 @@ import type { MemberId } from "#proto";
 import { isUpToDate, type LogPosition } from "#raft";
 
 /**
- * Election timeouts that a member without any leader's entry waits for the answers that prove it new. It cannot wait for ever: one
- * that starts for the first time after another has been lost would keep the cluster without a majority. For as long after its start
- * an only voter takes a member that it does not know for a sign that its data is old.
+ * How many election timeouts a member with a blank log waits for the responses that prove that it is really
+ * new. The wait must be limited: otherwise a member that first starts after another one has failed would
+ * leave the cluster without a quorum forever. For the same period after startup, a sole voter treats an
+ * unknown member as evidence that its own data is outdated.
  */
 export const PROOF_TIMEOUTS = 20;
-/** The entries that a new cluster begins with have this term; every elected leader has a later one. */
+/** The term of a new cluster's bootstrap entries. Every elected leader has a higher term. */
 export const BIRTH_TERM = 1;
 export const NOTHING: LogPosition = { index: 0, term: 0 };
 
-/** What a member knows of itself. */
+/** What a member knows about itself. */
 export interface Evidence {
   readonly id: MemberId;
-  /** The last entry of its log when it started. */
+  /** The last entry in its log at startup. */
   readonly lastAtStart: LogPosition;
-  /** The last entry now: a leader may have sent some since. */
+  /** The last entry in its log now, which may be later if a leader has sent entries. */
   readonly last: LogPosition;
-  /** Its log began with a snapshot that is older than any leader. Only a restore writes such a one. */
+  /**
+   * True if its log started from a snapshot that predates any leader, which only `snapshot restore` creates.
+   */
   readonly wasRestored: boolean;
-  /** At the start its data said that it had published its URLs: a majority had that entry. */
+  /**
+   * True if its data showed at startup that it had published its URLs, which means that a quorum had that
+   * entry.
+   */
   readonly hadPublished: boolean;
-  /** By its whole log it is the only voter. */
+  /** True if it is the only voter according to its whole log. */
   readonly isOnlyVoter: boolean;
-  /** The voters; while their configuration is joint, both halves. */
+  /** The set of voters, or both sets in a joint configuration. */
   readonly voters: readonly (readonly MemberId[])[];
-  /** All members, itself included. */
+  /** All members, including this one. */
   readonly members: readonly MemberId[];
 }
 
-/** What helps; lost-data.ts has the commands. The last two are for a member without data. */
+/**
+ * What the operator should do. lost-data.ts turns each into commands. The last two apply to a member without
+ * data.
+ */
 export type Remedy =
   | "replace it"
   | "restore all, or replace it"
@@ -54,13 +64,16 @@ export interface Refusal {
 
 export interface Vote {
   readonly do: "vote";
-  /** The highest term that another member has reached: this one may have voted in it. */
+  /** The highest term that a peer has reached. This member may have voted in it. */
   readonly term: number;
-  /** A log without this entry gets no vote. */
+  /** The member votes only for candidates whose log is at least this up to date. */
   readonly required: LogPosition;
-  /** The weaker requirement after a long time without a leader. */
+  /** The weaker requirement that applies after a long time without a leader. */
   readonly requiredWithoutLeader: LogPosition;
-  /** The place of this member in the order of early candidacies. Undefined if not all voters have just started. */
+  /**
+   * This member's position in the order in which voters campaign early. Undefined unless all voters have just
+   * started.
+   */
   readonly rank: number | undefined;
 }
 
@@ -68,14 +81,17 @@ export type Decision = { readonly do: "wait" } | Vote | Refusal;
 
 export type Answers = ReadonlyMap<MemberId, Standing>;
 
-/** @param timeouts election timeouts since the start */
+/**
+ * Decides whether to wait, vote or refuse to start. `timeouts` is the time since startup in election
+ * timeouts.
+ */
 export function judge(own: Evidence, answers: Answers, timeouts: number): Decision {
   const refusal = refusalOf(own, answers, timeouts);
   if (refusal !== undefined) return refusal;
   return isEnough(own, answers, timeouts) ? voteOf(own, answers) : { do: "wait" };
 }
 
-// Refusals.
+// Reasons to refuse to start.
 
 function refusalOf(own: Evidence, answers: Answers, timeouts: number): Refusal | undefined {
   for (const [id, answer] of answers) {
@@ -85,7 +101,7 @@ function refusalOf(own: Evidence, answers: Answers, timeouts: number): Refusal |
       (own.isOnlyVoter
         ? lostAsOnlyVoter(own, answer, isStranger && timeouts >= PROOF_TIMEOUTS)
         : lostEverything(own, answer));
-    // A stranger may also be left over from before this cluster of one was restored.
+    // An unknown member may also be left over from before this single-member cluster was restored.
     const mayBeRestore = own.wasRestored || (own.isOnlyVoter && isStranger);
     if (reason !== undefined)
       return { do: "refuse", reason, remedy: mayBeRestore ? "restore all, or replace it" : "replace it" };
@@ -103,7 +119,11 @@ function lostAcknowledged({ id, last }: Evidence, { acknowledged }: Standing): s
   return `member ${hexId(id)} has acknowledged the log up to entry ${acknowledged}, but its log ends at ${last.index}: ${LOST_DISK}`;
 }
 
-/** Every committed entry was in the log of the only voter first. @param isForgotten a process that was forgotten somewhere is no proof */
+/**
+ * A sole voter was the first to have every committed entry, so no peer can know of a later one.
+ * @param isForgotten true for an unknown member that appears long after startup. It is probably a leftover
+ *   process, and proves nothing.
+ */
 function lostAsOnlyVoter(
   { id, lastAtStart }: Evidence,
   { commit, commitTerm }: Standing,
@@ -113,7 +133,10 @@ function lostAsOnlyVoter(
   return `another member knows that the log is committed up to entry ${commit}, but that of member ${hexId(id)} ended at ${lastAtStart.index}: ${LOST_DISK}`;
 }
 
-/** A member publishes its URLs only after it has applied entries of a leader. */
+/**
+ * A member publishes its URLs only after applying entries from a leader, so its log cannot be blank
+ * afterwards.
+ */
 function lostEverything({ id, last, wasRestored }: Evidence, { isPublished }: Standing): string | undefined {
   if (!isPublished || last.term > BIRTH_TERM) return undefined;
   return wasRestored
@@ -122,8 +145,9 @@ function lostEverything({ id, last, wasRestored }: Evidence, { isPublished }: St
 }
 
 /**
- * Whether a majority of these voters has followed a leader and does not know that this member was ever ready. Then their log is another
- * one, of a cluster with the same id, even if its entries have the same terms: this member's could never be told from theirs.
+ * Returns true if a majority of these voters has followed a leader but does not know that this member ever
+ * published. They then have a different history under the same cluster ID. Its entries may have the same
+ * indexes and terms as this member's, so Raft could never tell the two logs apart.
  */
 function isOfOtherData(voters: readonly MemberId[], answers: Answers): boolean {
   const unaware = voters.filter((id) => {
@@ -133,15 +157,17 @@ function isOfOtherData(voters: readonly MemberId[], answers: Answers): boolean {
   return unaware.length > voters.length / 2;
 }
 
-// Votes.
+// Conditions for voting.
 
-/** Whether enough members have answered. */
+/** Returns true if enough peers have responded. */
 function isEnough(own: Evidence, answers: Answers, timeouts: number): boolean {
   const { id: self, members, voters, isOnlyVoter, lastAtStart } = own;
   const isLate = timeouts >= 1;
-  // It needs no vote but its own. Its learners know of a loss too.
+  // A sole voter needs no other vote, but it waits for its learners, which could reveal that it has lost
+  // data.
   if (isOnlyVoter) return isLate || members.every((id) => id === self || answers.has(id));
-  // Members that this one does not know took the place of others while it was down, or before anything of the log had reached it.
+  // Unknown members have replaced the others, either while this member was down or before it received any
+  // entries.
   const isReplaced = [...answers.keys()].some((id) => !members.includes(id));
   if (isReplaced && timeouts >= PROOF_TIMEOUTS) return true;
   const isBlank = lastAtStart.term <= BIRTH_TERM;
@@ -152,8 +178,9 @@ function isEnough(own: Evidence, answers: Answers, timeouts: number): boolean {
     const count = others.filter((id) => answers.has(id)).length;
     if (count === others.length) return half.length > 0;
     const majority = Math.floor(half.length / 2) + 1;
-    // With proof, every majority with this member has another one that has answered: it knows of all that was committed. Without, they
-    // need only make up a majority together with it.
+    // When proof is needed, every majority that includes this member must also include a peer that has
+    // responded, so that the responses cover all committed entries. Otherwise the responding peers only need
+    // to form a majority together with this member.
     return isLate && count >= (needsProof ? half.length - majority + 1 : majority - 1);
   });
 }
@@ -171,7 +198,7 @@ function voteOf(own: Evidence, answers: Answers): Vote {
   };
 }
 
-/** The member with the longest log stands first, then the one with the lowest id. */
+/** The member with the most up-to-date log campaigns first. Ties go to the lowest ID. */
 function rankIn(
   voters: readonly MemberId[],
   { id: self, last }: Evidence,
