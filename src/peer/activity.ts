@@ -1,12 +1,13 @@
-// The time since which a member is reachable, for the checks before a membership change and for the choice of the next leader.
-// A member is active while it sends to this one on a stream, or else while the last request to it succeeded. Streams that this
-// member writes do not count: a stopped process or a broken network takes what is written for a while.
+// Tracks since when a peer has been reachable. The checks before a membership change and the choice of the
+// next leader depend on this. A peer is active while it has a stream open on which it sends to this member
+// or, without one, while the last request to it succeeded. Streams on which this member writes do not count,
+// because writes keep succeeding for a while after a process has stopped or the network has failed.
 
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerStatistics } from "./statistics.js";
 
 export class Activity {
-  /** By `Clock.now`; undefined while the member is not active. */
+  /** The `Clock.now` time at which the peer became active, or undefined while it is inactive. */
   sinceMs: number | undefined;
   private streams = 0;
 
@@ -16,7 +17,7 @@ export class Activity {
     private readonly statistics: PeerStatistics,
   ) {}
 
-  /** The member has begun to send on a stream. */
+  /** Records that the peer has started sending on a stream. */
   onStreamOpen(): void {
     this.streams++;
     this.begin();
@@ -27,7 +28,7 @@ export class Activity {
     this.onFailure(reason);
   }
 
-  /** A request to the member failed. */
+  /** Records a failed request. It makes the peer inactive only if no incoming stream is open. */
   onFailure(reason: string): void {
     if (this.sinceMs === undefined || this.streams > 0) return;
     this.sinceMs = undefined;
@@ -40,7 +41,7 @@ export class Activity {
     });
   }
 
-  /** The member sends, or a request to it succeeded. */
+  /** Marks the peer as active, because it opened a stream or a request to it succeeded. */
   begin(): void {
     if (this.sinceMs !== undefined) return;
     this.sinceMs = this.parts.clock.now();

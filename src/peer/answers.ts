@@ -1,5 +1,5 @@
-// What other members may ask this one, apart from raft: who the members are, versions, leases, hashes, promotion. `Ask` is the other end
-// of these.
+// The HTTP handlers for peer requests other than Raft traffic: the member list, versions, standing, lease
+// renewal and TTL, hashes, and learner promotion. ask.ts is the client for these endpoints.
 
 import type { IncomingMessage } from "node:http";
 import { fromBinary } from "@bufbuild/protobuf";
@@ -29,7 +29,7 @@ export function version(host: PeerHost): Reply {
   return okReply(JSON_TYPE, JSON.stringify(host.versions()));
 }
 
-/** @param path what follows `/members/standing/`: the id of the member that asks, in hexadecimal */
+/** `path` is the part after `/members/standing/`: the requesting member's ID in hexadecimal. */
 export function standing(host: PeerHost, path: string): Reply {
   const id = parseMemberId(path);
   return id === undefined
@@ -37,7 +37,7 @@ export function standing(host: PeerHost, path: string): Reply {
     : okReply(JSON_TYPE, JSON.stringify(host.standingOf(id)));
 }
 
-/** @param path what follows `/members/promote/`: the id in decimal */
+/** `path` is the part after `/members/promote/`: the learner's ID in decimal. */
 export async function promote(host: PeerHost, request: IncomingMessage, path: string): Promise<Reply> {
   const id = /^\d{1,20}$/.test(path) ? BigInt(path) : undefined;
   if (id === undefined || id >= 2n ** 64n) return textReply(404, `member ${path} not found in cluster`);
@@ -51,7 +51,7 @@ export async function downgradeEnabled(host: PeerHost): Promise<Reply> {
   return okReply("text/plain", String(outcome.value));
 }
 
-/** A request that names no cluster passes. */
+/** Serves a HashKV request. One without a cluster ID header is accepted. */
 export async function hashKv({ host, identity }: PeerParts, request: IncomingMessage): Promise<Reply> {
   const clusterId = identity.clusterHeader;
   if ((request.headers["x-etcd-cluster-id"] ?? clusterId) !== clusterId) {
@@ -116,7 +116,7 @@ export async function timeToLive(host: PeerHost, request: IncomingMessage): Prom
   return okReply(PROTOBUF_TYPE, answer);
 }
 
-/** What `decode` returns; undefined when the bytes are not the message they should be. */
+/** Returns the result of `decode`, or undefined if the input is malformed and it throws. */
 export function decoded<T>(decode: () => T): T | undefined {
   try {
     return decode();

@@ -1,6 +1,6 @@
-// The one way to ask another member something, apart from raft. Each question goes to the given URLs in turn until one
-// gives an answer that counts; `answers.ts` is the other end. A question that no URL answers ends in ErrTimeout, with the
-// reasons in the log.
+// The client for all peer requests other than Raft traffic; answers.ts is the server side. Each request tries
+// the given URLs in order until one returns a usable response. If none does, the result is ErrTimeout, and
+// the individual failures are logged.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, type Logger, utf8, utf8Text } from "#base";
@@ -14,11 +14,11 @@ import { errorFrom } from "./refusals.js";
 
 export interface MembersAnswer {
   readonly clusterId: bigint;
-  /** A JSON array. Its ids are numbers above 2^53: `JSON.parse` alone would change them. */
+  /** A JSON array. Its IDs are numbers that may exceed 2^53, so a plain `JSON.parse` would round them. */
   readonly json: string;
 }
 
-/** Reads a good answer; undefined if it makes no sense. */
+/** Parses a successful response. Returns undefined if it is malformed. */
 type Read<T> = (answer: Answer) => T | undefined;
 
 export class Ask {
@@ -27,7 +27,7 @@ export class Ask {
     private readonly logger: Logger,
   ) {}
 
-  /** The members of the cluster that the first of `urls` to answer belongs to. */
+  /** Fetches the member list and cluster ID from the first URL that responds. */
   members(urls: readonly string[], timeoutMs = ASK_MS_MAX): Promise<Outcome<MembersAnswer>> {
     const request = { method: "GET", path: "/members", silenceMs: timeoutMs } as const;
     return this.ask(urls, request, EMPTY_BYTES, (answer) => {
@@ -37,8 +37,9 @@ export class Ask {
   }
 
   /**
-   * What the member at `urls` knows of the past of member `id`. Undefined if none answers that is of the cluster `clusterId`;
-   * "unsupported" if it does not know the question, as etcd's members. A start repeats this, so a silent member is no log line.
+   * Asks the peer at `urls` what it knows about member `id`. Returns undefined if no member of cluster
+   * `clusterId` responds, and "unsupported" if the peer lacks this endpoint, as the Go etcd does. Startup
+   * polls this, so failures are not logged.
    */
   async standing(
     urls: readonly string[],
@@ -75,7 +76,10 @@ export class Ask {
     );
   }
 
-  /** Has the leader promote a learner. @param token the client's auth token @returns the members as JSON */
+  /**
+   * Asks the leader to promote a learner, passing on the client's auth token. Returns the member list as
+   * JSON.
+   */
   promote(urls: readonly string[], id: MemberId, token: string): Promise<Outcome<string>> {
     const headers = token === "" ? {} : { Authorization: token };
     const request = {
@@ -87,7 +91,7 @@ export class Ask {
     return this.ask(urls, request, EMPTY_BYTES, (answer) => utf8Text(answer.body));
   }
 
-  /** Has the leader renew a lease. @returns its TTL in seconds */
+  /** Asks the leader to renew a lease, and returns its TTL in seconds. */
   renewLease(urls: readonly string[], id: bigint): Promise<Outcome<number>> {
     const question = messageBytes(rpcpb.LeaseKeepAliveRequestSchema, { ID: id });
     return this.ask(urls, postOf("/leases"), question, (answer) =>
@@ -106,7 +110,7 @@ export class Ask {
     });
   }
 
-  /** @param revision 0 means the member's current one */
+  /** Fetches a peer's HashKV. A `revision` of 0 means the peer's current revision. */
   hashKv(urls: readonly string[], clusterId: bigint, revision: number): Promise<Outcome<HashKv>> {
     const headers = { "X-Etcd-Cluster-ID": clusterId.toString(16), "Content-Type": "application/json" };
     const request = { method: "GET", path: "/members/hashkv", headers, silenceMs: ASK_MS_MAX } as const;
@@ -161,7 +165,7 @@ function postOf(path: string): PeerRequest {
   return { method: "POST", path, headers: { "Content-Type": "application/protobuf" }, silenceMs: ASK_MS_MAX };
 }
 
-/** The fields of a JSON object. @throws SyntaxError or TypeError for anything else */
+/** Parses a JSON object. Throws SyntaxError or TypeError for any other input. */
 function objectIn(body: Uint8Array): Readonly<Record<string, unknown>> {
   const value: unknown = JSON.parse(utf8Text(body));
   if (typeof value !== "object" || value === null) throw new TypeError("not a JSON object");

@@ -1,11 +1,12 @@
-// Streams between members are pieces of known length, most of them behind a 64-bit big-endian length. Bytes arrive in
-// chunks that end anywhere. `FrameInput` hands out pieces: as a place in the chunk when the piece lies within one, and
-// copied together only when it does not. Memory grows with what has arrived, never with what a length announces.
+// Reassembles the frames of a peer stream from network chunks, which can end anywhere. The streams consist of
+// fields of known length, most of them with a 64-bit big-endian length prefix. `FrameInput` returns a field
+// in place if it lies within one chunk, and copies it only if it spans several. Memory is allocated for the
+// bytes that have arrived, never for an announced length, which could be forged.
 
 import { EMPTY_BYTES, Ring, readUint32, WireError, type WireWriter, writeUint64BE } from "#base";
 
 export class FrameInput {
-  /** After a successful `take`: the buffer that holds the piece, and where it starts. */
+  /** After a successful `take`, the buffer that holds the bytes. They begin at `start`. */
   bytes: Uint8Array = EMPTY_BYTES;
   start = 0;
   private chunk: Uint8Array = EMPTY_BYTES;
@@ -13,7 +14,9 @@ export class FrameInput {
   private readonly later = new Ring<Uint8Array>();
   private laterBytes = 0;
 
-  /** Adds bytes that arrived. They must not change afterwards: pieces are views of them. */
+  /**
+   * Adds received bytes. The caller must not modify them afterwards, because `take` returns views of them.
+   */
   push(chunk: Uint8Array): void {
     if (this.at === this.chunk.length && this.laterBytes === 0) {
       this.chunk = chunk;
@@ -24,12 +27,12 @@ export class FrameInput {
     this.laterBytes += chunk.length;
   }
 
-  /** Bytes that have arrived and were not taken. */
+  /** The number of bytes that have been received but not consumed. */
   get length(): number {
     return this.chunk.length - this.at + this.laterBytes;
   }
 
-  /** Takes the next `count` bytes. @returns false, and takes nothing, if they have not all arrived */
+  /** Consumes the next `count` bytes. Returns false, and consumes nothing, if they have not all arrived. */
   take(count: number): boolean {
     const { chunk, at } = this;
     if (count <= chunk.length - at) {
@@ -44,14 +47,14 @@ export class FrameInput {
     return true;
   }
 
-  /** The piece taken last as a length or count. @throws WireError above `max` */
+  /** Interprets the bytes just taken as a 64-bit length or count. Throws WireError if it exceeds `max`. */
   uint64(max: number, name: string): number {
     const value = readUint32(this.bytes, this.start) * 0x100000000 + readUint32(this.bytes, this.start + 4);
     if (value > max) throw new WireError(`${name} ${value} is above ${max}`);
     return value;
   }
 
-  /** Everything that has not been taken, chunk by chunk. */
+  /** Consumes and yields all remaining bytes, chunk by chunk. */
   *rest(): Generator<Uint8Array> {
     while (this.length > 0) {
       if (this.at < this.chunk.length) {
@@ -83,7 +86,7 @@ export class FrameInput {
   }
 }
 
-/** Appends a length or count in 8 bytes. */
+/** Appends a length or count as 8 big-endian bytes. */
 export function appendUint64(w: WireWriter, value: number): void {
   w.reserve(8);
   writeUint64BE(w.buf, w.length, value);

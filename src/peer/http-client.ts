@@ -1,9 +1,9 @@
-// HTTP/1.1 requests to other members. Connections are kept for the next request, but not for long: the other side closes
-// them after 5 seconds. TLS settings are asked for at each new connection, so that renewed certificates are used.
-// Redirects are never followed.
+// The HTTP/1.1 client for requests to other members. Connections are kept alive, but only briefly, because
+// the peer closes idle ones after 5 seconds. The TLS settings are fetched for each new connection, so that
+// rotated certificates take effect. Redirects are never followed.
 //
-// Node throws for an address that nothing can have, such as port 99999. A member may be added with one, as etcd allows it. So
-// that is no error of the program: the member is out of reach, like one that does not answer.
+// Node throws synchronously for an invalid address, such as port 99999. etcd allows adding a member with such
+// a URL, so this is not treated as a bug. The member is simply unreachable.
 
 import {
   type ClientRequest,
@@ -18,18 +18,18 @@ import { ADDRESSES, type DialOptions, explainTlsError } from "#rpc";
 import { BODY_BYTES_MAX, IDLE_CONNECTION_MS } from "./limits.js";
 import { TlsAgent } from "./tls-agent.js";
 
-/** Client certificate, authorities and checks for one connection to another member. */
+/** Returns the client certificate, CAs and verification options for a new connection to a peer. */
 export type PeerTls = () => DialOptions;
 
 export interface PeerRequest {
   readonly method: "GET" | "POST";
   readonly path: string;
   readonly headers?: Readonly<Record<string, number | string | string[] | undefined>>;
-  /** The request fails when its connection moves no byte for so long. */
+  /** The request fails if its connection is idle for this long. */
   readonly silenceMs: number;
 }
 
-/** What came back. Status 0 means that nothing did, and `text` says why. */
+/** A peer's response. Status 0 means that there was none, and `text` gives the reason. */
 export interface Answer {
   readonly status: number;
   readonly clusterId: string;
@@ -39,7 +39,7 @@ export interface Answer {
 
 export const FELL_SILENT = "the connection fell silent";
 
-/** What `getRaw` reads into. Each read is used up before the next one. */
+/** The read buffer that all `getRaw` sockets share. Each read is fully consumed before the next. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(64 * 1024);
 
 const AGENT_OPTIONS = {
@@ -55,7 +55,7 @@ export class PeerHttpClient {
   private readonly localAddress: string | undefined;
   private secure: TlsAgent | undefined;
 
-  /** @param localAddress from which connections are made; by default the system chooses */
+  /** @param localAddress the source address for connections. By default the OS chooses it. */
   constructor(
     private readonly tls: PeerTls = () => ({}),
     localAddress?: string,
@@ -64,7 +64,7 @@ export class PeerHttpClient {
     this.plain = new HttpAgent({ ...AGENT_OPTIONS, localAddress });
   }
 
-  /** Begins a request; the caller listens for `response` and `error` and sends the body. */
+  /** Starts a request. The caller listens for `response` and `error`, and sends the body. */
   begin(baseUrl: string, { method, path, headers, silenceMs }: PeerRequest): ClientRequest {
     const { isSecure, ...target } = targetOf(baseUrl);
     const options = { path, method, headers, timeout: silenceMs };
@@ -80,8 +80,10 @@ export class PeerHttpClient {
   }
 
   /**
-   * Sends a GET on a connection of its own. The caller listens for `error` and `close`, and destroys the connection.
-   * @param onRead gets the answer as it comes, with its head. It may change the bytes, which are valid during the call.
+   * Sends a GET on a dedicated connection. The caller listens for `error` and `close`, and destroys the
+   * socket.
+   * @param onRead receives the raw response, including its header, as it arrives. The bytes are valid only
+   *   during the call, and it may modify them.
    */
   getRaw(
     baseUrl: string,
@@ -94,7 +96,7 @@ export class PeerHttpClient {
       return true;
     };
     const socket = this.connect(target, { buffer: READ_BUFFER, callback });
-    // Other runtimes than Node may not know `onread`.
+    // A fallback for runtimes other than Node, which may not support `onread`.
     socket.on("data", (chunk: Buffer) => onRead(chunk, chunk.length));
     socket.setTimeout(silenceMs, () => socket.destroy(new Error(FELL_SILENT)));
     const fields = Object.entries({ Host: authorityOf(target), ...headers });
@@ -102,9 +104,9 @@ export class PeerHttpClient {
     return socket;
   }
 
-  /** Sends `body` and waits for the whole answer. Never rejects. */
+  /** Sends `body` and waits for the complete response. It never rejects. */
   exchange(baseUrl: string, request: PeerRequest, body: Uint8Array): Promise<Answer> {
-    // Also for a GET: `/members/hashkv` has its question in the body.
+    // Set the length even for a GET, because `/members/hashkv` has its parameters in the body.
     const headers = { ...request.headers, "Content-Length": body.length };
     const sent = this.begin(baseUrl, { ...request, headers });
     const answer = answerTo(sent);
@@ -134,7 +136,9 @@ export class PeerHttpClient {
   }
 }
 
-/** A port, or the file of a unix socket, whose name may begin with a host for the certificate. */
+/**
+ * A TCP address or a Unix socket. A socket's path may begin with the host name to expect in the certificate.
+ */
 interface Target {
   readonly isSecure: boolean;
   readonly host: string;
@@ -144,7 +148,8 @@ interface Target {
 
 function targetOf(baseUrl: string): Target {
   const url = splitUrl(baseUrl);
-  // A log of an older release may hold any text. As a port it fails, and the reason names it.
+  // A log from an older release may contain any string as a URL. Using it as the port fails with an error
+  // that quotes it.
   if (url === undefined) return { isSecure: false, host: "", port: baseUrl };
   const { scheme, host, port, path } = url;
   if (scheme === "http" || scheme === "https") return { isSecure: scheme === "https", host, port };
@@ -159,7 +164,7 @@ function fail(error: unknown): never {
   throw error;
 }
 
-/** Waits for the whole answer to a request. Never rejects. */
+/** Waits for the complete response to a request. It never rejects. */
 export function answerTo(request: ClientRequest): Promise<Answer> {
   return new Promise((resolve) => {
     const fail = (error: Error): void => resolve(noAnswer(reasonOf(error)));
@@ -184,7 +189,9 @@ function answerOf(response: IncomingMessage, body: Buffer): Answer {
   };
 }
 
-/** The whole body of a request or response. Rejects when it is longer than `max` or its connection breaks. */
+/**
+ * Reads the whole body of a request or response. Rejects if it exceeds `max` bytes or the connection breaks.
+ */
 export function readBody(message: IncomingMessage, max: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
@@ -200,7 +207,7 @@ export function readBody(message: IncomingMessage, max: number): Promise<Buffer>
   });
 }
 
-/** Why a request got no answer, short enough for a log line. */
+/** Returns a short reason for a failed request, for use in a log line. */
 export function reasonOf(error: unknown): string {
   return explainTlsError(error)?.go ?? (errorText(error) || (errorCode(error) ?? String(error)));
 }

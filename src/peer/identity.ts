@@ -1,29 +1,31 @@
-// What members tell each other about themselves in every request, and whether they may talk: both sides must speak a
-// version that the other one accepts, and belong to the same cluster.
+// The HTTP headers with which a member identifies itself in Raft requests, and their validation. Two members
+// may communicate only if they belong to the same cluster and each accepts the other's version.
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http";
 import { assert } from "#base";
 import type { MemberId } from "#proto";
 
-/** The oldest version that may send to this member. */
+/** The oldest version from which this member accepts messages. */
 const MIN_VERSION = "3.0.0";
-/** The version of a member that names none. */
+/** The version that is assumed if a request has no version header. */
 const UNNAMED_VERSION = "2.0.0";
 
 export interface IdentityOptions {
   readonly id: MemberId;
   readonly clusterId: bigint;
-  /** major.minor.patch. A dialling member up to 3.7 stops itself over any other form. */
+  /**
+   * In the form major.minor.patch. Any other form crashes a Go etcd member (up to 3.7) that dials this one.
+   */
   readonly version: string;
   readonly peerUrls: readonly string[];
 }
 
-/** This member as the others know it. */
+/** This member's identity as it is presented to its peers. */
 export class Identity {
   readonly id: MemberId;
   readonly version: string;
   readonly clusterHeader: string;
-  /** Headers of each request that carries raft messages. */
+  /** The headers for every request that carries Raft messages. */
   readonly headers: Readonly<OutgoingHttpHeaders>;
 
   constructor(options: IdentityOptions) {
@@ -40,7 +42,7 @@ export class Identity {
     };
   }
 
-  /** Why a request with these headers is refused, in etcd's words; undefined if it is not. */
+  /** Returns etcd's error message if a request with these headers must be rejected, otherwise undefined. */
   refusalOf(headers: IncomingHttpHeaders): string | undefined {
     const version = minorOf(textOf(headers["x-server-version"]) || UNNAMED_VERSION);
     const least = minorOf(textOf(headers["x-min-cluster-version"]) || UNNAMED_VERSION);
@@ -50,7 +52,10 @@ export class Identity {
   }
 }
 
-/** A version without its patch level as one number to compare; undefined unless it is major.minor.patch. */
+/**
+ * Converts major.minor.patch to a comparable number that ignores the patch level. Returns undefined for any
+ * other form.
+ */
 function minorOf(version: string): number | undefined {
   const match = /^(\d{1,4})\.(\d{1,4})\.\d{1,9}([-+].*)?$/.exec(version);
   return match === null ? undefined : Number(match[1]) * 10_000 + Number(match[2]);
@@ -60,7 +65,7 @@ export function textOf(header: string | string[] | undefined): string {
   return typeof header === "string" ? header : "";
 }
 
-/** A member's id in hexadecimal, undefined for any other text. */
+/** Parses a hexadecimal member ID. Returns undefined for any other string. */
 export function parseMemberId(text: string): MemberId | undefined {
   return /^[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text}`) : undefined;
 }

@@ -1,5 +1,6 @@
-// A database image that another member posts: a Snap message behind its length, then the bbolt file (image-sender.ts). The
-// host stores the file before raft gets the message.
+// Parses the body of an incoming database snapshot: a length-prefixed Snap message followed by the bbolt file
+// (see image-sender.ts). The file is streamed to the host, which stores it before it passes the message to
+// Raft.
 
 import type { IncomingMessage } from "node:http";
 import { WireError } from "#base";
@@ -9,11 +10,11 @@ import { IMAGE_HEAD_BYTES_MAX } from "./limits.js";
 
 export interface ReceivedImage {
   readonly message: RaftMessage;
-  /** The file. Ends in an error if the connection breaks. */
+  /** The file's content. The iteration throws if the connection breaks. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-/** Reads the message at the head of the body. @throws WireError if there is none */
+/** Reads the message at the start of the body. Throws WireError if it is missing or malformed. */
 export async function readImage(request: IncomingMessage): Promise<ReceivedImage> {
   const source: AsyncIterator<Uint8Array> = request[Symbol.asyncIterator]();
   const input = new FrameInput();

@@ -1,8 +1,10 @@
-// A database image on its way to one member: POST /raft/snapshot with
+// Sends a database snapshot to a member that is too far behind to catch up from the log. The request is POST
+// /raft/snapshot with this body:
 //
 //   u64 length | Snap message | bbolt file, to the end of the body
 //
-// 204 means that the image is stored and raft has the message, not that the snapshot is installed.
+// A 204 response means that the peer has stored the file and passed the message to Raft, not that it has
+// installed the snapshot.
 
 import { Readable } from "node:stream";
 import { copyBytes, type Logger, WireWriter } from "#base";
@@ -15,7 +17,7 @@ import type { PeerUrls } from "./peer-urls.js";
 import type { PeerStatistics } from "./statistics.js";
 
 export class ImageSender {
-  /** Whether an image is on its way. A second one would be the same state once more. */
+  /** True while a snapshot is being sent. Sending a second one at the same time would be redundant. */
   isSending = false;
   private isClosed = false;
   private body: Readable | undefined;
@@ -26,7 +28,7 @@ export class ImageSender {
     private readonly parts: PeerParts,
   ) {}
 
-  /** Sends the image and closes it. Never rejects. @returns whether the member has it */
+  /** Sends the snapshot and then closes it. Resolves to true if the peer has stored it, and never rejects. */
   async send(image: ImageTransfer): Promise<boolean> {
     const { clock, logger } = this.parts;
     const { imagesSent } = this.statistics;
@@ -44,7 +46,7 @@ export class ImageSender {
     return isDelivered;
   }
 
-  /** Breaks off the image that is on its way. No other will follow. */
+  /** Aborts the transfer in progress and prevents further ones. */
   close(): void {
     this.isClosed = true;
     this.body?.destroy(new Error("the connection to the member was closed"));
@@ -66,7 +68,8 @@ export class ImageSender {
       headers: { ...this.parts.identity.headers, "Content-Type": "application/octet-stream" },
       silenceMs: IMAGE_SILENCE_MS,
     });
-    // Whatever hangs is noticed: the dialling, the handshake, the answer to the question, a part of the body, and the last answer.
+    // The idle timeout covers dialling, the handshake and the upload. After that, allow the peer time to
+    // store the file.
     request.once("finish", () => request.setTimeout(storingMs(image.size)));
     const body = Readable.from(bodyOf(message, image, this.statistics));
     this.body = body;
@@ -82,14 +85,14 @@ export class ImageSender {
   }
 }
 
-/** Releases an image, whether it was sent or not. Never rejects. */
+/** Releases a snapshot, whether or not it was sent. It never rejects. */
 export async function closeImage(image: ImageTransfer, logger: Logger, fields: object = {}): Promise<void> {
   await image.close().catch((error: unknown) => {
     logger.error("failed to close a database image", { ...fields, error: reasonOf(error) });
   });
 }
 
-/** How long the receiver may take to answer when it has everything. */
+/** Returns how long the receiver may take to respond after it has received everything. */
 function storingMs(bytes: number): number {
   return Math.min(IMAGE_STORED_MS_MAX, IMAGE_SILENCE_MS + Math.ceil(bytes / IMAGE_STORED_BYTES_PER_MS));
 }
@@ -102,14 +105,15 @@ async function* bodyOf(
   const head = new WireWriter(1024);
   writeMessageFrame(head, message);
   yield head.view();
-  // Copies, because the stream and the request hold chunks after they have taken the next one, which releases them.
+  // Copy each chunk, because the stream and the request still hold it after reading the next one, which
+  // reuses its buffer.
   for await (const chunk of image.chunks) {
     statistics.sentBytes += chunk.length;
     yield copyBytes(chunk);
   }
 }
 
-/** Waits until nothing reads the image any more. */
+/** Destroys the body stream and waits until it has stopped reading the snapshot. */
 function closed(body: Readable): Promise<void> {
   return new Promise((resolve) => {
     if (body.closed) return resolve();

@@ -1,4 +1,5 @@
-// peer: etcd's protocol between members. Knows nothing of what an entry contains. Start with peers.ts.
+// The peer module: etcd's HTTP transport between members. It does not interpret log entries. Start reading at
+// DESIGN.md and peers.ts.
 
 export { Ask, type MembersAnswer } from "./ask.js";
 export { PeerHttpClient, type PeerTls } from "./http-client.js";

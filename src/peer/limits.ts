@@ -1,71 +1,104 @@
-// Every bound and every interval of the traffic between members, with its reason. Intervals that another member relies
-// on (link heartbeats, silence) are etcd's.
+// All size limits, timeouts and intervals of the peer transport. Those on which other members depend (the
+// link heartbeat interval and the stream read timeout) have etcd's values.
 
 import { assert } from "#base";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** Bytes of one raft message on a stream or in a POST. A sender with a larger one is cut off. */
+/**
+ * The maximum size of a Raft message on a stream or in a POST. A peer that sends a larger one is
+ * disconnected.
+ */
 export const MESSAGE_BYTES_MAX = 512 * MIB;
-/** Bytes of the raft message in front of a database image. */
+/** The maximum size of the Raft message that precedes a database snapshot. */
 export const IMAGE_HEAD_BYTES_MAX = 64 * MIB;
-/** Entries in one frame. A leader puts at most 1 MiB of them into a message, unless a single one is larger. */
+/**
+ * The maximum number of entries in one frame. A leader sends at most 1 MiB of entries per message, unless a
+ * single entry is larger.
+ */
 export const FRAME_ENTRIES_MAX = 1 << 20;
 
-/** Bytes of a request or answer that is neither a raft message nor an image. */
+/** The maximum size of a request or response body that is neither a Raft message nor a snapshot. */
 export const BODY_BYTES_MAX = 16 * MIB;
-/** Bytes of the status line and the headers of a stream. */
+/** The maximum size of the status line and headers of a stream's response. */
 export const ANSWER_HEAD_BYTES_MAX = 16 * KIB;
-/** Bytes of a lease request. */
+/** The maximum size of a lease request. */
 export const LEASE_BODY_BYTES_MAX = 64 * KIB;
 
-/** Bytes that may wait in the socket of one stream. More is dropped and the member reported as unreachable. */
+/**
+ * The maximum unsent bytes in a stream's socket. Beyond that, messages are dropped and the peer is reported
+ * as unreachable.
+ */
 export const STREAM_BACKLOG_BYTES_MAX = 64 * MIB;
-/** The buffer in which a stream gathers its next write is given back after a write above this size. */
+/** A stream's write buffer is released instead of reused if it has grown beyond this size. */
 export const STREAM_BUFFER_BYTES_KEPT = 2 * MIB;
-/** Messages that wait to be posted to one member, and how many are posted at a time. */
+/**
+ * The maximum number of messages queued in a peer's pipeline. The next constant limits its concurrent POSTs.
+ */
 export const POST_QUEUE_MAX = 64;
 export const POSTS_IN_FLIGHT_MAX = 4;
-/** A forwarded proposal with at least so many bytes is posted. On the message stream acknowledgements and votes would wait behind it, on a
- *  slow link for so long that the leader steps down. */
+/**
+ * A forwarded proposal of at least this size is sent through the pipeline. On the message stream it would
+ * delay acknowledgements and votes, and on a slow link that could make the leader step down.
+ */
 export const POSTED_PROPOSAL_BYTES = 64 * KIB;
-/** Such proposals that wait to be posted. Their bytes are those of requests that wait in any case. */
+/**
+ * The maximum number of such proposals in the queue. They use no extra memory, because their requests are
+ * waiting anyway.
+ */
 export const PROPOSAL_QUEUE_MAX = 4096;
-/** Senders that are no members as far as this member knows, to which answers are posted. */
+/** The maximum number of senders that are not known to be members, but to which responses are posted. */
 export const STRANGERS_MAX = 16;
-/** Database images that are received at a time. */
+/** The maximum number of database snapshots that are received concurrently. */
 export const IMAGES_RECEIVED_MAX = 4;
 
-/** Pause before a stream is dialled again: doubled after each failure, reset when bytes of the member arrive. The first one is short, as
- *  only a refused dial tells that the member's process has ended. */
+/**
+ * The backoff before redialling a stream. It doubles after each failure, and is reset when the peer is heard
+ * from. The first delay is short because only a refused connection reveals that the peer's process has
+ * exited.
+ */
 export const REDIAL_MS_MIN = 20;
 export const REDIAL_MS_MAX = 1000;
-/** Each stream carries a link heartbeat this often. */
+/** The interval between link heartbeats on each stream. */
 export const LINK_HEARTBEAT_MS = 1667;
-/** A stream without a byte for this long is broken, unless the configuration has a longer time; a link heartbeat may be late, two
- *  may not. */
+/**
+ * A stream that receives nothing for this long is considered broken, unless a longer timeout is configured.
+ * This tolerates one late link heartbeat, but not two.
+ */
 export const STREAM_SILENCE_MS = 5000;
-/** A dial without an answer for this long is given up: 1 s and an election timeout. */
+/** The timeout for dialling a stream: 1 s plus an election timeout. */
 export const DIAL_MS_MAX = 2000;
-/** A raft message that was posted must be answered within this time: 5 s and two election timeouts. */
+/** The timeout for posting a Raft message: 5 s plus two election timeouts. */
 export const POST_MS_MAX = 7000;
-/** A question to another member must be answered within this time: it may wait for a linearizable read there. */
+/** The timeout for a query to a peer, which may have to wait for a linearizable read. */
 export const ASK_MS_MAX = 7000;
-/** A member that starts gives another one this long to say what it knows; it asks again. */
+/** The timeout for a standing query at startup. It is short because the query is retried. */
 export const STANDING_MS_MAX = 1000;
-/** Link heartbeats for each measurement of the round trip: few enough for the next one to find the connection of the last. */
+/**
+ * The number of link heartbeats per round-trip probe. Probes are frequent enough to reuse one keep-alive
+ * connection.
+ */
 export const HEARTBEATS_PER_PROBE = 2;
-/** A connection is not reused after this time without a request: others close it after 5 s. */
+/** An outgoing connection is not reused after being idle for this long, because peers close it after 5 s. */
 export const IDLE_CONNECTION_MS = 4000;
-/** This member closes a connection that has been idle for this long. Clients stop using it earlier. */
+/**
+ * This member closes an incoming connection that has been idle for this long. Clients stop reusing it
+ * earlier.
+ */
 export const KEPT_CONNECTION_MS = 5000;
-/** An image is given up when its connection is not there, or moves no byte, for this long. The next one shows a later state. */
+/**
+ * A snapshot transfer is aborted if it cannot connect, or transfers nothing, for this long. The retry sends a
+ * newer snapshot.
+ */
 export const IMAGE_SILENCE_MS = 10_000;
-/** After its last byte the receiver stores and syncs the file in silence, at this rate or faster, and answers in any case by then. */
+/**
+ * After the last byte, the receiver stores and fsyncs the file without sending anything. The sender's timeout
+ * assumes at least this rate, and is capped by the next constant.
+ */
 export const IMAGE_STORED_BYTES_PER_MS = 20_000;
 export const IMAGE_STORED_MS_MAX = 300_000;
-/** A body below `BODY_BYTES_MAX` arrives within this time or its connection is cut. */
+/** Any request body other than a snapshot must arrive within this time, or the connection is closed. */
 export const BODY_MS_MAX = 10_000;
 
 assert(2 * LINK_HEARTBEAT_MS < STREAM_SILENCE_MS, "one late heartbeat must not break a stream");

@@ -1,16 +1,20 @@
-// The general stream between two members: every kind of message but appends, each one whole.
+// The encoding of the general message stream between two members, which carries all Raft messages other than
+// appends and snapshots. Each frame is one complete message:
 //
 //   u64 length | raft Message
 //
-// An idle stream carries a link heartbeat, a Heartbeat from member 0 to member 0, which raft never sees. The head of a
-// database image has the same form.
+// The stream also carries link heartbeats to keep it alive. They are Heartbeat messages from member 0 to
+// member 0, and are never passed to Raft. The message that precedes a database snapshot uses the same
+// framing.
 
 import { WireWriter, writeUint64BE } from "#base";
 import { decodeMessage, encodeMessage, MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { appendUint64, FrameInput } from "./framing.js";
 import { MESSAGE_BYTES_MAX } from "./limits.js";
 
-/** Cuts a kind of stream into messages. `push` what arrives, then call `next` until it returns undefined. */
+/**
+ * Decodes a stream into messages. `push` the received bytes, and then call `next` until it returns undefined.
+ */
 export abstract class MessageReader {
   protected readonly input = new FrameInput();
   private readonly messages = this.read();
@@ -19,15 +23,18 @@ export abstract class MessageReader {
     this.input.push(chunk);
   }
 
-  /** The next whole message, whose entries are views of what was pushed. @throws WireError for anything else */
+  /**
+   * Returns the next complete message, whose entries are views of the pushed bytes. Throws WireError for
+   * malformed input.
+   */
   next(): RaftMessage | undefined {
     return this.messages.next().value;
   }
 
-  /** Yields every message, and undefined whenever more has to arrive. */
+  /** Yields each message, or undefined whenever it needs more input. */
   protected abstract read(): Generator<RaftMessage | undefined, never, void>;
 
-  /** Reads a message behind its length. */
+  /** Reads one length-prefixed message. */
   protected *readWhole(): Generator<undefined, RaftMessage, void> {
     const { input } = this;
     while (!input.take(8)) yield undefined;
@@ -37,13 +44,13 @@ export abstract class MessageReader {
   }
 }
 
-/** Turns messages into the bytes of a kind of stream. */
+/** Encodes messages for one kind of stream. */
 export interface MessageFramer {
   write(w: WireWriter, message: RaftMessage): void;
   writeLinkHeartbeat(w: WireWriter): void;
 }
 
-/** Appends a message behind its length. */
+/** Appends a length-prefixed message. */
 export function writeMessageFrame(w: WireWriter, message: RaftMessage): void {
   const at = w.length;
   appendUint64(w, 0);

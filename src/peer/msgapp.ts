@@ -1,13 +1,13 @@
-// The append stream ("msgappv2"): a leader's entries on their way to a follower. Both ends remember the term and index
-// that the stream has reached, so most frames carry entries and nothing else.
+// The encoding of the append stream (etcd's "msgappv2"), which carries entries from the leader to a follower.
+// Both ends track the term and index that the stream has reached, so most frames can omit the message header.
 //
-//   first byte | rest                                                        | meaning
-//   0          | -                                                           | link heartbeat
-//   1          | u64 count, count x (u64 length, Entry), u64 commit          | append at the remembered place
-//   2          | u64 length, raft Message                                    | any append; sets the place
+//   first byte | rest                                               | meaning
+//   0          | -                                                  | link heartbeat
+//   1          | u64 count, count x (u64 length, Entry), u64 commit | append at the tracked position
+//   2          | u64 length, Raft message                           | any append; sets the position
 //
-// The remembered place is that of the last frame: its term, and the index of its last entry. A frame that was not
-// written must not move it, so a message is dropped before it reaches the framer or not at all.
+// The tracked position is the term of the previous frame and the index of its last entry. A frame that is not
+// sent must not advance it, so a message may be dropped only before it reaches the framer.
 
 import { WireError, type WireWriter } from "#base";
 import {
@@ -81,7 +81,7 @@ export class AppendReader extends MessageReader {
     }
   }
 
-  /** Reads an append that follows the one before, which ended at `index`. */
+  /** Reads an append that continues the previous one, which ended at `index`. */
   private *readEntries(term: number, index: number): Generator<undefined, RaftMessage, void> {
     const { input } = this;
     while (!input.take(8)) yield undefined;

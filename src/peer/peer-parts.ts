@@ -1,17 +1,22 @@
+// The context that the parts of the peer transport share. It has its own file to avoid an import cycle.
+
 import type { Clock, LimitedLog, Logger } from "#base";
 import type { PeerHttpClient } from "./http-client.js";
 import type { Identity } from "./identity.js";
 import type { PeerHost } from "./ports.js";
 
-/** What every peer needs of the member that it belongs to. */
+/** The local member's dependencies and settings that all `Peer` objects share. */
 export interface PeerParts {
   readonly identity: Identity;
   readonly client: PeerHttpClient;
   readonly host: PeerHost;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For messages that raft must not see: any process can send them. */
+  /** Logs rejected messages. It is rate limited, because any process can send them. */
   readonly refusals: LimitedLog;
-  /** How long a stream may deliver or take nothing before it is broken. */
+  /**
+   * How long a stream may go without receiving, or without being able to send, before it is considered
+   * broken.
+   */
   readonly silence: { readonly readMs: number; readonly writeMs: number };
 }

@@ -1,4 +1,5 @@
-// The URLs at which a member can be reached. One is used until it fails; then the next one has its turn.
+// Selects which of a member's peer URLs to use. One URL is used until it fails, and then the next one,
+// round-robin.
 
 export class PeerUrls {
   private urls: readonly string[];
@@ -8,17 +9,20 @@ export class PeerUrls {
     this.urls = urls.filter(isUsable);
   }
 
-  /** The URL to use now; undefined if the member has none. */
+  /** The URL to use now, or undefined if the member has no usable URL. */
   get current(): string | undefined {
     return this.urls[this.at];
   }
 
-  /** A request to `url` failed. Of several that fail together only the first one changes the URL. */
+  /**
+   * Records that a request to `url` failed. If concurrent requests fail, only the first one advances to the
+   * next URL.
+   */
   failed(url: string): void {
     if (url === this.current) this.at = (this.at + 1) % this.urls.length;
   }
 
-  /** @returns whether the list differs from the present one */
+  /** Replaces the URLs, and returns true if they have changed. */
   replace(urls: readonly string[]): boolean {
     const usable = urls.filter(isUsable);
     if (usable.join() === this.urls.join()) return false;

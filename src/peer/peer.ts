@@ -1,5 +1,6 @@
-// One other member: two streams in each direction, the pipeline for what has no stream, database images, and what is known
-// about the connection. Nothing here waits for another member's peer, and everything that waits for this one has a limit.
+// The connection to one remote member: two streams in each direction, the pipeline for messages that cannot
+// use a stream, snapshot transfers, and the connection's state. Peers are independent of each other and all
+// their queues are bounded, so one slow member cannot block the rest.
 
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -22,7 +23,7 @@ import { APPENDS, STREAM_KINDS, type StreamKind } from "./streams.js";
 export class Peer {
   readonly id: MemberId;
   readonly statistics: PeerStatistics;
-  /** When the last byte came from the member, by `Clock.now`; 0 if none has. */
+  /** The `Clock.now` time at which the last byte arrived from the member, or 0 if none has. */
   lastHeardMs = 0;
   private readonly idText: string;
   private readonly urls: PeerUrls;
@@ -35,12 +36,15 @@ export class Peer {
   private appends: StreamWriter | undefined;
   private messages: StreamWriter | undefined;
   private isClosed = false;
-  /** The member has been connected since it was last found gone. */
+  /** True if the member has connected since it was last reported as gone. */
   private wasConnected = false;
-  /** A report of lost messages is on its way to the host. */
+  /** True while a report of lost messages is scheduled. */
   private reportsLoss = false;
 
-  /** @param isMember false for a sender that is unknown as a member: answers are posted to it, and nothing else */
+  /**
+   * @param isMember false for a sender that is not known to be a member. It only gets responses, through the
+   * pipeline.
+   */
   constructor(
     address: PeerAddress,
     isMember: boolean,
@@ -66,7 +70,10 @@ export class Peer {
     return this.activity.sinceMs;
   }
 
-  /** Whether messages may arrive. Those to a member that cannot be dialled leave on the stream that it has opened. */
+  /**
+   * True if messages can probably be delivered. A member that cannot be dialled is still reachable through a
+   * stream that it has opened.
+   */
   get isReachable(): boolean {
     return this.activeSinceMs !== undefined || (!this.wasConnected && this.messages !== undefined);
   }
@@ -76,9 +83,9 @@ export class Peer {
     for (const reader of this.readers) reader.reset();
   }
 
-  /** Adds a message to what leaves at the next `flush`, or posts it if there is no stream for it. */
+  /** Buffers a message for the next `flush`, or posts it if no suitable stream is open. */
   send(message: RaftMessage): void {
-    // One that cannot be dialled has only the stream.
+    // Post large proposals, unless the member cannot be dialled, in which case the stream is the only route.
     if (this.activeSinceMs !== undefined && isBulky(message)) {
       if (!this.proposals.send(message)) this.onLoss();
       return;
@@ -93,7 +100,10 @@ export class Peer {
     this.messages?.flush();
   }
 
-  /** Sends the image, closes it and reports the outcome. While another one is on its way, that one's outcome counts. */
+  /**
+   * Sends a snapshot, closes it and reports the outcome. If another transfer is in progress, this one is
+   * dropped and only that one's outcome is reported.
+   */
   sendImage(image: ImageTransfer): void {
     if (this.images.isSending) return void closeImage(image, this.parts.logger);
     this.images.send(image).then((isDelivered) => {
@@ -113,10 +123,11 @@ export class Peer {
   }
 
   /**
-   * Takes over the answer to the member's GET, and writes to it soon. It replaces an older one of its kind.
+   * Takes over the response to the member's stream request, replacing any older stream of the same kind.
    *
-   * When this process has stood still, the first GETs that it reads are those that the member has given up meanwhile. Their ends are read
-   * in the next turn of the event loop. What is written to them is lost, such as the write of a client.
+   * Writing starts only after a short delay. If this process was stalled, the first requests that it reads
+   * are ones that the member has since abandoned, and it sees them close only in the next event-loop
+   * iteration. Anything written to them, such as a client's forwarded write, would be lost.
    */
   accept(kind: StreamKind, response: ServerResponse): void {
     const { clock } = this.parts;
@@ -136,7 +147,7 @@ export class Peer {
     for (const reader of this.readers) reader.hasten();
   }
 
-  /** Ends all communication with the member. */
+  /** Closes all connections to the member. */
   close(): void {
     this.isClosed = true;
     for (const reader of this.readers) reader.close();
@@ -156,7 +167,7 @@ export class Peer {
     this.log("info", "established TCP streaming connection with remote peer", kind, undefined);
   }
 
-  /** An open stream ended. @param failure undefined if the other member ended it properly */
+  /** Called when an open stream ends. `failure` is undefined if the peer closed it cleanly. */
   onStreamEnd(kind: StreamKind, failure: string | undefined): void {
     this.statistics.openStreams--;
     if (failure !== undefined) this.statistics.receivedFailures++;
@@ -164,7 +175,7 @@ export class Peer {
     this.log("warn", "lost TCP streaming connection with remote peer", kind, failure ?? "EOF");
   }
 
-  /** @param isRefused nothing listens at the address */
+  /** Called when dialling fails. `isRefused` means ECONNREFUSED: nothing is listening at the address. */
   onDialFailed(kind: StreamKind, failure: string, isRefused: boolean): void {
     this.activity.onFailure(failure);
     if (isRefused && this.wasConnected) {
@@ -186,12 +197,12 @@ export class Peer {
     else this.complain(message, refusal);
   }
 
-  /** The other member refuses this one for good. */
+  /** Called when the peer reports that this member has been removed from the cluster. */
   onRemoved(): void {
     if (!this.isClosed) this.parts.host.onRemoved();
   }
 
-  /** Counts and logs a refused message. */
+  /** Counts and logs a rejected message. */
   complain({ type }: RaftMessage, reason: string): void {
     this.statistics.receivedFailures++;
     this.parts.refusals.warn("refused a raft message", () => ({
@@ -222,7 +233,10 @@ export class Peer {
     this.onLoss();
   }
 
-  /** Reports lost messages in a turn of its own, once for all of this turn: the loss may show while raft is sending. */
+  /**
+   * Reports lost messages once, in the next event-loop iteration, because the loss may be detected while Raft
+   * is still sending.
+   */
   private onLoss(): void {
     this.statistics.sentFailures++;
     if (this.reportsLoss) return;

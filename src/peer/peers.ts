@@ -1,8 +1,8 @@
-// The traffic between this member and the others: the members that the host names, and the few senders that are not known as members
-// yet. A member that has just joined answers to members whose addition it has not seen in its log.
+// The entry point of the peer transport. It maintains a `Peer` for every member that the host lists, and for
+// a few senders that are not known as members yet ("strangers"). Those are needed because a member that has
+// just joined must respond to members whose addition it has not yet seen in its log.
 //
-// `Peers` exists before the replica, which sends through it, and before the host, which needs the replica; `serve` then brings the
-// host in:
+// Construction takes two steps, because the replica needs `Peers` to send, and the host needs the replica:
 //
 //   const peers = new Peers({ identity, client, logger });
 //   const replica = new Replica({ links: peers, ... });
@@ -23,20 +23,23 @@ import { type CheckClient, PeerServer } from "./server.js";
 import type { PeerStatistics } from "./statistics.js";
 
 export interface PeersOptions {
-  /** This member, as the others are to know it. */
+  /** The identity that this member presents to its peers. */
   readonly identity: IdentityOptions;
   readonly client: PeerHttpClient;
   readonly logger: Logger;
-  /** How long a stream may deliver or take nothing before it is broken. Less than 5 s counts as 5 s. */
+  /**
+   * How long a stream may go without receiving, or without being able to send, before it is considered
+   * broken. Both are raised to at least 5 s.
+   */
   readonly readTimeoutMs?: number;
   readonly writeTimeoutMs?: number;
   readonly checkClient?: CheckClient;
 }
 
-/** The way to other members: the `Links` of a replica. Its methods return at once, never throw, and may drop what they are given. */
+/** Implements the replica's `Links`. Its sending methods never block or throw, and may drop messages. */
 export class Peers {
   private readonly identity: Identity;
-  /** Undefined before `serve` and after `close`: then there are no peers, and everything is dropped. */
+  /** Undefined before `serve` and after `close`, when there are no peers and all messages are dropped. */
   private parts: PeerParts | undefined;
   private readonly members = new Map<MemberId, Peer>();
   private readonly strangers = new Map<MemberId, Peer>();
@@ -48,7 +51,10 @@ export class Peers {
     this.identity = new Identity(options.identity);
   }
 
-  /** Connects to the host's members. @returns the HTTP server of the peer port, which does not listen by itself */
+  /**
+   * Connects to the host's members. Returns the HTTP server for the peer port, to which a listener must hand
+   * connections.
+   */
   serve(host: PeerHost): Server {
     if (this.parts !== undefined) panic("the peers are served already");
     const { identity } = this;
@@ -65,7 +71,10 @@ export class Peers {
     return this.http;
   }
 
-  /** Follows the members of the host: adds, drops, and dials other URLs. */
+  /**
+   * Synchronizes the peers with the host's member list: adds and removes peers, and redials those whose URLs
+   * have changed.
+   */
   updateMembers(): void {
     const { parts, members, strangers } = this;
     if (parts === undefined) return;
@@ -85,7 +94,10 @@ export class Peers {
     return this.members.get(id);
   }
 
-  /** The peer of a sender, made if need be so that answers can reach it; undefined for a removed member. */
+  /**
+   * Returns the peer for a sender, creating one if necessary so that responses can reach it. Returns
+   * undefined for a removed member.
+   */
   sender(address: PeerAddress): Peer | undefined {
     const { parts, strangers } = this;
     const known = this.members.get(address.id) ?? strangers.get(address.id);
@@ -117,34 +129,37 @@ export class Peers {
     if (host !== undefined) NODE_CLOCK.setNext(() => host.onImageSent(to, false));
   }
 
-  /** Whether messages to a member may arrive, as far as is known. */
+  /** Returns true if messages to a member can probably be delivered. */
   reaches(id: MemberId): boolean {
     return this.members.get(id)?.isReachable ?? false;
   }
 
-  /** Since when there has been a connection to a member, by `Clock.now`; undefined while there is none. */
+  /**
+   * Returns the `Clock.now` time since which a member has been connected, or undefined if it is disconnected.
+   */
   activeSince(id: MemberId): number | undefined {
     return this.members.get(id)?.activeSinceMs;
   }
 
-  /** When the last byte came from a member, by `Clock.now`; 0 if none has. */
+  /** Returns the `Clock.now` time at which the last byte arrived from a member, or 0 if none has. */
   lastHeard(id: MemberId): number {
     return this.members.get(id)?.lastHeardMs ?? 0;
   }
 
-  /** Counters of each other member. */
+  /** Returns the counters for each remote member. */
   statistics(): Map<MemberId, PeerStatistics> {
     return new Map([...this.members].map(([id, { statistics }]) => [id, statistics]));
   }
 
-  /** Ends all streams, requests and connections. The listener has its own end. */
+  /** Closes all streams, requests and connections. The listener is closed separately by its owner. */
   close(): void {
     this.parts = undefined;
     NODE_CLOCK.clearTimer(this.timer);
     for (const peers of [this.members, this.strangers]) for (const id of peers.keys()) drop(peers, id);
     this.options.client.close();
     this.http?.closeAllConnections();
-    // It never listened itself, but its timer for slow requests would keep it, and all that it serves, in memory.
+    // The server never listened itself, but its timer for slow requests would keep it, and everything that it
+    // references, in memory.
     this.http?.close();
   }
 
@@ -165,7 +180,7 @@ function drop(peers: Map<MemberId, Peer>, id: MemberId): void {
   peers.delete(id);
 }
 
-/** An acknowledgement that the next message repeats with a later index. */
+/** Returns true for an acknowledgement that the next message supersedes with the same or a higher index. */
 function isOutdated(message: RaftMessage, next: RaftMessage | undefined): boolean {
   return (
     message.type === MessageType.AppResp &&

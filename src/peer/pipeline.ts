@@ -1,5 +1,6 @@
-// Messages that have no stream, or would block it: each one is a POST of its own. That is how the first messages reach a member that
-// has just started, how answers reach a sender that is not known as a member yet, and how large proposals reach the leader.
+// Sends Raft messages as individual POST requests, for when no stream is open or the message would block one.
+// This is how the first messages reach a member that has just started, how responses reach a sender that is
+// not known as a member yet, and how large proposals reach the leader.
 
 import { Ring, WireWriter } from "#base";
 import { encodeMessage, type RaftMessage } from "#proto";
@@ -15,12 +16,12 @@ export class Pipeline {
   constructor(
     private readonly urls: PeerUrls,
     private readonly parts: Pick<PeerParts, "identity" | "client">,
-    /** Called with the answer to each message, and with the bytes that it had. */
+    /** Called with the response to each message, and the message's encoded size. */
     private readonly onAnswer: (answer: Answer, bytes: number) => void,
     private readonly queueMax = POST_QUEUE_MAX,
   ) {}
 
-  /** @returns false if the message was dropped because too many wait */
+  /** Sends or queues a message. Returns false if it was dropped because the queue is full. */
   send(message: RaftMessage): boolean {
     if (this.inFlight < POSTS_IN_FLIGHT_MAX) this.post(message);
     else if (this.queue.length < this.queueMax) this.queue.push(message);
@@ -28,7 +29,7 @@ export class Pipeline {
     return true;
   }
 
-  /** Drops what waits. */
+  /** Drops all queued messages. */
   clear(): void {
     this.queue.clear();
   }

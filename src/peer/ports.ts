@@ -1,4 +1,5 @@
-// What `Peers` needs of the server (`PeerHost`).
+// `PeerHost`, the interface through which the peer transport calls the server, and the types that it
+// exchanges.
 
 import type { Panic } from "#base";
 import type { MemberId, Outcome, RaftMessage } from "#proto";
@@ -9,86 +10,90 @@ export interface PeerAddress {
   readonly peerUrls: readonly string[];
 }
 
-/** What `/version` says, under the names that it uses there. */
+/** The response of `/version`, with its JSON field names. */
 export interface PeerVersions {
   readonly etcdserver: string;
-  /** `not_decided` before the first leader has set it. */
+  /** The cluster version, or `not_decided` until the first leader has set it. */
   readonly etcdcluster: string;
-  /** Members up to 3.6 have none. */
+  /** The storage version. Members up to 3.6 do not report it. */
   readonly storage?: string;
-  /** Which build of this package the member runs. etcd's own members have none. */
+  /** The etcd-ts build that the member runs. Go etcd members do not report it. */
   readonly build?: string;
 }
 
 export interface LeaseTimeToLive {
   readonly id: bigint;
-  /** Seconds left. */
+  /** The remaining TTL in seconds. */
   readonly ttl: number;
   readonly grantedTtl: number;
   readonly keys: readonly Uint8Array[];
 }
 
 export interface HashKv {
-  /** Current revision of the member that was asked. */
+  /** The responding member's current revision. */
   readonly revision: number;
   readonly hash: number;
   readonly compactRevision: number;
-  /** Revision that was hashed; members up to 3.5 leave it out. */
+  /** The revision that was hashed. Members up to 3.5 omit it. */
   readonly hashRevision: number;
 }
 
-/** Where a member is in the log, and what it knows about the past of another one that has just started. */
+/** A member's log position, and what it knows about the past of a requesting member that has just started. */
 export interface Standing {
   readonly term: number;
-  /** The last entry of the answering member's log, and its term. 0 for an empty log. */
+  /** The index and term of the last entry in the responder's log, or 0 if the log is empty. */
   readonly last: number;
   readonly lastTerm: number;
-  /** The last entry that it knows to be committed, and its term. A commit index is written with the next entry, so at a start the last
-   *  one or more committed entries are missing here. */
+  /**
+   * The index and term of the last entry that the responder knows to be committed. The commit index is
+   * persisted only with the next entry, so after a restart it lags by one or more entries.
+   */
   readonly commit: number;
   readonly commitTerm: number;
-  /** The committed entries up to this index were acknowledged by the other member; 0 if none is known to be. */
+  /** The highest committed index that the requester is known to have acknowledged, or 0. */
   readonly acknowledged: number;
-  /** The other member has published its client URLs: it has been ready before. */
+  /** True if the requester has published its client URLs, which means that it has run before. */
   readonly isPublished: boolean;
-  /** The other member belongs to the cluster, and has not published anything yet. */
+  /** True if the requester is a member of the cluster but has not published anything yet. */
   readonly isUnstarted: boolean;
-  /** The answering member has a leader, or is it. */
+  /** True if the responder has a leader or is the leader. */
   readonly hasLeader: boolean;
 }
 
-/** The server as other members reach it. Messages and reports come in turns of the event loop of their own, never from
- *  inside a call of `Peers`. */
+/**
+ * The server, as the transport sees it. Messages and reports are always delivered asynchronously, never from
+ * inside a call to `Peers`.
+ */
 export interface PeerHost {
   receive(message: RaftMessage): void;
-  /** A sender of messages says where it can be reached. */
+  /** Reports the URLs that the sender of a message has announced. */
   onSender(address: PeerAddress): void;
-  /** Stores the image, then hands the message to raft. Resolves when the image is durable. */
+  /** Stores a snapshot and then passes its message to Raft. Resolves when the snapshot is durable. */
   receiveImage(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void>;
-  /** This member was connected, and now nothing listens at its address. */
+  /** Reports that a member that was connected now refuses connections, so its process has probably exited. */
   onGone(id: MemberId): void;
-  /** A message to this member was lost. */
+  /** Reports that a message to a member was lost. */
   onUnreachable(id: MemberId): void;
   onImageSent(to: MemberId, delivered: boolean): void;
-  /** Another member says that this one was removed from the cluster: it has to stop. */
+  /** Reports that a peer says that the local member has been removed from the cluster, so it must stop. */
   onRemoved(): void;
-  /** An answer to another member met a fault that this one must not live with. */
+  /** Reports a fatal error that occurred while serving a peer's request. */
   onPanic(panic: Panic): void;
 
-  /** The present members. This one may be among them. */
+  /** Returns the current members, which may include the local one. */
   members(): Iterable<PeerAddress>;
   isRemoved(id: MemberId): boolean;
   standingOf(id: MemberId): Standing;
-  /** All members, as the JSON array that `/members` answers. */
+  /** Returns all members as the JSON array that `/members` serves. */
   membersJson(): string;
   versions(): PeerVersions;
-  /** @param token the client's auth token, empty without one */
+  /** Promotes a learner. `token` is the client's auth token, or empty if it has none. */
   promote(id: MemberId, token: string): Promise<Outcome<void>>;
-  /** @returns the lease's TTL in seconds. ErrNotLeader where this member does not lead */
+  /** Renews a lease and returns its TTL in seconds, or ErrNotLeader if this member is not the leader. */
   renewLease(id: bigint): Promise<Outcome<number>>;
   leaseTimeToLive(id: bigint, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>>;
-  /** @param revision 0 means the current one */
+  /** Computes a HashKV. A `revision` of 0 means the current one. */
   hashKv(revision: number): Promise<Outcome<HashKv>>;
-  /** Answered after a linearizable read. */
+  /** Responds after a linearizable read. */
   isDowngradeEnabled(): Promise<Outcome<boolean>>;
 }

@@ -1,5 +1,5 @@
-// Round trips to a member, for the metrics, and warnings: the member does not answer, or its wall clock differs from ours.
-// Nothing else depends on the outcome.
+// Probes a peer periodically to measure the round-trip time for metrics, and to log a warning if the peer
+// does not respond or its clock has drifted from ours. Raft does not depend on the results.
 
 import { type Clock, utf8Text } from "#base";
 import { POST_MS_MAX } from "./limits.js";
@@ -7,14 +7,14 @@ import type { PeerParts } from "./peer-parts.js";
 import type { PeerUrls } from "./peer-urls.js";
 import type { PeerStatistics } from "./statistics.js";
 
-/** Probes without an answer for each warning: one about every 30 s. */
+/** One warning is logged per this many failed probes, which is about every 30 s. */
 const FAILURES_PER_WARNING = 9;
-/** Clocks that differ by more make log lines and leases hard to compare. */
+/** A larger clock drift makes it hard to compare log lines and leases across members. */
 const CLOCK_DRIFT_MS_MAX = 1000;
 
 export class Prober {
   private isRunning = false;
-  /** Probes without an answer since the last one that had one. */
+  /** The number of consecutive failed probes. */
   private failures = 0;
 
   constructor(
@@ -23,7 +23,7 @@ export class Prober {
     private readonly statistics: PeerStatistics,
   ) {}
 
-  /** Measures one round trip, unless the last one has not ended. */
+  /** Measures one round trip, unless the previous probe is still in flight. */
   async probe(): Promise<void> {
     const url = this.urls.current;
     if (url === undefined || this.isRunning) return;
@@ -47,7 +47,8 @@ export class Prober {
   private checkClock(url: string, text: string, roundTripMs: number): void {
     const theirs = Date.parse(/"Now":"([^"]+)"/.exec(text)?.[1] ?? "");
     if (Number.isNaN(theirs)) return;
-    // The answer was written at any time of the round trip: half of it either way proves nothing.
+    // The peer could have read its clock at any point of the round trip, so allow half of it in either
+    // direction.
     const halfMs = roundTripMs / 2;
     const driftMs = Math.abs(this.parts.clock.wallTime() - halfMs - theirs) - halfMs;
     if (driftMs <= CLOCK_DRIFT_MS_MAX) return;
@@ -58,7 +59,7 @@ export class Prober {
   }
 }
 
-/** What `/raft/probing` answers. */
+/** Returns the response body of `/raft/probing`. */
 export function probeAnswer(clock: Clock): string {
   return `${JSON.stringify({ OK: true, Now: new Date(clock.wallTime()).toISOString() })}\n`;
 }

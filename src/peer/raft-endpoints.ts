@@ -1,5 +1,6 @@
-// The endpoints that carry raft: single messages, database images, and the two streams. A sender passes the checks of
-// `Identity` first; then it is at least known where answers to it go.
+// The HTTP handlers for Raft traffic: single messages, database snapshots, and the two streams. Each request
+// is first validated by `Identity`. The sender's URLs are then recorded, so that responses can reach it even
+// if it is not known as a member yet.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Panic } from "#base";
@@ -16,10 +17,10 @@ import { NO_CONTENT, type Reply, textReply } from "./reply.js";
 import { refusalOf } from "./screen.js";
 import { STREAM_KINDS } from "./streams.js";
 
-/** The members that messages come from. */
+/** Looks up the peers from which messages arrive. */
 export interface Senders {
   member(id: MemberId): Peer | undefined;
-  /** Made if need be, so that answers can reach it. */
+  /** Creates the peer if necessary, so that responses can reach it. */
   sender(address: PeerAddress): Peer | undefined;
 }
 
@@ -40,7 +41,7 @@ export class RaftEndpoints {
     sender?.onBytes(body.length);
     const message = decoded(() => decodeMessage(body));
     if (message === undefined) return textReply(400, "error unmarshalling raft message");
-    // Members drop these without a word.
+    // As in etcd, local message types are dropped silently.
     if (LOCAL_MESSAGES.has(message.type)) return NO_CONTENT;
     const reason = this.screen(message);
     if (reason !== undefined) {
@@ -51,7 +52,7 @@ export class RaftEndpoints {
     return NO_CONTENT;
   }
 
-  /** `POST /raft/snapshot`: a database image. */
+  /** `POST /raft/snapshot`: a database snapshot. */
   async image(request: IncomingMessage): Promise<Reply> {
     const refusal = this.refuse(request);
     if (refusal !== undefined) return refusal;
@@ -67,7 +68,10 @@ export class RaftEndpoints {
     }
   }
 
-  /** `GET /raft/stream/<kind>/<id>`: answers with a stream that does not end. @returns undefined once it has begun */
+  /**
+   * `GET /raft/stream/<kind>/<id>`: opens a stream as a response that never ends. Returns undefined if the
+   * stream was opened, otherwise the error response.
+   */
   stream(request: IncomingMessage, response: ServerResponse, path: string): Reply | undefined {
     const headers = { "X-Server-Version": this.parts.identity.version };
     const refusal = this.refuse(request);
@@ -104,7 +108,7 @@ export class RaftEndpoints {
     return textReply(412, reason, CUT);
   }
 
-  /** Where the sender names itself and its URLs, answers to it have a way. */
+  /** Records the sender's ID and URLs from the headers, if present, so that responses can reach it. */
   private senderOf({ headers }: IncomingMessage): Peer | undefined {
     const id = parseMemberId(textOf(headers["x-server-from"]));
     if (id === undefined || id === this.parts.identity.id) return undefined;
@@ -170,15 +174,18 @@ async function* counted(
   }
 }
 
-/** A sender that is cut off in the middle leaves no sign. Without a limit it would keep its place from the next image. */
+/**
+ * Aborts a transfer that has gone idle. A sender that is partitioned mid-transfer sends no FIN, and would
+ * otherwise occupy one of the limited snapshot slots forever.
+ */
 function limitSilence(request: IncomingMessage): void {
   request.setTimeout(IMAGE_SILENCE_MS, () => {
-    // What has arrived waits for this member's disk.
+    // If data is still buffered, the delay is caused by this member's disk and not by the sender.
     if (request.readableLength > 0) request.setTimeout(IMAGE_SILENCE_MS);
     else request.destroy(new Error(FELL_SILENT));
   });
   request.once("end", () => request.setTimeout(0));
 }
 
-/** Ends the connection after the answer: what is left of the body need not be read. */
+/** Closes the connection after the response, so that the rest of the request body need not be read. */
 const CUT = { Connection: "close" } as const;

@@ -1,5 +1,5 @@
-// Errors between members travel as a status and a text. One table serves both ends: the member that answers looks up the
-// error, the member that asked looks up the text.
+// Maps errors to the HTTP status and message that represent them between members, and back. Both directions
+// use one table, so the server and the client cannot disagree.
 
 import {
   ErrClusterIDMismatch,
@@ -36,12 +36,12 @@ const REFUSALS: readonly Refusal[] = [
   { error: ErrClusterIDMismatch, status: 412, text: "cluster ID mismatch" },
 ];
 
-/** How an error is sent to another member. */
+/** Returns the status and message with which an error is sent to a peer. */
 export function refusalFor(error: RpcError): { readonly status: number; readonly text: string } {
   return REFUSALS.find((row) => row.error === error) ?? { status: 500, text: error.message };
 }
 
-/** The error behind an answer; undefined for texts that are not in the table. */
+/** Returns the error that a response represents, or undefined if it is not in the table. */
 export function errorFrom(status: number, text: string): RpcError | undefined {
   return REFUSALS.find((row) => row.status === status && row.text === text)?.error;
 }

@@ -1,4 +1,4 @@
-// An answer of the peer port as a value, and how it is written.
+// `Reply`, an HTTP response of the peer port as a plain value. Handlers return one, and the server writes it.
 
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
 
@@ -8,7 +8,7 @@ export interface Reply {
   readonly body: string | Uint8Array;
 }
 
-/** An error text, in the form that Go's HTTP server gives it. */
+/** Builds a plain-text error response in the format of Go's HTTP server. */
 export function textReply(status: number, text: string, headers: OutgoingHttpHeaders = {}): Reply {
   const type = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
   return { status, headers: { ...type, ...headers }, body: `${text}\n` };

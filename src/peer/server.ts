@@ -1,5 +1,5 @@
-// What a member answers on its peer port: each request finds its row in `ROUTES`. Texts and status codes are etcd's, since
-// members of other releases act on them.
+// The HTTP server of the peer port, which dispatches each request through the `ROUTES` table. Status codes
+// and error messages are the same as etcd's, because Go etcd members act on them.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -13,21 +13,24 @@ import { probeAnswer } from "./probing.js";
 import { RaftEndpoints, type Senders } from "./raft-endpoints.js";
 import { okReply, type Reply, textReply, writeReply } from "./reply.js";
 
-/** Looks at a connection's client certificate. @returns why the client is refused, undefined if it is not */
+/**
+ * Checks a connection's client certificate. Returns the reason for rejecting the client, or undefined to
+ * accept it.
+ */
 export type CheckClient = (socket: Socket) => string | undefined;
 
 interface Exchange {
   readonly raft: RaftEndpoints;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** What follows the route's path. */
+  /** The part of the request's path after the route's prefix. */
   readonly rest: string;
 }
 
-/** @returns undefined if the response is taken care of */
+/** A handler. It returns undefined if it has taken over the response. */
 type Serve = (parts: PeerParts, exchange: Exchange) => Reply | undefined | Promise<Reply>;
 
-/** A path with a slash at its end stands for all paths below it. */
+/** A path that ends in a slash matches every path with that prefix. */
 type Route = readonly [method: "GET" | "POST", path: string, serve: Serve];
 
 const ROUTES: readonly Route[] = [
@@ -44,14 +47,14 @@ const ROUTES: readonly Route[] = [
   ["GET", "/version", ({ host }) => answers.version(host)],
   ["GET", "/downgrade/enabled", ({ host }) => answers.downgradeEnabled(host)],
 ];
-/** Their answers do not name the cluster. */
+/** The responses of these routes have no cluster ID header. */
 const ANONYMOUS = new Set(["/raft/probing", "/members/hashkv", "/leases", "/leases/internal", "/version"]);
-/** Its body may take its time. */
+/** The route that is exempt from the body timeout. */
 const LONG = "/raft/snapshot";
 const NOT_FOUND = textReply(404, "404 page not found");
 
 export class PeerServer {
-  /** Not listening: connections are handed to it by a listener. */
+  /** It does not listen itself. A listener hands connections to it. */
   readonly http: Server;
   private readonly raft: RaftEndpoints;
 
@@ -61,13 +64,14 @@ export class PeerServer {
     private readonly checkClient: CheckClient | undefined,
   ) {
     this.raft = new RaftEndpoints(parts, peers);
-    // An image may take any time, so node's limit for whole requests is off; `serve` limits the other ones.
+    // A snapshot can take arbitrarily long, so Node's request timeout is disabled. `serve` applies one to all
+    // other requests.
     const timeouts = { ...HTTP_LIMITS, requestTimeout: 0, keepAliveTimeout: KEPT_CONNECTION_MS };
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
       this.serve(request, response).catch((error: unknown) => this.fail(request, response, error));
     };
     this.http = createServer({ ...timeouts, noDelay: true }, onRequest);
-    // Otherwise node answers "100 Continue" for paths that do not exist, too.
+    // Otherwise Node would send "100 Continue" even for paths that do not exist.
     this.http.on("checkContinue", onRequest);
   }
 

@@ -1,18 +1,19 @@
-// Plain counters per member, in the units of etcd's metrics. They are read when metrics are asked for.
+// The per-peer counters behind the network metrics, in the units that etcd uses. They are read when metrics
+// are scraped.
 
 import { exponentialBounds, Histogram } from "#base";
 
 const ROUND_TRIP_BOUNDS = exponentialBounds(0.0001, 2, 16);
 const IMAGE_BOUNDS = exponentialBounds(0.1, 2, 10);
 
-/** Database images in one direction. */
+/** Counts the database snapshots that are transferred in one direction. */
 export class ImageCounters {
   inFlight = 0;
   successes = 0;
   failures = 0;
   readonly seconds = new Histogram(IMAGE_BOUNDS);
 
-  /** @param seconds from the first byte to the answer */
+  /** Records a finished transfer. `seconds` is the time from its first byte to the response. */
   finish(isDelivered: boolean, seconds: number): void {
     this.inFlight--;
     if (isDelivered) {
@@ -25,16 +26,16 @@ export class ImageCounters {
 export class PeerStatistics {
   sentBytes = 0;
   receivedBytes = 0;
-  /** Messages that were dropped or whose request failed. */
+  /** Messages that were dropped, or whose request failed. */
   sentFailures = 0;
-  /** Streams and messages from the member that were refused or broke. */
+  /** Messages from the peer that were rejected, and streams from it that broke. */
   receivedFailures = 0;
   isActive = false;
-  /** Since when it is not active, in milliseconds since 1970; 0 while it is. */
+  /** The Unix time in milliseconds since which the peer has been inactive, or 0 while it is active. */
   missingSinceMs: number;
-  /** Two in each direction when all is well. */
+  /** A healthy peer has four: two in each direction. */
   openStreams = 0;
-  /** Times that the member went from active to inactive. */
+  /** The number of times that the peer went from active to inactive. */
   disconnects = 0;
   readonly roundTripSeconds = new Histogram(ROUND_TRIP_BOUNDS);
   readonly imagesSent = new ImageCounters();

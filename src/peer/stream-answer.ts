@@ -1,5 +1,6 @@
-// The answer to the GET of a stream, from the bytes of its connection (RFC 9112): a head, then a body in chunks, of a given length, or until the
-// connection ends. Node's HTTP client would pass each raft message through two readable streams and a call into its parser.
+// A minimal HTTP/1.1 response parser (RFC 9112) for peer streams. It parses the header, and then a body that
+// is chunked, has a Content-Length, or lasts until the connection closes. It exists for speed: Node's HTTP
+// client would pass each Raft message through two readable streams and a call into its native parser.
 
 import { latin1Text, WireError } from "#base";
 import { ANSWER_HEAD_BYTES_MAX, MESSAGE_BYTES_MAX } from "./limits.js";
@@ -9,28 +10,30 @@ const LF = 10;
 const STATUS_LINE = /^HTTP\/1\.[01] (\d{3})/;
 const CHUNKED = /\ntransfer-encoding:[^\n]*chunked/i;
 const LENGTH = /\ncontent-length:[ \t]*(\d+)/i;
-/** A chunk may have many messages. This only keeps its size an exact number. */
+/** A chunk may hold many messages. This limit only keeps the parsed size an exact integer. */
 const CHUNK_BYTES_MAX = 1024 * MESSAGE_BYTES_MAX;
 
 const Part = { Head: 0, Size: 1, RestOfSize: 2, Chunk: 3, RestOfChunk: 4, Body: 5, End: 6 } as const;
 type Part = (typeof Part)[keyof typeof Part];
 
 export class StreamAnswer {
-  /** 0 until the head is whole. */
+  /** The HTTP status, or 0 until the header is complete. */
   status = 0;
   private part: Part = Part.Head;
   private head = "";
-  /** Bytes of the chunk or body that have not come yet; -1 before the first digit of a size. */
+  /** The remaining bytes of the current chunk or body, or -1 before the first digit of a chunk size. */
   private left = -1;
 
-  /** Whether the body has come to the end that its form names. */
+  /** True once the body has ended, according to its length or its final chunk. */
   get hasEnded(): boolean {
     return this.part === Part.End;
   }
 
   /**
-   * Takes what the connection has brought in `bytes[0, end)`, and moves the bytes of the body among them to the front.
-   * @returns how many those are @throws WireError for anything but such an answer
+   * Parses the received bytes in `bytes[0, end)`, and moves those that belong to the body to the front of the
+   * buffer.
+   * @returns the number of body bytes
+   * @throws WireError if the input is not a valid response
    */
   take(bytes: Uint8Array, end: number): number {
     let kept = 0;
@@ -50,7 +53,9 @@ export class StreamAnswer {
     return kept;
   }
 
-  /** @returns where the body begins in these bytes, or `end` */
+  /**
+   * Parses header bytes. Returns the offset at which the body starts, or `end` if the header is incomplete.
+   */
   private takeHead(bytes: Uint8Array, end: number): number {
     const before = this.head.length;
     this.head += latin1Text(bytes.subarray(0, Math.min(end, ANSWER_HEAD_BYTES_MAX - before)));
@@ -73,7 +78,7 @@ export class StreamAnswer {
     return length - before;
   }
 
-  /** A byte of the line before a chunk, or of the line end behind it. */
+  /** Parses one byte of a chunk's size line, or of the CRLF after a chunk. */
   private takeFraming(byte: number): void {
     if (this.part === Part.Size) {
       const digit = hexDigit(byte);

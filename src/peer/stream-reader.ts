@@ -1,5 +1,5 @@
-// The end of a stream from which this member receives. It dials the other member, reads messages until the stream breaks,
-// and dials again, for as long as the other one is a member.
+// The receiving end of a peer stream. It dials the peer, decodes messages until the stream breaks, and then
+// redials with exponential backoff, for as long as the peer is a member.
 
 import type { Socket } from "node:net";
 import { copyBytes, errorCode, type Timer, utf8Text } from "#base";
@@ -12,35 +12,35 @@ import type { PeerUrls } from "./peer-urls.js";
 import { StreamAnswer } from "./stream-answer.js";
 import type { StreamKind } from "./streams.js";
 
-/** What is kept of the answer of a member that refuses: enough for a log line. */
+/** How much of an error response is retained for the log line. */
 const REASON_CHARS_MAX = 200;
 
-/** Hears what the streams of a member bring. */
+/** Receives the messages and connection events of a peer's streams. */
 export interface StreamListener {
   onStreamOpen(kind: StreamKind): void;
   onBytes(count: number): void;
   onMessage(message: RaftMessage): void;
-  /** @param reason undefined if the other member has ended the stream */
+  /** `reason` is undefined if the peer closed the stream cleanly. */
   onStreamEnd(kind: StreamKind, reason: string | undefined): void;
   onDialFailed(kind: StreamKind, reason: string, isRefused: boolean): void;
-  /** The other member says that this one was removed from the cluster. */
+  /** Called when the peer reports that this member has been removed from the cluster. */
   onRemoved(): void;
 }
 
 export class StreamReader {
-  /** Of a GET whose answer does not end. */
+  /** The connection of the current stream request, if there is one. */
   private socket: Socket | undefined;
   private answer = new StreamAnswer();
   /** The URL that was dialled last. */
   private url = "";
-  /** Undefined until the other member has agreed to send. */
+  /** Undefined until the peer has accepted the stream request. */
   private reader: MessageReader | undefined;
-  /** Why the other member does not send. */
+  /** The status and body of the peer's error response, if it rejected the request. */
   private refusal = "";
   private isClosed = false;
-  /** When the stream brought its last byte. */
+  /** When the last byte arrived. */
   private heardMs = 0;
-  /** Until the next dial, or while a stream is open until it would have been silent for too long. */
+  /** The timer for the next dial or, while a stream is open, for its read timeout. */
   private timer: Timer | undefined;
   private pauseMs = REDIAL_MS_MIN;
 
@@ -54,7 +54,7 @@ export class StreamReader {
     this.dial();
   }
 
-  /** Dials again after the shortest pause: there is a sign that the other member is up. */
+  /** Resets the backoff and redials soon, because there is evidence that the peer is up. */
   hasten(): void {
     this.pauseMs = REDIAL_MS_MIN;
     if (this.socket !== undefined || this.isClosed) return;
@@ -67,13 +67,13 @@ export class StreamReader {
     this.endRequest();
   }
 
-  /** Breaks the present connection, if there is one, and dials anew. */
+  /** Closes the current connection, if there is one, and redials. */
   reset(): void {
     if (this.socket !== undefined) this.onEnd(new Error("the member has other URLs"));
     this.hasten();
   }
 
-  /** @param bytes valid during the call */
+  /** Handles received bytes, which are valid only during the call. */
   private onRead(bytes: Uint8Array, length: number): void {
     const { answer, socket } = this;
     const hadStatus = answer.status !== 0;
@@ -85,7 +85,7 @@ export class StreamReader {
     }
     this.heardMs = this.parts.clock.now();
     if (!hadStatus && answer.status !== 0) this.onStatus(answer.status);
-    // Raft keeps entries for a long time, so they get memory of their own.
+    // Copy the bytes, because the read buffer is reused and Raft retains entries for a long time.
     if (count > 0 && this.socket === socket) this.onBody(copyBytes(bytes.subarray(0, count)));
     if (answer.hasEnded && this.socket === socket) this.onEnd(undefined);
   }
@@ -94,7 +94,7 @@ export class StreamReader {
     if (status === 200) {
       this.pauseMs = REDIAL_MS_MIN;
       this.reader = this.kind.newReader(this.from, this.parts.identity.id);
-      // The socket would move its timer at each read.
+      // A socket timeout would reset its timer on every read. `watchSilence` is cheaper.
       this.socket?.setTimeout(0);
       this.listener.onStreamOpen(this.kind);
       this.watchSilence();
@@ -127,7 +127,7 @@ export class StreamReader {
     }
   }
 
-  /** A dial failed or the stream is over. */
+  /** Handles a failed dial or the end of the stream, and schedules the next dial. */
   private onEnd(error: Error | undefined): void {
     const { reader, refusal, url } = this;
     this.endRequest();
@@ -154,7 +154,7 @@ export class StreamReader {
       headers: { ...identity.headers, "X-Raft-To": this.from.toString(16) },
       silenceMs: DIAL_MS_MAX,
     };
-    // What still comes of a request that is over does not count.
+    // Ignore late events from a socket that has been replaced.
     const socket: Socket = client.getRaw(url, request, (bytes, length) => {
       if (this.socket === socket) this.onRead(bytes, length);
     });
@@ -178,7 +178,7 @@ export class StreamReader {
     this.pauseMs = Math.min(REDIAL_MS_MAX, this.pauseMs * 2);
   }
 
-  /** The next message of the stream; breaks the stream if its bytes are none. */
+  /** Returns the next message, if it is complete. Closes the stream if the input is malformed. */
   private decodeNext(reader: MessageReader): RaftMessage | undefined {
     try {
       return reader.next();

@@ -1,9 +1,10 @@
-// The end of a stream at which this member writes. The other member opened it with a GET; the answer never ends. Messages
-// are gathered and leave in one write to the socket per `flush`, as one HTTP chunk:
+// The sending end of a peer stream. The peer opens it with a GET, and the response never ends. Messages are
+// buffered, and each `flush` sends them in a single socket write, as one HTTP chunk:
 //
 //   8 hex digits of length | CRLF | frames | CRLF
 //
-// The write happens within `flush`, not at the end of the turn: a leader's entries travel while it syncs its own log.
+// The write happens inside `flush` instead of at the end of the event-loop iteration, so that a leader's
+// entries are on the network while it fsyncs its own WAL.
 
 import type { Socket } from "node:net";
 import { utf8, WireWriter } from "#base";
@@ -21,12 +22,12 @@ const LF = 10;
 
 export class StreamWriter {
   private out = emptyChunk();
-  /** The buffer of an earlier write, which the socket is done with. */
+  /** The buffer of an earlier, completed write, retained for reuse. */
   private spare: WireWriter | undefined;
 
   /**
-   * @param socket of an answer whose head has been written, with `Transfer-Encoding: chunked`
-   * @param silenceMs the stream is broken when the other side takes nothing for this long
+   * @param socket the socket of a response whose header has been sent with `Transfer-Encoding: chunked`
+   * @param silenceMs the stream is closed if the peer reads nothing for this long
    */
   constructor(
     private readonly socket: Socket,
@@ -38,7 +39,10 @@ export class StreamWriter {
     socket.on("timeout", () => socket.destroy());
   }
 
-  /** Adds a message to the next write. @returns false if it was dropped because the other side is too far behind */
+  /**
+   * Buffers a message for the next `flush`. Returns false if it was dropped because the peer is too far
+   * behind.
+   */
   write(message: RaftMessage): boolean {
     if (this.socket.writableLength > STREAM_BACKLOG_BYTES_MAX) return false;
     this.framer.write(this.out, message);
@@ -46,7 +50,7 @@ export class StreamWriter {
   }
 
   writeLinkHeartbeat(): void {
-    // A socket moves its timer twice for each write, so it only has one while bytes wait in it.
+    // A socket timeout resets its timer twice per write, so enable it only while there is a backlog.
     const { socket } = this;
     const timeout = socket.writableLength > 0 ? this.silenceMs : 0;
     if (timeout !== socket.timeout) socket.setTimeout(timeout);
@@ -64,16 +68,17 @@ export class StreamWriter {
     this.statistics.sentBytes += size;
     this.out = this.spare ?? emptyChunk();
     this.spare = undefined;
-    // The socket keeps the buffer until it calls back, which over TLS is never within this turn.
+    // The socket owns the buffer until the callback, which with TLS never runs in the same event-loop
+    // iteration.
     socket.write(out.view(), () => {
       out.length = CHUNK_HEAD_BYTES;
       if (out.buf.length <= STREAM_BUFFER_BYTES_KEPT) this.spare = out;
     });
   }
 
-  /** Ends the answer, which the other member takes for a clean end of the stream. */
+  /** Finishes the response, which the peer sees as a clean end of the stream. */
   end(): void {
-    // No heartbeat looks after it any more.
+    // Heartbeats no longer monitor this socket, so it needs a timeout of its own.
     this.socket.setTimeout(this.silenceMs);
     this.socket.end("0\r\n\r\n");
   }

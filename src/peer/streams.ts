@@ -1,5 +1,6 @@
-// The two kinds of streams between members. Each member opens both to every other member, in order to receive; so two
-// members have four connections.
+// Defines the two kinds of peer stream, one for appends and one for other messages. Each member opens both to
+// every other member in order to receive, so a pair of members has four connections. `LinkCodec` runs the
+// same encodings in memory for the simulation.
 
 import { WireWriter } from "#base";
 import { type MemberId, MessageType, type RaftMessage } from "#proto";
@@ -12,7 +13,7 @@ import {
 import { AppendFramer, AppendReader } from "./msgapp.js";
 
 export interface StreamKind {
-  /** Its name in `/raft/stream/<name>/<id of the member that dials>`. */
+  /** The name in `/raft/stream/<name>/<ID of the dialling member>`. */
   readonly name: string;
   newFramer(): MessageFramer;
   newReader(from: MemberId, to: MemberId): MessageReader;
@@ -35,8 +36,9 @@ export const MESSAGES: StreamKind = {
 export const STREAM_KINDS: readonly StreamKind[] = [APPENDS, MESSAGES];
 
 /**
- * One direction between two members without their sockets, for a network that exists only in memory: each message goes through the stream
- * on which it would travel. Both ends of a stream break together, so a lost connection is a new codec.
+ * One direction of a link between two members, without sockets, for the simulated network. Each message
+ * passes through the codec of the stream that would carry it. Both ends of a stream are reset together, so a
+ * lost connection is modelled by creating a new codec.
  */
 export class LinkCodec {
   private readonly streams;
@@ -48,7 +50,7 @@ export class LinkCodec {
     }));
   }
 
-  /** Encodes the message and decodes it again. The result shares nothing with it. */
+  /** Encodes the message and decodes it again. The result shares no memory with the original. */
   carry(message: RaftMessage): RaftMessage {
     const { framer, reader } = this.streams[message.type === MessageType.App ? 0 : 1];
     const w = new WireWriter(256);

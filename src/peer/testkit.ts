@@ -1,4 +1,5 @@
-// Members that exist for tests: `Peers` on loopback, with a host that notes what reaches it.
+// Test helpers: members that run `Peers` on the loopback interface, with a fake host that records what it
+// receives.
 
 import { type Logger, type Panic, SILENT } from "#base";
 import {
@@ -30,7 +31,7 @@ export class TestHost implements PeerHost {
   wasRemoved = false;
   readonly panics: Panic[] = [];
   addresses: readonly PeerAddress[] = [];
-  /** The next image is refused with this text. */
+  /** If set, snapshots are rejected with this error message. */
   imageError = "";
 
   receive(message: RaftMessage): void {
@@ -125,7 +126,7 @@ export interface TestMemberOptions {
   readonly logger?: Logger;
 }
 
-/** A member with a port, from before it runs until after it has stopped. */
+/** A test member that keeps the same port across stops and starts. */
 export class TestMember {
   readonly host = new TestHost();
   private listener: RpcListener | undefined;
@@ -150,7 +151,7 @@ export class TestMember {
     return this.running;
   }
 
-  /** Takes a port without answering on it, so that the URL is known to others. */
+  /** Picks a free port without serving on it, so that the other members can be told the URL first. */
   async reserve(): Promise<void> {
     const listener = new RpcListener({});
     await listener.listen({ host: "127.0.0.1", port: this.port });
@@ -180,7 +181,7 @@ export class TestMember {
   }
 }
 
-/** Members that know each other and run. */
+/** Starts a group of members that know each other. */
 export async function startMembers(count: number, options: TestMemberOptions = {}): Promise<TestMember[]> {
   const members = Array.from({ length: count }, (_, i) => new TestMember(BigInt(i + 1), options));
   for (const member of members) await member.reserve();
@@ -189,7 +190,7 @@ export async function startMembers(count: number, options: TestMemberOptions = {
   return members;
 }
 
-/** Waits until every member has both streams with every other one, in both directions. */
+/** Waits until every member has both streams open with every other member, in both directions. */
 export function connected(members: readonly TestMember[]): Promise<void> {
   return until(() =>
     members.every(({ peers }) =>

@@ -1,4 +1,5 @@
-// Connections to members over TLS. They are apart from http-client.ts because most clusters of one member never need Node's TLS.
+// The HTTPS agent for connections to peers, which fetches the current TLS settings for each new connection.
+// It is separate from http-client.ts because most single-member clusters never need to load Node's TLS.
 
 import { type AgentOptions, Agent as HttpsAgent } from "node:https";
 import type { Socket, TcpSocketConnectOpts } from "node:net";
