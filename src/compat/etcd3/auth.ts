@@ -1,4 +1,4 @@
-// Roles and users.
+// etcd3's `Role` and `User` classes, which manage RBAC through the Auth service.
 
 import { type ICallable, serviceClient } from "./calls.js";
 import type { Permission } from "./enums.js";
@@ -23,7 +23,7 @@ function nameOf(named: string | { readonly name: string }): string {
 abstract class Named {
   protected readonly client: AuthClient;
 
-  /** @param calls `auth` of a client, or what answers its calls */
+  /** @param calls a client's `auth` property, or any other object that can execute its calls */
   constructor(
     calls: AuthClient | ICallable,
     readonly name: string,
@@ -31,7 +31,7 @@ abstract class Named {
     this.client = calls instanceof AuthClient ? calls : new AuthClient(calls);
   }
 
-  /** Resolves with this object when the call has been made. */
+  /** Waits for the call and resolves to this object, for chaining. */
   protected async after(call: Promise<unknown>): Promise<this> {
     await call;
     return this;

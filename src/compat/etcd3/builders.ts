@@ -1,4 +1,5 @@
-// Requests that are built step by step and sent when they are awaited: `await client.get("key").string()`.
+// etcd3's fluent request builders for gets, puts, deletes and transactions. Except for a transaction, which
+// needs `commit()`, a builder sends its request when it is awaited: `await client.get("key")`.
 
 import type { ICallable } from "./calls.js";
 import { CompareResult, CompareTarget, SortOrder, SortTarget } from "./enums.js";
@@ -19,14 +20,17 @@ import type {
   ITxnResponse,
 } from "./types.js";
 
-/** Without types a wrong name would sort or compare by something else. @throws TypeError */
+/**
+ * Throws TypeError for an unknown name. In untyped code, a typo would otherwise silently sort or compare by
+ * another field.
+ */
 function checkName(name: string, table: object, what: string): void {
   if (Object.hasOwn(table, name)) return;
   const names = Object.keys(table).filter((known) => !/^\d/.test(known));
   throw new TypeError(`${what} must be one of ${names.join(", ")}, not ${name}`);
 }
 
-/** Where a request goes, and the prefix of its keys. */
+/** The object that executes a request, and the namespace prefix for its keys. */
 export interface Target {
   readonly calls: ICallable;
   readonly prefix: Buffer;
@@ -41,7 +45,7 @@ abstract class Builder<T> implements PromiseLike<T> {
 
   constructor(protected readonly target: Target) {}
 
-  /** Deadline and metadata of the call. */
+  /** Sets the deadline and metadata of the call. */
   options(options: GrpcCallOptions | undefined): this {
     this.callOptions = options;
     return this;
@@ -88,7 +92,7 @@ export abstract class RangeBuilder<T> extends Builder<T> implements IOperation {
     return this.set({ max_create_revision: revision });
   }
 
-  /** The response as etcd gives it. */
+  /** Sends the request and returns the raw response. */
   exec(): Promise<IRangeResponse> {
     return this.send("range", within(this.target.prefix, this.request));
   }
@@ -103,7 +107,7 @@ export abstract class RangeBuilder<T> extends Builder<T> implements IOperation {
   }
 }
 
-/** Looks up one key. Awaited: its value as text, or null. */
+/** Gets one key. Awaiting it returns the value as a string, or null if the key does not exist. */
 export class SingleRangeBuilder extends RangeBuilder<string | null> {
   constructor(target: Target, key: string | Buffer) {
     super(target);
@@ -119,7 +123,7 @@ export class SingleRangeBuilder extends RangeBuilder<string | null> {
     return (await this.buffer())?.toString(encoding) ?? null;
   }
 
-  /** NaN for a value that is no number. */
+  /** Returns the value as a number, NaN if it is not numeric, or null if the key does not exist. */
   async number(): Promise<number | null> {
     const text = await this.string();
     return text === null ? null : Number(text);
@@ -138,7 +142,7 @@ export class SingleRangeBuilder extends RangeBuilder<string | null> {
   }
 }
 
-/** Looks up several keys. Awaited: key -> value, as text. */
+/** Gets several keys. Awaiting it returns an object that maps each key to its value as a string. */
 export class MultiRangeBuilder extends RangeBuilder<{ [key: string]: string }> {
   constructor(target: Target) {
     super(target);
@@ -164,7 +168,7 @@ export class MultiRangeBuilder extends RangeBuilder<{ [key: string]: string }> {
     return this.set({ sort_target: target, sort_order: order });
   }
 
-  /** The response as etcd gives it, with keys as the namespace names them. */
+  /** Sends the request and returns the raw response, with the namespace prefix removed from the keys. */
   override async exec(): Promise<IRangeResponse> {
     const response = await super.exec();
     const { prefix } = this.target;
@@ -229,7 +233,7 @@ export class DeleteBuilder extends Builder<IDeleteRangeResponse> implements IOpe
     return this;
   }
 
-  /** Deletes, and returns what the keys held. */
+  /** Deletes the keys and returns their previous key-value pairs. */
   async getPrevious(): Promise<IKeyValue[]> {
     this.request.prev_kv = true;
     return (await this.exec()).prev_kvs;
@@ -263,7 +267,7 @@ export class PutBuilder extends Builder<IPutResponse> implements IOperation {
   }
   lease(lease: number | string | Promise<string | number>): this {
     this.leaseId = Promise.resolve(lease);
-    // The request rejects when the lease is not granted, so this promise need not be watched itself.
+    // Avoid an unhandled rejection. If the lease is not granted, the request itself rejects.
     this.leaseId.catch(() => undefined);
     return this;
   }
@@ -272,14 +276,14 @@ export class PutBuilder extends Builder<IPutResponse> implements IOperation {
     return this;
   }
 
-  /** Puts, and returns what the key held. */
+  /** Puts the key and returns its previous key-value pair. */
   async getPrevious(): Promise<IKeyValue & { header: IResponseHeader }> {
     this.request.prev_kv = true;
     const { prev_kv, header } = await this.exec();
     return { ...prev_kv, header };
   }
 
-  /** Gives the key a new revision and leaves its value as it is. */
+  /** Gives the key a new revision without changing its value. */
   touch(): Promise<IPutResponse> {
     this.request.value = undefined;
     this.request.ignore_value = true;
@@ -318,7 +322,7 @@ export interface ICompareTarget {
   key: keyof ICompare;
 }
 
-/** The field of a comparison that holds what is compared with. */
+/** For each comparison target, the request field that holds the operand. */
 export const compareTarget: { [key in keyof typeof CompareTarget]: keyof ICompare } = {
   Version: "version",
   Create: "create_revision",
@@ -327,7 +331,7 @@ export const compareTarget: { [key in keyof typeof CompareTarget]: keyof ICompar
   Lease: "lease",
 };
 
-/** `if(...)`: a transaction. */
+/** Builds the transaction that `client.if(...)` starts. */
 export class ComparatorBuilder {
   private readonly compare: ICompare[] = [];
   private success: Promise<IRequestOp>[] = [];

@@ -1,4 +1,5 @@
-// Calls by service and method name, as etcd3's low-level clients make them, on one client of ours.
+// The bridge between the etcd3 API and our client. It executes calls by service and method name, as etcd3's
+// low-level clients make them, and converts their options, messages and errors.
 
 import type { DescMessage } from "@bufbuild/protobuf";
 import { type CallOptions, Client, type ConnectionStatus, type UnaryMethod } from "#client";
@@ -13,7 +14,7 @@ import {
 } from "./options.js";
 import { type Methods, type ServiceName, Services, type Streams } from "./types.js";
 
-/** What a call gives that answers with a stream. */
+/** The result of a call with a streamed response. */
 export interface IResponseStream<T> {
   on(event: "data", listener: (item: T) => void): this;
   on(event: "end", listener: () => void): this;
@@ -26,12 +27,15 @@ export interface IRequestStream<T> {
 }
 export interface IDuplexStream<T, R> extends IRequestStream<T>, IResponseStream<R> {}
 
-/** What answers calls: a client, a transaction that collects them, or a test's own. The type parameter has no meaning here. */
+/**
+ * Anything that can execute calls: a client, a software transaction that buffers them, or a mock. The type
+ * parameter exists only for compatibility.
+ */
 export interface ICallable<_Resource = unknown> {
   exec<T>(service: ServiceName, method: string, params: unknown, options?: GrpcCallOptions): Promise<T>;
 }
 
-/** @param isOutage whether no endpoint is left */
+/** `isOutage` is true if the last reachable endpoint has just been lost. */
 type StatusListener = (status: ConnectionStatus, isOutage: boolean) => void;
 
 export class Calls implements ICallable {
@@ -81,7 +85,7 @@ export class Calls implements ICallable {
     }
   }
 
-  /** The client logs in by itself. Only options for that make it a call of its own. */
+  /** The client normally logs in on its own. An explicit login is needed only to apply `auth.callOptions`. */
   private async loggedIn(): Promise<void> {
     const { auth } = this.options;
     if (auth?.callOptions === undefined) return;
@@ -96,15 +100,15 @@ export class Calls implements ICallable {
 
   settingsOf(context: CallContext, options: GrpcCallOptions | undefined): CallOptions {
     const settings = callOptions(options, this.options.defaultCallOptions, context);
-    // It would take the place of the login's token.
+    // The caller's metadata would replace the auth token.
     if (this.options.auth !== undefined) settings.metadata = undefined;
     return withinDeadline(settings);
   }
 
-  /** Calls `listener` when an endpoint is lost or found. @returns a function that ends this */
+  /** Calls `listener` when an endpoint connects or disconnects. Returns a function that unsubscribes it. */
   onStatus(listener: StatusListener): () => void {
     this.listeners.add(listener);
-    // Not before: a client without calls connects to nothing.
+    // Subscribe lazily, because a client that makes no calls should not connect.
     this.following ??= this.followStatus();
     return () => this.listeners.delete(listener);
   }
@@ -123,13 +127,13 @@ export class Calls implements ICallable {
   }
 }
 
-/** @throws GRPCDeadlineExceededError when the deadline has passed */
+/** Throws GRPCDeadlineExceededError if the deadline has already passed. */
 function withinDeadline(settings: CallOptions): CallOptions {
   if (settings.timeoutMs === undefined || settings.timeoutMs > 0) return settings;
   throw new GRPCDeadlineExceededError("4 DEADLINE_EXCEEDED: the deadline has passed");
 }
 
-/** The request may be left out where it has no fields. */
+/** A unary method. The request may be omitted if it has no fields. */
 type Method<Types> = Types extends [infer Request, infer Response]
   ? (request?: Request | Plain | GrpcCallOptions, options?: GrpcCallOptions) => Promise<Response>
   : never;
@@ -140,11 +144,11 @@ type Stream<Types> = Types extends [infer Request, infer Response]
 type ServiceClient<Service extends ServiceName> = {
   [Name in keyof Methods[Service]]: Method<Methods[Service][Name]>;
 } & {
-  /** @throws ClientRuntimeError which says what to use instead */
+  /** Streaming methods are not supported here. They throw a ClientRuntimeError that names the alternative. */
   [Name in Exclude<keyof Streams[Service], "snapshot">]: Stream<Streams[Service][Name]>;
 };
 
-/** Defines the low-level client of a service: `new KVClient(calls).range(request)`. */
+/** Creates the low-level client class for a service, as in `new KVClient(calls).range(request)`. */
 export function serviceClient<Service extends ServiceName>(
   service: Service,
 ): new (
@@ -154,7 +158,7 @@ export function serviceClient<Service extends ServiceName>(
     constructor(calls: ICallable) {
       for (const { localName, input } of Services[service].methods) {
         if (localName in this) continue;
-        // Methods whose request has no fields take the options alone.
+        // A method whose request has no fields accepts the options as its only argument.
         const call: (...args: unknown[]) => Promise<unknown> = (...args) => {
           const [params, options] = input.fields.length === 0 && args.length < 2 ? [{}, args[0]] : args;
           return calls.exec(service, localName, params, options as GrpcCallOptions);

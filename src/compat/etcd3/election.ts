@@ -1,4 +1,5 @@
-// Elections with etcd3's keys, election/NAME/LEASE, so that campaigns of both take part in one election. The oldest key leads.
+// etcd3's leader election. It uses the same keys as the etcd3 package, election/NAME/LEASE, so candidates
+// from both libraries can take part in one election. The candidate with the oldest key is the leader.
 
 import { type EventEmitter, once } from "node:events";
 import { type Watcher as ClientWatch, WatchCanceledError } from "#client";
@@ -12,14 +13,14 @@ import { WatchBuilder, type Watcher } from "./watch.js";
 
 const TTL_SECONDS = 60;
 
-/** What a `Namespace` has, such as the client itself. */
+/** A `Namespace`, such as the client itself, reduced to what an election needs. */
 type Space = Target & { readonly calls: Calls };
 
 export class Election {
   static readonly prefix = "election";
   private readonly target: Space;
 
-  /** @param ttl seconds after which a leader that has gone is replaced */
+  /** @param ttl the number of seconds after which an unresponsive leader is replaced */
   constructor(
     { calls, prefix }: Space,
     readonly name: string,
@@ -39,7 +40,7 @@ export class Election {
     return encoding === "buffer" ? value : value?.toString(encoding);
   }
 
-  /** Follows the election; end it with `cancel`. */
+  /** Starts observing the election. Call `cancel` on the result to stop. */
   async observe(): Promise<ElectionObserver> {
     const observer = new ElectionObserver(this.target);
     await observer.start();
@@ -47,12 +48,15 @@ export class Election {
   }
 }
 
-/** The oldest key. */
+/** Returns the leader's key, which is the oldest one. */
 async function leaderOf(target: Target): Promise<IKeyValue | undefined> {
   return (await new MultiRangeBuilder(target).sort("Create", "Ascend").limit(1).exec()).kvs[0];
 }
 
-/** Emits `error`. A program that does not listen is not ended by the closing of its own client. */
+/**
+ * Emits `error`. If the client was closed and nobody listens, it does nothing, so that closing a client does
+ * not crash the application.
+ */
 function reportTo(emitter: EventEmitter, { client }: Calls, error: Error): void {
   if (client.isClosed && emitter.listenerCount("error") === 0) return;
   emitter.emit("error", castGrpcError(error));
@@ -82,13 +86,13 @@ export class Campaign extends Emitter<CampaignEvents> {
     this.revision.then((revision) => this.awaitTurn(revision)).catch((error: Error) => this.fail(error));
   }
 
-  /** Resolves when this campaign leads; rejects when it fails. */
+  /** Resolves when this campaign is elected, and rejects if it fails. */
   async wait(): Promise<this> {
     if (this.state !== "elected") await once(this, "elected");
     return this;
   }
 
-  /** Changes the value that others see. @throws NotCampaigningError after the campaign has ended */
+  /** Changes the value that observers see. Throws NotCampaigningError if the campaign has ended. */
   async proclaim(value: string | Buffer): Promise<void> {
     if (this.state === "over") throw new NotCampaigningError("the campaign has ended");
     this.value = value;
@@ -112,7 +116,10 @@ export class Campaign extends Emitter<CampaignEvents> {
     await this.lease.revoke();
   }
 
-  /** Writes the key. @returns its create revision, which is this campaign's place in the line */
+  /**
+   * Writes the campaign's key. Returns its create revision, which determines the campaign's position in the
+   * queue.
+   */
   private async enter(): Promise<number> {
     const key = await this.lease.grant();
     const { header } = await new PutBuilder(this.target, key).value(this.value).lease(key);
@@ -130,7 +137,7 @@ export class Campaign extends Emitter<CampaignEvents> {
         startRevision: header.revision + 1,
         filters: ["put"],
       });
-      // Programs of etcd3 know this event, though it is in no documentation.
+      // This event is undocumented, but applications written for etcd3 rely on it.
       this.emit("_isWaiting");
       await firstEvent(this.watch);
     }
@@ -149,12 +156,16 @@ export class Campaign extends Emitter<CampaignEvents> {
     if (this.state === "over") return;
     this.state = "over";
     this.watch?.close();
-    void this.lease.revoke().catch(() => undefined); // It is lost, or will be after its TTL.
+    // If this fails, the lease is already lost or will expire after its TTL.
+    void this.lease.revoke().catch(() => undefined);
     reportTo(this, this.target.calls, error);
   }
 }
 
-/** Resolves with the first event, or when the watch ends or its history has been compacted: the caller then looks again. */
+/**
+ * Resolves on the first event, or when the watch ends or its history is compacted. The caller then reads the
+ * state again.
+ */
 async function firstEvent(watch: ClientWatch): Promise<void> {
   try {
     for await (const { events } of watch) if (events.length > 0) return;
@@ -164,7 +175,7 @@ async function firstEvent(watch: ClientWatch): Promise<void> {
 }
 
 export interface ObserverEvents {
-  /** There is another leader, or another value, or none. */
+  /** The leader or its value has changed. The value is undefined if there is no leader. */
   change: [value: string | undefined];
   disconnected: [cause: Error];
   error: [error: Error];
@@ -173,7 +184,10 @@ export interface ObserverEvents {
 export class ElectionObserver extends Emitter<ObserverEvents> {
   private watcher: Watcher | undefined;
   private current: Buffer | undefined;
-  /** Settles with the last read. They follow each other, as an old answer must not replace a newer one. */
+  /**
+   * Settles with the latest read. Reads are serialized, so that an older response cannot overwrite a newer
+   * one.
+   */
   private updated: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly target: Space) {

@@ -1,15 +1,18 @@
-// Event emitters whose events the compiler and editors know.
+// EventEmitters with typed events, so that the compiler and editors can check listeners.
 
 import { EventEmitter } from "node:events";
 
-/** @typeParam Events the arguments of each event */
+/** @typeParam Events maps each event name to the arguments of its listeners */
 export class Emitter<Events extends { [Name in keyof Events]: unknown[] }> extends EventEmitter {
   override on<Name extends keyof Events & string>(event: Name, listener: (...args: Events[Name]) => void) {
     return super.on(event, listener as (...args: unknown[]) => void);
   }
 }
 
-/** What a listener throws is an uncaught exception of the program. It does not end what emits the events. */
+/**
+ * An emitter that survives a throwing listener. The error is rethrown later as an uncaught exception, instead
+ * of interrupting the code that emits events.
+ */
 export class SteadyEmitter<Events extends { [Name in keyof Events]: unknown[] }> extends Emitter<Events> {
   override emit(event: string | symbol, ...args: unknown[]): boolean {
     try {

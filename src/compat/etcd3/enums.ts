@@ -1,4 +1,4 @@
-// etcd's enumerations, with etcd3's names.
+// etcd's protobuf enums, under the names that the etcd3 package gives them.
 
 export enum AlarmType {
   None = 0,

@@ -1,9 +1,10 @@
-// The errors of etcd3: a class per gRPC status, and one for each refusal that programs tell apart.
+// etcd3's error classes, and the conversion of our client's errors to them. There is one class per gRPC
+// status, and one for each etcd error that applications commonly handle.
 
 import { type EtcdError as ClientError, StatusCode, WatchCanceledError } from "#client";
 import { STATUS_NAMES } from "#proto";
 
-/** Set on errors that may go away by themselves. */
+/** Marks errors that are transient, so that a retry may succeed. */
 export const RecoverableError: unique symbol = Symbol("RecoverableError");
 export const isRecoverableError = (error: Error): boolean => RecoverableError in error;
 
@@ -15,7 +16,7 @@ export class ClientClosedError extends ClientRuntimeError {
 }
 
 export class GRPCGenericError extends Error {}
-/** An error that a later attempt may not meet. */
+/** The base class of the errors for which a retry may succeed. */
 class Transient extends GRPCGenericError {
   readonly [RecoverableError] = true;
 }
@@ -96,13 +97,16 @@ const BY_STATUS: Readonly<Partial<Record<StatusCode, ErrorClass>>> = {
   [StatusCode.Unauthenticated]: GRPCUnauthenticatedError,
 };
 
-/** The error for a text of etcd. */
+/** Returns the etcd3 error for an etcd error message. */
 export function castGrpcErrorMessage(message: string): Error {
   const Refusal = REFUSALS.find(([text]) => message.includes(text))?.[1] ?? EtcdError;
   return Object.assign(new Refusal(message), { message });
 }
 
-/** The etcd3 error for one of the client; others stay as they are. The client's is its cause. */
+/**
+ * Converts an error from our client to its etcd3 class, with the original as its `cause`. Other errors are
+ * returned unchanged.
+ */
 export function castGrpcError(error: Error): Error {
   const { code } = error as Partial<ClientError>;
   if (typeof code !== "number" || BY_STATUS[code] === undefined) return error;

@@ -1,5 +1,5 @@
-// etcd-ts/compat/etcd3: the classes and options of the npm package etcd3 on this package's client, for projects that move by changing
-// an import. What differs, apart from faults, is in docs/client.md.
+// etcd-ts/compat/etcd3: the API of the npm package etcd3, implemented on our client, so that a project can
+// migrate by changing one import. docs/client.md lists the differences, other than bug fixes.
 
 import { AuthClient, Role, User } from "./auth.js";
 import { Calls, type ICallable, serviceClient } from "./calls.js";
@@ -36,7 +36,10 @@ export { WatchBuilder, Watcher } from "./watch.js";
 
 export class ClusterClient extends serviceClient("Cluster") {}
 
-/** ```ts
+/**
+ * A client with the API of the etcd3 package.
+ *
+ * ```ts
  * const client = new Etcd3({ hosts: "127.0.0.1:2379" });
  * await client.put("greeting").value("hello");
  * console.log(await client.get("greeting").string());
@@ -69,7 +72,7 @@ export class Etcd3 extends Namespace {
     return new User(this.auth, name);
   }
 
-  /** Sends calls to `callable` in place of the server, until `unmock`. */
+  /** Sends calls to `callable` instead of the server, until `unmock` is called. */
   mock<T extends Partial<ICallable>>(callable: T): T {
     this.calls.mock(callable);
     return callable;

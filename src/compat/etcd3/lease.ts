@@ -1,4 +1,5 @@
-// A lease that is granted at once and kept alive until it is revoked or released.
+// etcd3's `Lease`, which is requested as soon as it is constructed, and is kept alive until it is revoked or
+// released.
 
 import { setTimeout as pause } from "node:timers/promises";
 import { EtcdError, type KeepAliveResponse, type LeaseKeepAlive } from "#client";
@@ -16,7 +17,10 @@ import type { GrpcCallOptions } from "./options.js";
 import type { ILeaseKeepAliveResponse } from "./types.js";
 import { plainHeader } from "./watch-messages.js";
 
-/** Between two attempts to get a lease, and before `lost` says that there is none: programs ask for the next one in its handler. */
+/**
+ * The delay between attempts to get a lease. It also precedes the `lost` event for a failed grant, because
+ * applications request the next lease in that handler.
+ */
 const RETRY_MS = 1000;
 
 export enum LeaseState {
@@ -26,17 +30,17 @@ export enum LeaseState {
 }
 
 export interface ILeaseOptions extends GrpcCallOptions {
-  /** Default true. */
+  /** Whether to send keep-alives automatically. Default true. */
   autoKeepAlive?: boolean;
 }
 
 export interface LeaseEvents {
-  /** Once, and never after `revoke`. */
+  /** The lease has expired or could not be granted. Emitted at most once, and never after `revoke`. */
   lost: [error: Error];
   keepaliveFired: [];
   keepaliveEstablished: [];
   keepaliveSucceeded: [answer: ILeaseKeepAliveResponse];
-  /** No server can be reached. The lease may still be renewed before it is lost. */
+  /** No server is reachable. The lease may still be renewed before it expires. */
   // biome-ignore lint/suspicious/noExplicitAny: etcd3 declares an answer, and gives an error
   keepaliveFailed: [error: any];
 }
@@ -65,7 +69,7 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
     return this.innerState;
   }
 
-  /** Resolves with the lease's id once it is granted. */
+  /** Resolves to the lease ID once the lease is granted. */
   grant(): Promise<string> {
     return this.granted;
   }
@@ -82,7 +86,10 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
     return new PutBuilder({ calls: { exec }, prefix: this.prefix }, key).lease(this.granted);
   }
 
-  /** Ends the lease; its keys are deleted. One that was never granted, or has ended before, is no error. */
+  /**
+   * Revokes the lease, which deletes its keys. It is not an error if the lease was never granted or has
+   * already expired.
+   */
   async revoke(options?: GrpcCallOptions): Promise<void> {
     this.release();
     const ID = await this.granted.catch(() => undefined);
@@ -94,7 +101,7 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
     }
   }
 
-  /** Stops keeping it alive, so that it ends after its TTL. */
+  /** Stops sending keep-alives, so that the lease expires after its TTL. */
   release(): void {
     this.innerState = LeaseState.Revoked;
     this.kept?.close();
@@ -106,7 +113,7 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
     try {
       return plainAnswer(await this.calls.client.lease.keepAliveOnce(id, { timeoutMs }));
     } catch (cause) {
-      // Any other failure leaves the lease as it is.
+      // Only "lease not found" means that the lease is lost.
       if (!(cause instanceof EtcdError) || cause.row !== ErrLeaseNotFound)
         throw castGrpcError(cause as Error);
       const error = new EtcdLeaseInvalidError(String(id));
@@ -115,12 +122,15 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
     }
   }
 
-  /** True once it has ended, or is no longer kept alive. */
+  /** Returns true once the lease is revoked, released or lost. */
   revoked(): boolean {
     return this.innerState === LeaseState.Revoked;
   }
 
-  /** Tries for one TTL: a lease that took longer to get would be of no use to what it was for. */
+  /**
+   * Requests the lease, retrying for at most one TTL. A lease that took longer to obtain would be useless for
+   * its purpose.
+   */
   private async request(ttl: number, options: GrpcCallOptions): Promise<string> {
     const end = performance.now() + ttl * 1000;
     for (;;) {
@@ -137,7 +147,8 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
   }
 
   private async reportRefusal(error: Error): Promise<void> {
-    // A program that asks for the next lease whenever one is lost would not end after it has closed its client.
+    // Unref the timer if the client is closed. Otherwise an application that requests a new lease on every
+    // `lost` event would never exit.
     await pause(RETRY_MS, undefined, { ref: !this.calls.client.isClosed });
     this.lose(error);
   }
@@ -145,7 +156,7 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
   private begin(id: string, autoKeepAlive: boolean): void {
     if (this.revoked()) return;
     this.innerState = LeaseState.Alive;
-    // The client may have been closed since the answer arrived.
+    // The client may have been closed since the response arrived.
     if (autoKeepAlive && !this.calls.client.isClosed) void this.keepAlive(id);
   }
 

@@ -1,4 +1,5 @@
-// A lock that fails when another client holds it. Its key is the one that etcd3 uses, so both keep each other out.
+// etcd3's `Lock`, a try-lock that fails instead of waiting if another client holds it. It uses the same key
+// as the etcd3 package, so clients of both libraries exclude each other.
 
 import { ComparatorBuilder } from "./builders.js";
 import type { Calls } from "./calls.js";
@@ -20,7 +21,7 @@ export class Lock {
     private readonly key: string | Buffer,
   ) {}
 
-  /** How long the lock outlasts a process that ends without releasing it. Default 30 s. */
+  /** Sets how long the lock stays held after its process exits without releasing it. Default 30 s. */
   ttl(seconds: number): this {
     if (this.lease !== undefined) throw new Error("Cannot set a lock TTL after acquiring the lock");
     this.leaseTtl = seconds;
@@ -32,7 +33,7 @@ export class Lock {
     return this;
   }
 
-  /** @throws EtcdLockFailedError when another client has it */
+  /** Acquires the lock. Throws EtcdLockFailedError if another client holds it. */
   async acquire(): Promise<this> {
     const lease = new Lease(this.calls, this.prefix, this.leaseTtl, this.callOptions);
     const { succeeded } = await new ComparatorBuilder({ calls: this.calls, prefix: this.prefix })
@@ -41,7 +42,8 @@ export class Lock {
       .then(lease.put(this.key).value(""))
       .commit()
       .catch((error: unknown) => {
-        // The key may have been written. If the lease cannot be revoked now, it ends after its TTL.
+        // The key may have been written despite the error. If the lease cannot be revoked now, it expires
+        // after its TTL.
         lease.revoke().catch(() => {});
         throw error;
       });

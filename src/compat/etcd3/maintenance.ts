@@ -1,4 +1,5 @@
-// The service Maintenance, whose snapshots come as a stream.
+// etcd3's client for the Maintenance service. It adds the streaming `snapshot` method to the generated unary
+// ones.
 
 import { Readable } from "node:stream";
 import { fromBinary } from "@bufbuild/protobuf";
@@ -17,7 +18,7 @@ export class MaintenanceClient extends serviceClient("Maintenance") {
     super(calls);
   }
 
-  /** The database of a member, in pieces. */
+  /** Streams a snapshot of a member's database in chunks. */
   async snapshot(options?: GrpcCallOptions): Promise<IResponseStream<ISnapshotResponse>> {
     if (!(this.calls instanceof Calls)) throw new ClientRuntimeError("only a client has snapshots");
     return Readable.from(pieces(this.calls, options));

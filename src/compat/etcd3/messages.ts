@@ -1,5 +1,6 @@
-// The requests and responses of etcd3: plain objects with the field names of etcd's schema, integers as text, bytes as
-// buffers and enumerations by name. One description of each message, the generated schema, converts them both ways.
+// Converts between our protobuf messages and etcd3's representation of them: plain objects with the field
+// names of etcd's schema, integers as strings, bytes as Buffers, and enums by name. Both the conversions and
+// the TypeScript types are derived from the generated schema.
 
 import {
   create,
@@ -21,14 +22,14 @@ export interface IResponseHeader {
   raft_term: string;
 }
 
-/** Fields that the schema has in camel case too. All others have underscores there. */
+/** The fields whose names are in camel case in the schema too. All others are in snake case there. */
 export type CamelCase =
   | ("ID" | "TTL" | "grantedTTL" | "memberID" | "targetID" | "peerURLs" | "clientURLs" | "isLearner")
   | ("dbSize" | "dbSizeInUse" | "dbSizeQuota" | "raftIndex" | "raftTerm" | "raftAppliedIndex")
   | ("storageVersion" | "downgradeInfo" | "targetVersion" | "authRevision" | "hashedPassword")
   | ("permType" | "keyPermission");
 
-/** range_end for rangeEnd. */
+/** Converts a generated name to the schema's, such as rangeEnd to range_end. */
 type SchemaName<Name> = Name extends CamelCase
   ? Name
   : Name extends "remainingTTL"
@@ -37,13 +38,13 @@ type SchemaName<Name> = Name extends CamelCase
       ? `${First}${Rest extends Uncapitalize<Rest> ? "" : "_"}${SchemaName<Uncapitalize<Rest>>}`
       : Name;
 
-/** The fields of a message, also those of which only one can be set. */
+/** The fields of a message, with the members of each oneof flattened into it. */
 type Fields<M> = {
   [Name in keyof M as Name extends `$${string}` ? never : M[Name] extends OneOf ? never : Name]: M[Name];
 } & { [Choice in Extract<M[keyof M], { case: string; value: unknown }> as Choice["case"]]: Choice["value"] };
 type OneOf = { case: string | undefined };
 
-/** @typeParam Int stands for integers beside their text: number or never */
+/** @typeParam Int the type that integers may have in addition to string: `number` or `never` */
 export type Converted<M, Int> = {
   [Name in keyof Fields<M> as SchemaName<Name>]: Value<Fields<M>[Name], Int>;
 };
@@ -64,12 +65,12 @@ type Value<T, Int> = T extends Uint8Array
               ? string | Int
               : keyof Names<T> | (Int & Names<T>[keyof Names<T>])
             : T;
-/** All fields may be left out, and integers may be numbers. */
+/** In a request, all fields are optional and integers may be numbers. */
 export type Request<M> = Partial<Converted<M, number>>;
-/** All fields are there, integers as text. */
+/** In a response, all fields are present and integers are strings. */
 export type Response<M> = Required<Converted<M, never>>;
 
-/** The enumeration of etcd3 for a generated one. */
+/** Maps a generated enum to etcd3's. */
 type Names<E> = Enumerations extends infer Pair
   ? Pair extends [infer Generated, infer Own]
     ? E extends Generated
@@ -89,7 +90,7 @@ type Enumerations =
   | [mvccpb.Event_EventType, typeof enums.EventType]
   | [authpb.Permission_Type, typeof enums.Permission];
 
-/** NOT_EQUAL is NotEqual, as etcd3 writes the names. */
+/** Converts an enum value's name to etcd3's style, such as NOT_EQUAL to NotEqual. */
 export function enumName(name: string): string {
   return name.toLowerCase().replace(/(?:^|_)./g, (start) => start.slice(-1).toUpperCase());
 }

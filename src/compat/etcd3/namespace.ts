@@ -1,4 +1,5 @@
-// The operations of etcd3 on keys with a common prefix.
+// etcd3's `Namespace`, which provides the key, lease, lock, watch and election operations under a key prefix.
+// The `Etcd3` client is a namespace with an empty prefix.
 
 import * as builders from "./builders.js";
 import { type Calls, serviceClient } from "./calls.js";
@@ -15,13 +16,13 @@ export class LeaseClient extends serviceClient("Lease") {}
 export class WatchClient extends serviceClient("Watch") {}
 
 export class Namespace {
-  /** The services of etcd as they are; keys are without the prefix here. */
+  /** The low-level service clients. They do not apply the namespace's prefix. */
   readonly kv: KVClient;
   readonly leaseClient: LeaseClient;
   readonly watchClient: WatchClient;
 
   constructor(
-    /** For the classes of this package. */
+    /** For internal use by the classes of this package. */
     readonly calls: Calls,
     readonly prefix: Buffer,
   ) {
@@ -43,7 +44,7 @@ export class Namespace {
     return new builders.DeleteBuilder(this);
   }
 
-  /** @param ttl seconds */
+  /** Creates a lease with the given TTL in seconds. */
   lease(ttl: number, options?: ILeaseOptions): Lease {
     return new Lease(this.calls, this.prefix, ttl, options);
   }
@@ -70,7 +71,10 @@ export class Namespace {
   namespace(prefix: string | Buffer): Namespace {
     return new Namespace(this.calls, Buffer.concat([this.prefix, toBuffer(prefix)]));
   }
-  /** @param ttl seconds after which a leader that has gone is replaced; default 60 */
+  /**
+   * Returns an election. `ttl` is the number of seconds after which an unresponsive leader is replaced
+   * (default 60).
+   */
   election(name: string, ttl?: number): Election {
     return new Election(this, name, ttl);
   }

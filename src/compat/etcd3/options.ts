@@ -1,19 +1,23 @@
-// The options of etcd3 and what they mean for our client. Both find a member that works by themselves, so `faultHandling.host` and
-// `watchBackoff` have no effect; `global` wraps each call as before.
+// etcd3's options, and their translation to our client's configuration. Our client does its own failover and
+// backoff, so `faultHandling.host` and `watchBackoff` have no effect. `faultHandling.global` wraps each call,
+// as it does in etcd3.
 
 import { splitAddresses } from "#base";
 import type { CallOptions, ClientConfig } from "#client";
 import type { Methods, Streams } from "./types.js";
 
-/** What etcd3 takes from @grpc/grpc-js. */
+/** The call options that etcd3 takes from @grpc/grpc-js. */
 export interface GrpcCallOptions {
-  /** When the call fails if it has no answer, as a date or in milliseconds since 1970. */
+  /**
+   * The time at which the call fails if it has no response, as a Date or in milliseconds since the Unix
+   * epoch.
+   */
   deadline?: Date | number;
-  /** gRPC metadata, such as a `Metadata` of @grpc/grpc-js. Without effect for clients with `auth`. */
+  /** gRPC metadata, such as a `Metadata` from @grpc/grpc-js. It is ignored if the client has `auth`. */
   metadata?: { getMap(): Record<string, string | Buffer> };
 }
 
-/** Which call a `CallOptionsFactory` is asked for. */
+/** Describes the call for which a `CallOptionsFactory` provides options. */
 export type CallContext = UnaryContext<keyof Methods> | StreamContext<keyof Streams>;
 type RequestOf<Method> = Method extends [infer Request, unknown] ? Request : never;
 type UnaryContext<S extends keyof Methods> = S extends unknown
@@ -27,39 +31,45 @@ type StreamContext<S extends keyof Streams> = S extends unknown
 
 export type CallOptionsFactory = GrpcCallOptions | ((context: CallContext) => GrpcCallOptions);
 
-/** A policy of the package cockatiel. */
+/** A resilience policy from the cockatiel package. */
 interface Policy {
   execute<T>(call: () => Promise<T>): Promise<T>;
 }
 
 export interface IOptions {
-  /** Defaults to 127.0.0.1:2379. */
+  /** The endpoints of the cluster. Default 127.0.0.1:2379. */
   hosts?: string[] | string;
-  /** Certificates in PEM, for https. */
+  /** The CA certificate, and optionally a client key and certificate, in PEM format. They enable TLS. */
   credentials?: { rootCertificate: Buffer; privateKey?: Buffer; certChain?: Buffer };
-  /** Logs in as this user. */
+  /** The user name and password with which the client logs in. */
   auth?: { username: string; password: string; callOptions?: CallOptionsFactory };
-  /** Limits of message sizes, keepalive times, and `grpc.ssl_target_name_override`; other channel options have no meaning here. */
+  /**
+   * Supports the message size limits, the keepalive settings and `grpc.ssl_target_name_override`. Other
+   * channel options are ignored.
+   */
   grpcOptions?: Readonly<Record<string, unknown>>;
-  /** Options of every call that has none of its own. */
+  /** The defaults for the options of every call. */
   defaultCallOptions?: CallOptionsFactory;
-  /** Milliseconds; default 30 s. */
+  /** The connection timeout in milliseconds. Default 30 s. */
   dialTimeout?: number;
-  /** `global` is a policy of cockatiel around every call. The other two have no effect: see above. */
+  /**
+   * `global` is a cockatiel policy that wraps every call. The other two are ignored, because the client does
+   * its own failover.
+   */
   faultHandling?: { host?: (hostname: string) => unknown; global?: Policy; watchBackoff?: unknown };
 }
 
 const DIAL_TIMEOUT_MS = 30_000;
-/** No message can be larger. */
+/** The largest possible message size. */
 const UNLIMITED_BYTES = 0x7fffffff;
 
 export function clientConfig(options: IOptions): ClientConfig {
   const { hosts = "127.0.0.1:2379", credentials, auth, grpcOptions = {}, dialTimeout } = options;
   const number = (name: string) => grpcOptions[name] as number | undefined;
-  /** With -1 @grpc/grpc-js sets no limit. */
+  /** In @grpc/grpc-js, -1 means no limit. */
   const bytes = (name: string) => (number(name) === -1 ? UNLIMITED_BYTES : number(name));
   return {
-    // With certificates etcd3 uses TLS whatever the scheme.
+    // If certificates are given, etcd3 uses TLS regardless of the URL scheme.
     endpoints: [hosts]
       .flat()
       .flatMap(splitAddresses)

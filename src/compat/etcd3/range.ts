@@ -1,4 +1,4 @@
-// Ranges of keys, and the prefix that a namespace puts before them.
+// etcd3's `Range` class for key ranges, and the helpers that add and remove a namespace's key prefix.
 
 import { prefixEnd } from "#client";
 
@@ -10,16 +10,16 @@ export type Rangable =
   | { prefix: string | Buffer };
 
 const EMPTY = Buffer.alloc(0);
-/** As the end of a range: all keys from its start on. */
+/** The range end that means "all keys from the start on". */
 const OPEN_END = Buffer.from([0]);
 
-/** @throws TypeError for what is no text, bytes or number */
+/** Throws TypeError if the value is not a string, Buffer or number. */
 export function toBuffer(value: string | Buffer | number): Buffer {
   if (Buffer.isBuffer(value)) return value;
   return Buffer.from(typeof value === "number" ? String(value) : value);
 }
 
-/** Keys from `start` to before `end`. Without an end: the key `start` alone. */
+/** The keys from `start` up to but excluding `end`. Without an end, it is just the key `start`. */
 export class Range {
   readonly start: Buffer;
   readonly end: Buffer;
@@ -48,7 +48,7 @@ export class Range {
     return Buffer.compare(this.start, key) <= 0 && (isOpen(this.end) || Buffer.compare(key, this.end) < 0);
   }
 
-  /** -1: before the other range, 1: after it, 0: they overlap. */
+  /** Returns -1 if this range is before the other one, 1 if it is after it, and 0 if they overlap. */
   compare(other: Range): number {
     if (endsBefore(this, other.start)) return -1;
     return endsBefore(other, this.start) ? 1 : 0;
@@ -64,7 +64,7 @@ function endsBefore({ start, end }: Range, key: Buffer): boolean {
   return !isOpen(end) && Buffer.compare(end, key) <= 0;
 }
 
-/** Fields of a request that name keys, with the namespace's prefix before them. */
+/** Returns the request with the namespace prefix added to its key and range end. */
 export function within<T extends { key?: Buffer; range_end?: Buffer }>(prefix: Buffer, request: T): T {
   if (prefix.length === 0 || request.key === undefined) return request;
   const { key, range_end: end } = request;
@@ -73,13 +73,13 @@ export function within<T extends { key?: Buffer; range_end?: Buffer }>(prefix: B
   return { ...fields, range_end: isOpen(end) ? Range.prefix(prefix).end : Buffer.concat([prefix, end]) };
 }
 
-/** The end of a range; an empty one is none. */
+/** Returns the range end, or undefined if it is empty. */
 export function endOf(range: { range_end?: Buffer }): Buffer | undefined {
   return range.range_end?.length === 0 ? undefined : range.range_end;
 }
 
-/** A key without the namespace's prefix. */
+/** Removes the namespace prefix from a key. */
 export function without(prefix: Buffer, key: Buffer): Buffer {
-  // Tests that stand in for the server may have texts as keys.
+  // Without a prefix, leave the key untouched, because a mock may return a string instead of a Buffer.
   return prefix.length === 0 ? key : key.subarray(prefix.length);
 }

@@ -1,4 +1,5 @@
-// Software transactions: a function reads and writes keys, and runs again if what it has read changes before its writes are committed.
+// etcd3's software transactional memory (STM). A function reads and writes keys, and its writes are committed
+// in one transaction. If anything that it read has changed by then, the function is run again.
 
 import { DeleteBuilder, PutBuilder, SingleRangeBuilder, type Target } from "./builders.js";
 import type { ICallable } from "./calls.js";
@@ -19,24 +20,26 @@ import type {
 } from "./types.js";
 
 export enum Isolation {
-  /** As Serializable, and no other client may have written the keys that are written. */
+  /**
+   * Like Serializable, and the transaction also conflicts if another client has written a key that it writes.
+   */
   SerializableSnapshot = 0,
-  /** All reads see the revision of the first. */
+  /** All reads see the revision of the first read. */
   Serializable = 1,
-  /** A key that is read twice has the same value. */
+  /** Reading a key twice returns the same value. */
   RepeatableReads = 2,
-  /** Reads see the latest value, and nothing is compared. */
+  /** Reads see the latest value, and conflicts are not detected. */
   ReadCommitted = 3,
 }
 
 export interface ISTMOptions {
-  /** Attempts after the first. Default 3. */
+  /** The number of retries after a conflict. Default 3. */
   retries: number;
   /** Keys that are read before the function runs. */
   prefetch: string[];
-  /** What the transaction may not overlook. Default: SerializableSnapshot. */
+  /** The isolation level. Default SerializableSnapshot. */
   isolation: Isolation;
-  /** Options of its calls. */
+  /** The call options for the commit. */
   callOptions?: GrpcCallOptions;
 }
 
@@ -54,7 +57,10 @@ export class SoftwareTransaction {
     this.attempt = new Attempt(target.calls, this.settings);
   }
 
-  /** @throws STMConflictError when other writes came between in every attempt */
+  /**
+   * Runs `work` and commits its writes. Throws STMConflictError if every attempt conflicts with another
+   * write.
+   */
   async transact<T>(work: (tx: this) => T | PromiseLike<T>): Promise<T> {
     for (let left = this.settings.retries; left >= 0; left--) {
       this.attempt = new Attempt(this.target.calls, this.settings);
@@ -80,7 +86,9 @@ export class SoftwareTransaction {
   }
 }
 
-/** Fields of requests whose results a transaction cannot have before it is committed, or could not compare. */
+/**
+ * The request fields whose results are unknown until the commit, or that conflict detection cannot handle.
+ */
 const UNSUPPORTED = [
   "prev_kv",
   "revision",
@@ -90,11 +98,11 @@ const UNSUPPORTED = [
   "max_create_revision",
 ];
 
-/** One run of the function. Answers reads and collects writes in place of the server. */
+/** One execution of the function. It stands in for the server, caching reads and buffering writes. */
 class Attempt implements ICallable {
   private readonly reads = new Map<string, Promise<IRangeResponse>>();
   private writes: IRequestOp[] = [];
-  /** Revision of the first read; 0 before it. */
+  /** The revision of the first read, or 0 before it. */
   private revision = 0;
   private first: Promise<IRangeResponse> | undefined;
 
@@ -114,7 +122,7 @@ class Attempt implements ICallable {
     return { header: {}, prev_kv: null, prev_kvs: [], deleted: "0" } as T;
   }
 
-  /** @returns false if what was read has changed */
+  /** Commits the buffered writes. Returns false if there was a conflict. */
   async commit(): Promise<boolean> {
     const compare = this.settings.isolation === Isolation.ReadCommitted ? [] : await this.comparisons();
     if (this.writes.length === 0 && compare.length === 0) return true;
@@ -123,7 +131,10 @@ class Attempt implements ICallable {
     return (await this.calls.exec<ITxnResponse>("KV", "txn", request, callOptions)).succeeded;
   }
 
-  /** etcd takes one write of a key in a transaction, so the last one replaces those before it. */
+  /**
+   * Buffers a write. etcd allows only one write per key in a transaction, so it replaces earlier writes to
+   * the same key.
+   */
   private write(write: IRequestOp): void {
     const { key, range_end: end } = keysOf(write);
     const range = new Range(key, end);
@@ -157,7 +168,7 @@ class Attempt implements ICallable {
     return response;
   }
 
-  /** What this attempt itself has written to the key last. */
+  /** Returns the result of this attempt's own latest write to the key, if there is one. */
   private written(key: Buffer): IRangeResponse | undefined {
     for (const { request_put: put, request_delete_range: deletion } of this.writes.toReversed()) {
       if (put?.key?.equals(key)) return rangeOf([{ key, value: put.value ?? Buffer.alloc(0) } as IKeyValue]);
@@ -181,7 +192,7 @@ class Attempt implements ICallable {
   }
 }
 
-/** The key or the range that is written. */
+/** Returns the key or range that a write affects. */
 function keysOf({ request_put, request_delete_range }: IRequestOp): { key: Buffer; range_end?: Buffer } {
   const request: IDeleteRangeRequest = request_put ?? request_delete_range ?? {};
   return { key: request.key ?? Buffer.alloc(0), range_end: endOf(request) };

@@ -1,4 +1,4 @@
-// The names that etcd3 gives to etcd's messages, services and methods.
+// Type aliases that give etcd's messages, services and methods the names that the etcd3 package exports.
 
 import type { DescMessage, DescService, MessageShape } from "@bufbuild/protobuf";
 import { type authpb, type mvccpb, rpcpb } from "#proto";
@@ -129,9 +129,9 @@ type Calls<Service, Kind extends string> = {
     ? [Request<MessageShape<Input>>, Response<MessageShape<Output>>]
     : never;
 };
-/** Request and response of the methods that have one of each. */
+/** The request and response types of each unary method. */
 export type Methods = { [Name in keyof typeof Services]: Calls<(typeof Services)[Name]["method"], "unary"> };
-/** The same of those with streams. */
+/** The request and response types of each streaming method. */
 export type Streams = {
   [Name in keyof typeof Services]: Calls<
     (typeof Services)[Name]["method"],

@@ -1,4 +1,4 @@
-// What our client's watches and leases deliver, in the form of etcd3.
+// Converts the headers, key-value pairs and watch events of our client to etcd3's representation.
 
 import { create } from "@bufbuild/protobuf";
 import type { KeyValue, WatchEvent, WatchResponse } from "#client";
@@ -19,7 +19,7 @@ export function plainEvent({ type, kv, prevKv }: WatchEvent): IEvent {
   return {
     type: type === "put" ? "Put" : "Delete",
     kv: plainKeyValue(kv),
-    prev_kv: previous as IKeyValue, // null without `withPreviousKV`, as etcd3 has it
+    prev_kv: previous as IKeyValue, // As in etcd3, this is null unless `withPreviousKV` was used.
   };
 }
 

@@ -1,5 +1,6 @@
-// Watches with events. Our client resumes them on any member without a gap. When the history that a watch would go on from has been
-// compacted in the meantime, or the cluster was restored, the watcher compares instead: it lists the keys, and reports those that have changed or gone.
+// etcd3's event-based watchers. After a disconnect, our client resumes a watch on any member without missing
+// events. If it cannot, because the history has been compacted or the cluster was restored from a backup, the
+// watcher resynchronizes: it lists the keys, and emits events for those that have changed or were deleted.
 
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import {
@@ -21,12 +22,15 @@ import { endOf, type Rangable, Range, toBuffer, within } from "./range.js";
 import type { IEvent, IKeyValue, IWatchCreateRequest, IWatchRequest, IWatchResponse } from "./types.js";
 import { plainEvent, plainKeyValue, plainWatchResponse } from "./watch-messages.js";
 
-/** With more keys a watcher does not remember them, and ends with an error once the history that it needs is compacted. */
+/**
+ * A watcher with more keys than this does not track them, so it cannot resynchronize and fails if its history
+ * is compacted.
+ */
 const KEYS_MAX = 10_000;
-/** Between two looks whether a member serves a watch again. */
+/** The interval at which a disconnected watcher checks whether its watch has been resumed. */
 const RETURN_MS = 50;
 
-/** Operation -> the filter that leaves the other one out. */
+/** For each operation, the filter that excludes the other one. */
 export const operationNames = { put: FilterType.Nodelete, delete: FilterType.Noput };
 
 export class WatchBuilder {
@@ -51,7 +55,7 @@ export class WatchBuilder {
   only(...operations: (keyof typeof operationNames)[]): this {
     return this.set({ filters: operations.map((name) => operationNames[name]) });
   }
-  /** @deprecated As in etcd3 it does what `only` does. */
+  /** @deprecated As in etcd3, this does the same as `only`. */
   ignore(...operations: (keyof typeof operationNames)[]): this {
     return this.only(...operations);
   }
@@ -62,14 +66,14 @@ export class WatchBuilder {
     return this.set({ start_revision: revision });
   }
 
-  /** A watcher that begins once the program has added its listeners. */
+  /** Returns a watcher that starts in a microtask, after the caller has added its listeners. */
   watcher(): Watcher {
     const watcher = this.build();
     queueMicrotask(() => watcher.begin());
     return watcher;
   }
 
-  /** Resolves once the server watches. */
+  /** Creates a watcher, and resolves once the server has established the watch. */
   async create(): Promise<Watcher> {
     const watcher = this.build();
     await watcher.start();
@@ -101,29 +105,38 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
   id: string | null = null;
   private watch: Watch | undefined;
   private revision: number | null = null;
-  /** All changes up to this revision have been reported. Null while the history may have been gone from the start. */
+  /**
+   * All changes up to this revision have been emitted. It is null until the start revision is known not to be
+   * compacted.
+   */
   private reported: number | null = null;
   private started: Promise<void> | undefined;
   private isConnected = false;
   private isCancelled = false;
   private isOver = false;
-  /** Of the latest response. */
+  /** The header of the latest response. */
   private header: ResponseHeader | undefined;
-  /** Keys that the program knows, in the form of `nameOf`: after a compaction those that are missing have been deleted. */
+  /**
+   * The keys that the application knows to exist, by `nameOf`. Any that are missing at a resync have been
+   * deleted.
+   */
   private readonly present = new Map<string, { readonly key: Buffer; readonly revision: number }>();
-  /** Whether `present` has the keys from before the watch. Undefined until they were asked for. */
+  /**
+   * True if `present` is complete, including the keys from before the watch. Undefined until they have been
+   * listed.
+   */
   private knowsKeys: boolean | undefined;
 
   constructor(
     private readonly calls: Calls,
     readonly request: IWatchCreateRequest,
-    /** Length of the namespace's prefix, which events are without. */
+    /** The length of the namespace prefix, which is removed from the keys of events. */
     private readonly prefixBytes: number,
   ) {
     super();
   }
 
-  /** Begins, unless `start` was called. A refusal is an `error` then. */
+  /** Starts the watch unless `start` has been called. A rejection is emitted as an `error` event. */
   begin(): void {
     if (this.started !== undefined) return;
     this.start().catch((error: Error) => {
@@ -131,7 +144,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
     });
   }
 
-  /** Resolves once the server watches; rejects when it refuses. */
+  /** Resolves once the server has established the watch, and rejects if it does not accept it. */
   start(): Promise<void> {
     this.started ??= this.connect();
     return this.started;
@@ -145,7 +158,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
         else if (this.calls.client.isClosed) this.emit("end");
         else this.emit("error", error);
       }).then(() =>
-        // If it has not begun before its end.
+        // This has an effect only if the watch ended before it was established.
         reject(this.calls.client.isClosed ? new ClientClosedError("Watch") : new EtcdWatchStreamEnded()),
       );
     });
@@ -185,10 +198,11 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
       this.watch = this.open(from);
       try {
         for await (const response of this.watch) {
-          // What had arrived before the end can still be read.
+          // Responses that were buffered before the cancellation can still be read, so ignore them.
           if (this.isCancelled) return;
           this.deliver(response);
-          // The program adds its listeners once it has the watcher, which may take it a few promises.
+          // Give the application time to add its listeners, which may take several microtasks after it gets
+          // the watcher.
           if (response.created) await nextTurn();
           this.knowsKeys ??= await this.learnKeys(response.header.revision);
         }
@@ -196,15 +210,15 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
       } catch (error) {
         const isLost = error instanceof WatchCanceledError && error.compactRevision > 0;
         if (!isLost || this.reported === null || !this.knowsKeys) throw error;
-        // In older data, revisions do not tell what has changed.
+        // After a restore to older data, revisions cannot show what has changed, so report every key.
         from = (await this.compare(error.row === ErrFutureRev ? 0 : this.reported)) + 1;
       }
     }
   }
 
-  /** Lists the keys from before the first event. @returns whether it knows them all */
+  /** Lists the keys that existed before the first event. Returns true if it got all of them. */
   private async learnKeys(revision: number): Promise<boolean> {
-    // Without puts the watcher would not know of keys that are made and deleted later.
+    // Without put events, the watcher would miss keys that are created and later deleted.
     if (this.request.filters?.includes(FilterType.Noput)) return false;
     const last = this.startRevision === 0 ? revision : Math.min(this.startRevision - 1, revision);
     try {
@@ -249,7 +263,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
   private deliver(response: WatchResponse): void {
     const { created, events, header } = response;
     this.revision = Math.max(this.revision ?? 0, header.revision);
-    // The header of old events has the present revision.
+    // Use the last event's revision, because the header of historical events has the current revision.
     if (events.length > 0) this.reported = events[events.length - 1].kv.modRevision;
     else if (!created) this.reported = header.revision;
     else if (this.startRevision === 0) this.reported ??= header.revision;
@@ -271,12 +285,15 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
     this.emit("data", plainWatchResponse(response, events, this.id ?? "0"));
   }
 
-  /** Reports what has changed since `revision`, as far as the present state tells it. @returns the revision of that state */
+  /**
+   * Resynchronizes by emitting the changes since `revision`, as far as the current state reveals them.
+   * Returns the revision of that state.
+   */
   private async compare(revision: number): Promise<number> {
     const { header, kvs } = await this.list({});
     const found = new Set(kvs.map((kv) => nameOf(Buffer.from(kv.key).subarray(this.prefixBytes))));
     const gone = [...this.present].filter(([name]) => !found.has(name)).map(([, { key }]) => key);
-    // A restore with raised revisions brings back values that are older than those reported.
+    // A restore with bumped revisions can bring back values that are older than the ones already emitted.
     const isOther = ({ key, modRevision }: KeyValue): boolean => {
       const known = this.present.get(nameOf(Buffer.from(key).subarray(this.prefixBytes)));
       return known !== undefined && known.revision !== modRevision;
@@ -316,7 +333,10 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
     void this.awaitReturn();
   }
 
-  /** Reports the new connection. The server itself may send nothing for minutes. */
+  /**
+   * Polls until the watch is resumed and then emits `connected`, because the server itself may send nothing
+   * for minutes.
+   */
   private async awaitReturn(): Promise<void> {
     while (!this.isConnected && !this.isOver) {
       await pause(RETURN_MS);
