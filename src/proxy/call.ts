@@ -1,5 +1,6 @@
-// Calls that are answered by calling a cluster through the client library: what their handlers need of a call, what they pass
-// on of its metadata, and which status its failures become.
+// Shared helpers for RPC handlers that work by calling a cluster through the client library, such as the Lock
+// and Election services and the gRPC proxy. They define the handler's view of a call, which metadata is
+// forwarded, how cancellation and backpressure propagate, and how errors map to a status.
 
 import { type DescMessage, fromBinary, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
 import { errorText, WireError } from "#base";
@@ -7,13 +8,18 @@ import { type Client, EtcdError, type SessionLease, type UnaryMethod } from "#cl
 import { messageBytes, StatusCode } from "#proto";
 import type { CallObserver, Metadata } from "#rpc";
 
-/** A call as its handler sees it. The rpc module's ServerCall is one. */
+/** A call as its handler sees it. The rpc module's ServerCall implements this. */
 export interface ProxyCall {
   readonly cancelled: boolean;
   readonly metadata?: Metadata;
-  /** The name in the caller's verified certificate, "" if it has none; undefined without a certificate. */
+  /**
+   * The common name in the caller's verified certificate. It is "" if the certificate has none, and undefined
+   * without a certificate.
+   */
   readonly commonName?: string | undefined;
-  /** A unary handler sets it to learn that the client has gone; who carries the call must then call `onCancel`. */
+  /**
+   * A unary handler sets this to be notified of cancellation. The transport must then call its `onCancel`.
+   */
   observer?: CallObserver | undefined;
   reply(message: Uint8Array): void;
   fail(code: StatusCode, text: string): void;
@@ -21,12 +27,12 @@ export interface ProxyCall {
 
 /** A call with a stream of responses. */
 export interface ProxyStreamCall extends Omit<ProxyCall, "observer" | "reply"> {
-  /** False: the handler should wait for `onDrain`. */
+  /** Returns false if the handler should wait for `onDrain` before sending more. */
   send(message: Uint8Array): boolean;
   end(): void;
 }
 
-/** One row of a service: where a server finds its handler. */
+/** One method of a service, with the handler that a server registers for it. */
 export type ProxyMethod = { readonly service: string; readonly name: string } & (
   | { readonly kind: "unary"; readonly handler: (call: ProxyCall, message: Uint8Array) => void }
   | {
@@ -36,16 +42,18 @@ export type ProxyMethod = { readonly service: string; readonly name: string } & 
   | { readonly kind: "bidi"; readonly handler: (call: ProxyStreamCall) => CallObserver }
 );
 
-/** Gives `work` a client with the rights of the caller of `call`. */
+/** Runs `work` with a client that has the permissions of the caller of `call`. */
 export type WithClient = <T>(
   call: Pick<ProxyCall, "commonName" | "metadata">,
   work: (client: Client) => Promise<T>,
 ) => Promise<T>;
 
-/** Metadata that decides what the cluster answers: who calls, and whether a leader is required. */
+/** The metadata that affects the cluster's response: the caller's token, and whether a leader is required. */
 const FORWARDED = ["token", "authorization", "hasleader"];
 
-/** The metadata to pass on. The client's own token is not used, so a caller never gets more rights than it has. */
+/**
+ * Returns the metadata to forward. The client's own token is not used, so a caller never gains permissions.
+ */
 export function forwarded(metadata: Metadata | undefined): Record<string, string> {
   const out: Record<string, string> = {};
   for (const name of FORWARDED) {
@@ -56,9 +64,9 @@ export function forwarded(metadata: Metadata | undefined): Record<string, string
 }
 
 /**
- * Answers a unary call with the result of `work`.
- * @param work gets a signal that is aborted when the caller has gone
- * @param fail ends the call after a failure of `work`
+ * Responds to a unary call with the result of `work`.
+ * @param work receives a signal that is aborted if the caller cancels or disconnects
+ * @param fail fails the call if `work` rejects
  */
 export function answer<C extends ProxyCall>(
   call: C,
@@ -73,14 +81,14 @@ export function answer<C extends ProxyCall>(
   );
 }
 
-/** Answers a call with a stream of messages, at the pace of its client. */
+/** Responds to a call with a stream of messages, respecting the client's backpressure. */
 export class StreamAnswer<C extends ProxyStreamCall> implements CallObserver {
   private readonly controller = new AbortController();
   private wake: (() => void) | undefined;
 
   /**
-   * @param work sends the messages; it may go on until `signal` is aborted
-   * @param fail ends the call after a failure of `work`
+   * @param work sends the messages. It may continue until `signal` is aborted.
+   * @param fail fails the call if `work` rejects
    */
   constructor(
     private readonly call: C,
@@ -90,12 +98,12 @@ export class StreamAnswer<C extends ProxyStreamCall> implements CallObserver {
     work(this).catch((error: unknown) => fail(call, error));
   }
 
-  /** Aborted when the client has gone. */
+  /** Aborted when the client cancels or disconnects. */
   get signal(): AbortSignal {
     return this.controller.signal;
   }
 
-  /** Resolves when the client takes more, or has gone. */
+  /** Sends a message. Resolves when the client can accept more, or has disconnected. */
   async send(message: Uint8Array): Promise<void> {
     if (this.call.send(message) || this.signal.aborted) return;
     await new Promise<void>((resolve) => {
@@ -114,7 +122,9 @@ export class StreamAnswer<C extends ProxyStreamCall> implements CallObserver {
   }
 }
 
-/** The row of a unary method: decodes the request, calls the cluster, encodes the response. */
+/**
+ * Defines a unary method that decodes the request, runs `work` against the cluster, and encodes the response.
+ */
 export function unaryMethod<I extends DescMessage, O extends DescMessage>(
   { parent, name, input, output }: UnaryMethod<I, O>,
   withClient: WithClient,
@@ -130,19 +140,22 @@ export function unaryMethod<I extends DescMessage, O extends DescMessage>(
   return { service: parent.typeName, name, kind: "unary", handler };
 }
 
-/** A client, and the options of its calls that belong to one call of a caller. */
+/** A client, and the options for the calls that it makes on behalf of one incoming call. */
 export interface CallContext {
   readonly client: Client;
   readonly metadata: Record<string, string>;
   readonly signal: AbortSignal;
 }
 
-/** Seconds of the lease that a caller without one gets. Nothing renews it. */
+/** The TTL in seconds of the lease that is granted to a caller that has none. It is never renewed. */
 const LEASE_TTL = 60;
-/** A service cannot know when the caller's lease is lost. */
+/** A signal that never fires, because a service cannot know when the caller's lease is lost. */
 const NEVER = new AbortController().signal;
 
-/** The session of a caller that locks or campaigns through a service, and keeps its lease alive itself. @param lease 0n: a new one */
+/**
+ * Returns the session for a caller that locks or campaigns through a service. The caller keeps the lease
+ * alive itself. If `lease` is 0n, a new one is granted.
+ */
 export async function leaseOfCaller(
   lease: bigint,
   { client, metadata, signal }: CallContext,
@@ -151,7 +164,10 @@ export async function leaseOfCaller(
   return { client, lease: own, metadata, lost: NEVER };
 }
 
-/** Throws a WireError for bytes that are no such message; the server answers it as Go's gRPC does. */
+/**
+ * Decodes a request. For malformed input it throws a WireError, to which the server responds as Go's gRPC
+ * does.
+ */
 export function decode<I extends DescMessage>(schema: I, message: Uint8Array): MessageShape<I> {
   try {
     return fromBinary(schema, message);
@@ -161,8 +177,9 @@ export function decode<I extends DescMessage>(schema: I, message: Uint8Array): M
 }
 
 /**
- * Ends a call with the failure of a call to the cluster. An error of etcd's table becomes Unknown with its text, as in etcd: its
- * services of this kind return the error of the client library, which has no status. Any other failure keeps its status.
+ * Fails a call with the error from a call to the cluster. A known etcd error becomes status Unknown with its
+ * message, because etcd's Lock and Election services return the client library's error, which has no status.
+ * Any other error keeps its status.
  */
 export function failWith(call: Pick<ProxyCall, "fail">, error: unknown): void {
   if (!(error instanceof EtcdError)) return call.fail(StatusCode.Internal, String(error));

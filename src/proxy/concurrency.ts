@@ -1,4 +1,6 @@
-// The gRPC services Lock and Election: the client's Mutex and Election for callers whose library has none. Both compete for the same locks.
+// The Lock and Election gRPC services, for clients whose library has no locks or elections. They are built on
+// our client's Mutex and Election, so callers of the services and users of the library compete for the same
+// locks.
 
 import { type Client, Election, EtcdError, type Leader, Leadership, Mutex } from "#client";
 import { headerMessage, keyValueMessage, lockpb, messageBytes, electionpb as pb, StatusCode } from "#proto";
@@ -69,13 +71,16 @@ async function campaign({ name, lease, value }: pb.CampaignRequest, context: Cal
   return { header: headerMessage(header), leader };
 }
 
-/** The leadership that an earlier call of Campaign gave. */
+/** Resumes the leadership that an earlier Campaign call returned. */
 async function leadershipOf(leader: pb.LeaderKey | undefined, context: CallContext): Promise<Leadership> {
   if (leader === undefined) throw new EtcdError(StatusCode.Unknown, '"leader" field must be provided');
   return Leadership.resume(await leaseOfCaller(leader.lease, context), leader.key, Number(leader.rev));
 }
 
-/** Answers Observe. A client that does not read misses leaders in between, and costs no memory. */
+/**
+ * Serves Observe. A client that does not read skips the intermediate leaders, so nothing accumulates in
+ * memory.
+ */
 function observe(withClient: WithClient, call: ProxyStreamCall, message: Uint8Array): CallObserver {
   const { name } = decode(pb.LeaderRequestSchema, message);
   const metadata = forwarded(call.metadata);

@@ -1,20 +1,21 @@
-// Clients of a server in the same process.
+// Clients that connect to an RPC server in the same process, without a socket. A member uses them for the
+// services that it implements on top of its own API, such as Lock and Election.
 
 import { Client, type Connector, rpcConnector } from "#client";
 import { connectInProcess, type RpcServer } from "#rpc";
 import type { WithClient } from "./call.js";
 
 /**
- * Connects to `server`, whatever the endpoint says.
- * @param commonName the user that calls, as if by a certificate
+ * Returns a connector that always connects to `server`, ignoring the endpoint.
+ * @param commonName the user to authenticate as, as if by a client certificate
  */
 export function inProcessConnector(server: RpcServer, commonName?: string): Connector {
   return rpcConnector(() => connectInProcess(server, { commonName }));
 }
 
 /**
- * Clients of `server` for the services that a member offers through its own API. Callers with a token share one client, which
- * passes the token on. A caller that is known by its certificate gets a client of its own for the time of its call.
+ * Provides clients that have the caller's identity. Callers with a token share one client, which forwards the
+ * token. A caller that is identified by its certificate gets a dedicated client for the duration of its call.
  */
 export class InProcessClients {
   private readonly shared: Client;

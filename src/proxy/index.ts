@@ -1,4 +1,5 @@
-// proxy: services that answer by calling a server or a cluster.
+// The proxy module: services that work by calling a server or a cluster. It contains the Lock and Election
+// services, the JSON gateway, the gRPC proxy and the TCP gateway.
 
 export type { ProxyCall, ProxyMethod, ProxyStreamCall, WithClient } from "./call.js";
 export { electionMethods, lockMethods } from "./concurrency.js";

@@ -1,5 +1,6 @@
-// Whether a member can serve, for a proxy that passes on bytes and cannot see it from the answers. The question is one of the health service,
-// for members with a leader only: one that is cut off from the others refuses it, and one that is frozen does not answer.
+// Health checks for the TCP gateway, which forwards opaque bytes and so cannot judge a member from its
+// responses. The check is a gRPC health request that requires a leader. A partitioned member rejects it, and
+// a frozen one does not respond.
 
 import { EMPTY_BYTES, errorCode, errorText } from "#base";
 import { StatusCode } from "#proto";
@@ -8,12 +9,15 @@ import { BACKGROUND_CLOCK, ClientConnection, dial, type RpcStatusError } from "#
 const QUESTION = "/grpc.health.v1.Health/Check";
 const HAS_LEADER = [["hasleader", "true"]] as const;
 const PATIENCE_MS = 1500;
-/** What a member answers, or the lack of an answer, when it has no leader or is frozen. */
+/** The status codes that mean that the member has no leader or is frozen. */
 const CANNOT: readonly StatusCode[] = [StatusCode.Unavailable, StatusCode.DeadlineExceeded];
 
 export class MemberCheck {
   private connection: ClientConnection | undefined;
-  /** The member speaks only with clients that have a certificate, or only TLS: each question would be a line in its log. */
+  /**
+   * True if the member requires TLS or a client certificate that we lack. Checks then stop, because each
+   * would add a line to its log.
+   */
   private isReserved = false;
 
   constructor(
@@ -21,7 +25,7 @@ export class MemberCheck {
     private readonly isTls: boolean,
   ) {}
 
-  /** Undefined when the member cannot be asked. */
+  /** Resolves to whether the member is healthy, or to undefined if it cannot be checked. */
   async canServe(): Promise<boolean | undefined> {
     const connection = await this.connect();
     if (!(connection instanceof ClientConnection)) return connection;
@@ -39,7 +43,7 @@ export class MemberCheck {
     this.connection?.close();
   }
 
-  /** The connection; false if the member does not answer, undefined if it cannot be asked. */
+  /** Returns the connection, false if connecting timed out, or undefined if the member cannot be checked. */
   private async connect(): Promise<ClientConnection | false | undefined> {
     const { address, isTls } = this;
     if (this.isReserved) return undefined;
@@ -49,7 +53,8 @@ export class MemberCheck {
       this.connection = await dial({ address, tls, connectTimeoutMs: PATIENCE_MS, clock: BACKGROUND_CLOCK });
     } catch (error) {
       if (/timed out/.test(errorText(error))) return false;
-      // A member that is down says so by a code of the system.
+      // A member that is down causes a system error such as ECONNREFUSED. Any other error means that it
+      // rejected the handshake.
       this.isReserved = !/^E[A-Z]+$/.test(errorCode((error as Error).cause) ?? "");
       return undefined;
     }

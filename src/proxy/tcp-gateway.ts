@@ -1,9 +1,10 @@
-// `etcd gateway`: forwards TCP connections to the members of a cluster without looking at their bytes, so clients and members
-// speak TLS with each other. An endpoint that refuses a connection is left out until it accepts one again; endpoints that came
-// from DNS are chosen by priority and weight (RFC 2782).
+// `etcd gateway`: a TCP proxy that forwards connections to the members of a cluster without inspecting them,
+// so TLS is end to end. An endpoint that refuses a connection is skipped until it accepts one again.
+// Endpoints from DNS SRV records are chosen by priority and weight (RFC 2782).
 //
-// A member that is frozen, or cut off from the others, accepts connections too. While clients are connected, the gateway asks the members
-// whether they can serve. One that cannot loses its clients to those that can, which etcd's gateway does not do.
+// A frozen or partitioned member still accepts connections. While clients are connected, the gateway
+// therefore runs health checks, and disconnects the clients of an unhealthy member so that they reconnect to
+// a healthy one. etcd's gateway does not do this.
 
 import { lookup } from "node:dns/promises";
 import { type AddressInfo, createConnection, createServer, type Server, type Socket } from "node:net";
@@ -13,31 +14,34 @@ import { ADDRESSES, listenOn, NODE_CLOCK } from "#rpc";
 import { MemberCheck } from "./member-check.js";
 
 const RETRY_DELAY_MS = 60_000;
-/** Time between two questions to each member. */
+/** The interval between health checks of each member. */
 const CHECK_MS = 2000;
-/** What etcd takes 0 for. */
+/** The retry delay that etcd uses if it is configured as 0. */
 const NO_RETRY_DELAY_MS = 300_000;
 
 export interface GatewayOptions {
-  /** `host:port`; port 0 chooses a free one. Default 127.0.0.1:23790. */
+  /** The `host:port` to listen on. Port 0 picks a free port. Default 127.0.0.1:23790. */
   listenAddress?: string | undefined;
-  /** `host:port` or URLs of members. Default 127.0.0.1:2379. */
+  /** The members, as `host:port` or URLs. Default 127.0.0.1:2379. */
   endpoints?: readonly string[] | undefined;
-  /** Domain whose SRV records name the members; `endpoints` serve if it has none. */
+  /** The domain whose SRV records list the members. If it has none, `endpoints` is used. */
   discoverySrv?: string | undefined;
   discoverySrvName?: string | undefined;
-  /** Uses discovered endpoints that do not prove with their certificate that they belong to the domain. */
+  /** Accepts discovered endpoints without verifying that their certificates belong to the domain. */
   insecureDiscovery?: boolean | undefined;
-  /** Authority of these certificates. */
+  /** The CA with which the certificates of discovered endpoints are verified. */
   trustedCa?: Pem | undefined;
-  /** Time between two attempts to reach a failed endpoint. Default 1 minute; 0 means 5 minutes, as in etcd. */
+  /**
+   * The interval between attempts to reach a failed endpoint. Default 1 minute. As in etcd, 0 means 5
+   * minutes.
+   */
   retryDelayMs?: number | undefined;
   logger?: Logger | undefined;
 }
 
 export interface Gateway {
   readonly port: number;
-  /** Stops listening and cuts all connections. */
+  /** Stops listening and closes all connections. */
   close(): Promise<void>;
 }
 
@@ -45,7 +49,10 @@ type Address = Pick<DiscoveredEndpoint, "host" | "port" | "priority" | "weight">
   readonly isTls?: boolean;
 };
 
-/** @throws Error when an endpoint cannot be read, none is given, or the address cannot be listened on */
+/**
+ * Starts the gateway. Throws if there are no endpoints, if one is malformed, or if it cannot listen on the
+ * address.
+ */
 export async function startGateway(options: GatewayOptions = {}): Promise<Gateway> {
   const listen = parseAddress(options.listenAddress ?? "127.0.0.1:23790");
   const addresses = await addressesOf(options);
@@ -74,7 +81,7 @@ export function parseAddress(text: string): Address {
   return { host: found[1] ?? found[2], port: Number(found[3]), priority: 0, weight: 0, isTls };
 }
 
-/** A gateway that forwards to itself would open connections without end. */
+/** Rejects an endpoint that is the gateway itself, which would open connections in an infinite loop. */
 async function refuseLoop(listen: Address, addresses: readonly Address[]): Promise<void> {
   for (const { host, port } of addresses) {
     if (port !== listen.port) continue;
@@ -92,9 +99,9 @@ async function refuseLoop(listen: Address, addresses: readonly Address[]): Promi
 
 class Remote {
   active = true;
-  /** False while other members can serve, and this one cannot. */
+  /** False while this member fails its health check and another member passes. */
   canServe = true;
-  /** The connections that are forwarded to it. */
+  /** The open connections to this member. */
   readonly sockets = new Set<Socket>();
   readonly check: MemberCheck;
 
@@ -106,7 +113,7 @@ class Remote {
     return `${this.address.host}:${this.address.port}`;
   }
 
-  /** Resolves with a connected socket, or with the error. */
+  /** Resolves to a connected socket, or to the error. */
   dial(): Promise<Socket | Error> {
     const dialled = new Promise<Socket | Error>((resolve) => {
       const { host, port } = this.address;
@@ -123,7 +130,7 @@ class Remote {
         resolve(socket);
       });
     });
-    // Node throws for a port that does not exist, such as 99999.
+    // Node throws synchronously for an invalid port, such as 99999.
     return dialled.catch((error: Error) => error);
   }
 }
@@ -187,7 +194,7 @@ class TcpGateway implements Gateway {
     client.destroy();
   }
 
-  /** Copies both directions. Either side may end its half first. */
+  /** Pipes data in both directions. Either side may half-close. */
   private join(client: Socket, member: Socket, { sockets }: Remote): void {
     this.track(member);
     sockets.add(member);
@@ -201,12 +208,15 @@ class TcpGateway implements Gateway {
 
   private track(socket: Socket): void {
     this.sockets.add(socket);
-    // A reset of one side ends the other through its "close".
+    // A reset on one side closes the other through its "close" handler.
     socket.on("error", () => socket.destroy());
     socket.once("close", () => this.sockets.delete(socket));
   }
 
-  /** An active endpoint of the lowest priority: by weight if there are weights, otherwise in turn. */
+  /**
+   * Picks an active endpoint with the lowest priority value: by weight if there are weights, otherwise
+   * round-robin.
+   */
   private pick(): Remote | undefined {
     const reachable = this.remotes.filter((remote) => remote.active);
     const able = reachable.filter((remote) => remote.canServe);
@@ -227,10 +237,10 @@ class TcpGateway implements Gateway {
 
   private async checkAll(): Promise<void> {
     const answers = await Promise.all(this.remotes.map(({ check }) => check.canServe()));
-    // The gateway was closed meanwhile.
+    // The gateway was closed during the checks.
     if (this.checks === undefined) return;
     this.checks = undefined;
-    // If none can, it is better to wait at any than to be sent around.
+    // If no member is healthy, leave the clients where they are instead of bouncing them around.
     const isServed = answers.includes(true);
     for (const [i, remote] of this.remotes.entries()) {
       const canServe = answers[i] !== false || !isServed;

@@ -1,12 +1,13 @@
-// Watches of the same keys share one watch at the cluster. Each such broadcast has a position: the first revision that it has
-// not delivered yet. A watcher can join a broadcast that is not ahead of it, and skips the events that it does not want. So a
-// watcher that starts in the past gets a broadcast of its own first; when this one has caught up with another, all its watchers
-// move there and it ends.
+// Watch coalescing for the gRPC proxy: watchers of the same key range share one upstream watch, called a
+// broadcast. Each broadcast has a position, the first revision that it has not delivered yet. A watcher can
+// join any broadcast that is not ahead of it, and skips the events that it does not need. A watcher that
+// starts in the past therefore gets its own broadcast at first. Once that has caught up with another one, its
+// watchers move over and it is closed.
 
 import { type Client, EtcdError, WatchCanceledError, type WatchEvent, type Watcher } from "#client";
 import { ErrCompacted, type ResponseHeader } from "#proto";
 
-/** The events of one response, and a place for their encodings, which many watchers share. */
+/** The events of one response, with a cache of their encodings that all watchers share. */
 export class Update {
   readonly encoded = new Map<boolean, Uint8Array>();
 
@@ -17,17 +18,20 @@ export class Update {
 }
 
 export interface Listener {
-  /** First revision that it wants. */
+  /** The first revision that this listener still needs. */
   readonly nextRevision: number;
-  /** Begins anew, from that revision. */
+  /** Joins a broadcast again, starting at `nextRevision`. */
   join(): void;
   onEvents(update: Update): void;
-  /** There are no events up to the revision of the header. */
+  /** Reports that there are no further events up to the header's revision. */
   onProgress(header: ResponseHeader): void;
   onFailed(error: EtcdError): void;
 }
 
-/** What watchers must have in common to share a watch. The token is part of the metadata, so users share nothing. */
+/**
+ * What watchers must have in common to share a watch. The metadata includes the token, so different users
+ * never share one.
+ */
 export interface Subject {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -45,7 +49,7 @@ export class Topic {
     private readonly onUnused: () => void,
   ) {}
 
-  /** Number of watches at the cluster. */
+  /** The number of upstream watches. */
   get size(): number {
     return this.broadcasts.size;
   }
@@ -69,12 +73,13 @@ export class Topic {
     }
   }
 
-  /** Moves the watchers of `broadcast` to another one that is not ahead of it, if there is one. */
+  /** Moves the watchers of `broadcast` to another broadcast that is not ahead of it, if there is one. */
   merge(broadcast: Broadcast): void {
     for (const other of this.broadcasts) {
       if (other === broadcast || !other.established || other.nextRevision > broadcast.nextRevision) continue;
       for (const listener of broadcast.listeners) other.listeners.add(listener);
-      // Responses that have arrived already come here all the same. The other broadcast has their events too.
+      // Buffered responses are still delivered to this broadcast. Nobody needs them, because the other one
+      // has the same events.
       broadcast.listeners.clear();
       return this.end(broadcast);
     }
@@ -89,7 +94,7 @@ export class Topic {
 class Broadcast {
   readonly listeners: Set<Listener>;
   readonly watcher: Watcher;
-  /** First revision that has not been delivered. */
+  /** The first revision that has not been delivered. */
   nextRevision: number;
   /** True once the cluster has created the watch, so that its position is known to be available. */
   established = false;
@@ -131,7 +136,7 @@ class Broadcast {
     const compacted =
       error instanceof WatchCanceledError && error.row === ErrCompacted ? error.compactRevision : 0;
     for (const listener of listeners) {
-      // Only watchers that want compacted events have lost something.
+      // Only the watchers that still need compacted events have failed. The others can rejoin.
       if (compacted > 0 && listener.nextRevision >= compacted) listener.join();
       else listener.onFailed(error);
     }

@@ -1,4 +1,5 @@
-// Calls that the proxy passes on as they are, and the way back of their failures.
+// Forwards calls from the gRPC proxy to the cluster unchanged, and passes their responses and error statuses
+// back to the caller.
 
 import type { DescService } from "@bufbuild/protobuf";
 import { type Client, EtcdError, pathOf } from "#client";
@@ -9,9 +10,9 @@ import { answer, decode, forwarded, StreamAnswer } from "../call.js";
 const MEMBER_LIST = pathOf(rpcpb.Cluster.method.memberList);
 
 /**
- * Registers the methods of a service whose requests go to the cluster unchanged, as do the answers back.
- * @param others methods that have a handler of their own
- * @param waitsForOthers as for `RpcServer.register`
+ * Registers a service's methods so that requests and responses are forwarded unchanged.
+ * @param others the methods to skip, because they have their own handlers
+ * @param waitsForOthers see `RpcServer.register`
  */
 export function forwardService(
   server: RpcServer,
@@ -25,7 +26,7 @@ export function forwardService(
     if (others.includes(name)) continue;
     const forward: Handler = (call, message) => {
       const request = Buffer.from(message);
-      // A member without a leader lists the members too, if the list need not be the latest.
+      // A member without a leader can still list the members, unless the request is linearizable.
       const isLocal = path === MEMBER_LIST && !decode(rpcpb.MemberListRequestSchema, request).linearizable;
       reply(call, (signal) => {
         const terms = {
@@ -41,7 +42,7 @@ export function forwardService(
   }
 }
 
-/** A caller that does not read makes the cluster wait. */
+/** Forwards a server-streaming call. A caller that does not read exerts backpressure on the cluster. */
 function forwardStream(server: RpcServer, client: Client, service: string, name: string): void {
   const path = `/${service}/${name}`;
   server.register(service, name, "serverStream", (call, message) => {
@@ -56,12 +57,12 @@ function forwardStream(server: RpcServer, client: Client, service: string, name:
   });
 }
 
-/** Answers a unary call with the result of `work`, or with the status that the cluster gave. */
+/** Responds to a unary call with the result of `work`, or with the error status that the cluster returned. */
 export function reply(call: ServerCall, work: (signal: AbortSignal) => Promise<Uint8Array>): void {
   answer(call, work, failAlike);
 }
 
-/** Ends a call with the status that the call to the cluster ended with. */
+/** Fails a call with the same status as the upstream call. */
 export function failAlike(call: Pick<ServerCall, "fail">, error: unknown): void {
   if (!(error instanceof EtcdError)) return call.fail(StatusCode.Internal, String(error));
   const [, name, detail] = /^rpc error: code = (\w+) desc = (.*)$/s.exec(error.status) ?? [];

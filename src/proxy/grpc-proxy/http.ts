@@ -1,4 +1,5 @@
-// The HTTP endpoints of the proxy: health and metrics, its own and those of the cluster.
+// The HTTP endpoints of the gRPC proxy: health checks, the proxy's own metrics, and the metrics of a cluster
+// member.
 
 import { createServer, type Server, type ServerResponse } from "node:http";
 import { errorText } from "#base";
@@ -28,7 +29,7 @@ export function createHttpServer(client: Client, tls: TlsOptions | undefined, wa
   });
 }
 
-/** Healthy means that the cluster answers a read. */
+/** Reports healthy if the cluster responds to a read, even with "permission denied". */
 async function health(client: Client, response: ServerResponse): Promise<void> {
   let reason = "";
   try {
@@ -42,7 +43,7 @@ async function health(client: Client, response: ServerResponse): Promise<void> {
   response.writeHead(reason === "" ? 200 : 503).end(body);
 }
 
-/** The metrics of one member; the next one is asked if it does not answer. */
+/** Serves the metrics of a random member, trying the next one if it does not respond. */
 async function clusterMetrics(client: Client, tls: TlsOptions | undefined, response: ServerResponse) {
   for (const endpoint of client.endpoints.sort(() => Math.random() - 0.5)) {
     const page = await fetchPage(endpoint, "/metrics", tls, METRICS_TIMEOUT_MS).catch(() => undefined);

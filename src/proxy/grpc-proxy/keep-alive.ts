@@ -1,4 +1,5 @@
-// Renewals of leases. The requests of one stream of a caller are separate calls at the cluster, and answered as each is known.
+// Proxies a LeaseKeepAlive stream. Each request on the caller's stream becomes a separate call to the
+// cluster, and each response is sent back as soon as it arrives.
 
 import type { Client } from "#client";
 import { rpcpb } from "#proto";

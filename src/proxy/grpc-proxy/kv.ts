@@ -1,4 +1,5 @@
-// The KV service of the proxy: calls go on to the cluster, with their keys in the proxy's namespace.
+// The KV service of the gRPC proxy. It forwards calls to the cluster, adding the namespace prefix to the keys
+// of requests and removing it from those of responses.
 
 import { type DescMessage, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { type Client, pathOf, type UnaryMethod } from "#client";
@@ -11,7 +12,9 @@ import type { Namespace } from "./namespace.js";
 const { typeName, method: METHOD } = rpcpb.KV;
 
 export function registerKv(server: RpcServer, client: Client, namespace: Namespace): void {
-  /** @param isLocal whether a member answers from what it has: one without a leader does, too */
+  /**
+   * `isLocal` returns true for a request that a member serves from its local state, even without a leader.
+   */
   const register = <I extends DescMessage, O extends DescMessage>(
     method: UnaryMethod<I, O>,
     enter: (request: MessageShape<I>) => void,

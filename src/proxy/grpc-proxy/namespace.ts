@@ -1,4 +1,6 @@
-// A namespace: callers see only the keys that start with a prefix, without it. Keys of requests get the prefix, keys of responses lose it.
+// Implements the gRPC proxy's --namespace: callers see only the keys that start with a prefix, and see them
+// without it. The `enter` methods add the prefix to a request's keys, and the `leave` methods remove it from
+// a response's.
 
 import { prefixEnd } from "#client";
 import type { mvccpb, rpcpb } from "#proto";
@@ -19,12 +21,12 @@ export class Namespace {
     return this.prefix.length === 0;
   }
 
-  /** The key in the cluster. An empty key stays empty, so that the cluster refuses it. */
+  /** Adds the prefix to a key. An empty key stays empty, so that the cluster rejects it. */
   key(key: Uint8Array): Uint8Array {
     return key.length === 0 ? key : Buffer.concat([this.prefix, key]);
   }
 
-  /** The end of a range: "all keys from here on" ends with the namespace. */
+  /** Adds the prefix to a range end. An open-ended range is limited to the end of the namespace. */
   end(rangeEnd: Uint8Array): Uint8Array {
     if (rangeEnd.length === 0) return rangeEnd;
     const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
@@ -58,7 +60,7 @@ export class Namespace {
     }
   }
 
-  /** The keys of a lease that are inside the namespace. */
+  /** Returns those of a lease's keys that are inside the namespace, without the prefix. */
   leaveLeaseKeys(keys: readonly Uint8Array[]): Uint8Array[] {
     const { prefix } = this;
     const isInside = (key: Uint8Array): boolean =>

@@ -1,5 +1,6 @@
-// Proxies of one cluster find each other through keys below a common prefix, in the format of etcd's own resolvers. Each proxy
-// keeps its key there; callers that ask any of them for the members get the addresses of all.
+// Service discovery among the gRPC proxies of one cluster. Each proxy registers a leased key under a common
+// prefix, in the format of etcd's own resolvers, and watches that prefix. A caller that asks any proxy for
+// the member list then gets the addresses of all proxies.
 
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,7 +12,7 @@ export interface RegisteredProxy {
   readonly address: string;
 }
 
-/** Pause between two attempts after a refusal: an outage ends none. */
+/** The delay before retrying a rejected request. During an outage the request waits instead of failing. */
 const RETRY_MS = 1000;
 
 const CODEC = json((value): RegisteredProxy => {
@@ -24,7 +25,7 @@ export class Registry {
   private readonly controller = new AbortController();
   private proxies: View<RegisteredProxy> | undefined;
 
-  /** @param prefix of the keys in the cluster, the namespace included */
+  /** @param prefix the key prefix in the cluster, including the namespace */
   constructor(
     private readonly client: Client,
     prefix: string,
@@ -37,7 +38,7 @@ export class Registry {
     return [...(this.proxies?.values() ?? [])];
   }
 
-  /** Registers `address` and follows the other proxies until `close`. */
+  /** Registers `address`, and tracks the other proxies until `close` is called. */
   start(address: string, ttl: number): void {
     const { signal } = this.controller;
     void this.repeat("failed to create a session", () => this.register(address, ttl));
@@ -50,7 +51,7 @@ export class Registry {
     this.controller.abort();
   }
 
-  /** Until `work` succeeds. */
+  /** Retries `work` until it succeeds or the registry is closed. */
   private async repeat(failure: string, work: () => Promise<void>): Promise<void> {
     const { signal } = this.controller;
     while (!signal.aborted) {

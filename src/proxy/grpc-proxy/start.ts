@@ -1,5 +1,5 @@
-// `etcd grpc-proxy`: one server for many clients in front of a cluster. It shares their watches, and can show the cluster through a
-// namespace. All other calls are passed on unchanged, with the caller's token.
+// `etcd grpc-proxy`: a server in front of a cluster that many clients can share. It coalesces their watches,
+// and can confine them to a key namespace. All other calls are forwarded unchanged, with the caller's token.
 
 import { hostname } from "node:os";
 
@@ -19,39 +19,45 @@ import { Registry } from "./registry.js";
 import { WatchProxy } from "./watch.js";
 
 export interface GrpcProxyOptions {
-  /** How to reach the cluster. */
+  /** The configuration of the client with which the proxy connects to the cluster. */
   client: ClientConfig;
-  /** `host:port`; port 0 chooses a free one. Default 127.0.0.1:23790. */
+  /** The `host:port` to listen on. Port 0 picks a free port. Default 127.0.0.1:23790. */
   listenAddress?: string | undefined;
-  /** Serves callers over TLS. */
+  /** If set, the proxy serves its callers over TLS. */
   tls?: ServerTls | undefined;
-  /** A second address for the HTTP endpoints alone. One that begins with `http://` has no TLS. */
+  /**
+   * An additional address that serves only the HTTP endpoints. If it starts with `http://`, it does not use
+   * TLS.
+   */
   metricsAddress?: string | undefined;
-  /** Address in the answer to callers that ask for the members. Default: the listen address. Empty: they get the members of the cluster. */
+  /**
+   * The address that MemberList returns to callers. It defaults to the listen address. If it is empty,
+   * callers get the cluster's real members.
+   */
   advertiseClientUrl?: string | undefined;
-  /** Prefix of the keys through which the proxies of a cluster find each other; needs `resolverTtl`. */
+  /** The key prefix under which the proxies of a cluster register. It requires `resolverTtl`. */
   resolverPrefix?: string | undefined;
-  /** Seconds until a proxy that has gone is forgotten. */
+  /** The TTL in seconds of the registration, after which a failed proxy is no longer listed. */
   resolverTtl?: number | undefined;
-  /** Callers see only the keys with this prefix, and without it. */
+  /** Callers see only the keys with this prefix, and see them without it. */
   namespace?: string | undefined;
-  /** Limits and keepalive of the connections of callers. */
+  /** The limits and keepalive settings for callers' connections. */
   server?: Partial<RpcServerOptions> | undefined;
   logger?: Logger | undefined;
 }
 
 export interface GrpcProxy {
   readonly port: number;
-  /** Serves later connections with renewed certificates. */
+  /** Uses new certificates for all later connections. */
   setTls(rules: ServerTls): void;
   close(): Promise<void>;
 }
 
-/** Time for the calls of callers to end when the proxy is closed. */
+/** How long calls in flight get to finish when the proxy is closed. */
 const DRAIN_MS = 1000;
 const LEASE = rpcpb.Lease.typeName;
 
-/** @throws Error when options contradict each other or the address cannot be listened on */
+/** Starts the proxy. Throws if the options contradict each other, or if it cannot listen on an address. */
 export async function startGrpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
   const {
     listenAddress = "127.0.0.1:23790",
@@ -103,7 +109,10 @@ export async function startGrpcProxy(options: GrpcProxyOptions): Promise<GrpcPro
   };
 }
 
-/** Tells which members the proxy can reach, also those that were added later. Ends when the client is closed. */
+/**
+ * Logs connections to and disconnections from members, including those that are added later, until the client
+ * is closed.
+ */
 async function logEndpoints(client: Client, logger: Logger): Promise<void> {
   for await (const { type, endpoint, cause } of client.status()) {
     if (type === "connected") logger.info("connected to endpoint", { endpoint });
@@ -111,7 +120,10 @@ async function logEndpoints(client: Client, logger: Logger): Promise<void> {
   }
 }
 
-/** A server that listens on nothing and passes every call on to a cluster, with the caller's token. `client` stays the caller's. */
+/**
+ * Creates a server, without a listener, that forwards every call to a cluster with the caller's token. It
+ * does not take ownership of `client`.
+ */
 export function createProxyServer(client: Client, logger: Logger): RpcServer {
   const server = new RpcServer({ logger });
   registerServices(server, client, new Namespace(""));
@@ -135,7 +147,7 @@ function registerLease(server: RpcServer, client: Client, namespace: Namespace):
   });
 }
 
-/** Callers that ask for the members get the proxies, so that they do not go around them. */
+/** MemberList returns the proxies instead of the members, so that clients do not bypass them. */
 function registerCluster(server: RpcServer, client: Client, advertised: string, registry: Registry): void {
   forwardService(server, client, rpcpb.Cluster, advertised === "" ? [] : ["MemberList"]);
   if (advertised === "") return;
@@ -147,7 +159,7 @@ function registerCluster(server: RpcServer, client: Client, advertised: string, 
   });
 }
 
-/** Offers all services but that of the members. */
+/** Registers all services except Cluster. */
 function registerServices(server: RpcServer, client: Client, namespace: Namespace): WatchProxy {
   const watch = new WatchProxy(client, namespace);
   watch.registerOn(server);

@@ -1,11 +1,12 @@
-// The Watch service of the proxy: many watchers of many callers over few watches at the cluster (broadcast.ts).
+// The Watch service of the gRPC proxy, which multiplexes the watchers of many callers onto a few upstream
+// watches (broadcast.ts).
 //
-// Each creation first counts the keys of its range at the cluster. That checks the caller's permission, which a shared watch
-// would not, and gives the revision that the watch starts after. Answers to creations leave in the order of the requests,
-// because clients match them in this order.
+// Each create request first does a count-only read of its range. That checks the caller's permission, which
+// joining a shared watch would not, and gives the revision after which the watch starts. Responses to create
+// requests are sent in request order, because that is how clients match them.
 //
-// A caller that does not read leaves its broadcasts and joins again, from its own position, when it has read everything. It
-// neither holds up others nor fills the proxy's memory.
+// When a caller stops reading, its watchers leave their broadcasts. They rejoin from their own positions once
+// it has caught up. A slow caller therefore neither blocks others nor fills the proxy's memory.
 
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { compareBytes } from "#base";
@@ -33,9 +34,9 @@ const FIRST_KEY = Uint8Array.of(0);
 const NO_BODY = new Uint8Array(0);
 
 export class WatchProxy {
-  /** Watchers of all callers. */
+  /** The number of watchers across all callers. */
   watchers = 0;
-  /** Events that were delivered to more watchers than the one that the cluster sent them to. */
+  /** The number of events delivered to watchers through shared upstream watches. */
   coalescedEvents = 0;
   private readonly topics = new Map<string, Topic>();
 
@@ -44,7 +45,7 @@ export class WatchProxy {
     readonly namespace: Namespace,
   ) {}
 
-  /** Watches at the cluster. */
+  /** The number of upstream watches. */
   get broadcasts(): number {
     let sum = 0;
     for (const topic of this.topics.values()) sum += topic.size;
@@ -71,10 +72,10 @@ class ProxyStream implements CallObserver {
   private readonly metadata: Record<string, string>;
   private readonly controller = new AbortController();
   private readonly watchers = new Map<bigint, ProxyWatcher>();
-  /** Watchers that have left their broadcasts until the caller reads. */
+  /** The watchers that have left their broadcasts until the caller reads again. */
   private readonly waiting = new Set<ProxyWatcher>();
   private nextId = 0n;
-  /** Ends when all earlier requests of the stream have been answered. */
+  /** Resolves when all earlier requests on this stream have been answered. */
   private answered: Promise<void> = Promise.resolve();
   private progressWanted = false;
   private congested = false;
@@ -91,7 +92,7 @@ class ProxyStream implements CallObserver {
     if (requestUnion.case === "createRequest") {
       const request = requestUnion.value;
       const start = this.startOf(request);
-      // A failure is for this request's turn, which may come later.
+      // Avoid an unhandled rejection. The failure is handled when it is this request's turn.
       start.catch(() => {});
       this.inOrder(async () => this.create(request, await start));
     } else if (requestUnion.case === "cancelRequest") {
@@ -118,7 +119,7 @@ class ProxyStream implements CallObserver {
     for (const watcher of waiting) watcher.join();
   }
 
-  /** Sends a response. Returns false when the watcher should wait for the caller to read. */
+  /** Sends a response. Returns false if the watcher should wait for the caller to read. */
   send(head: rpcpb.WatchResponse, body: Uint8Array = NO_BODY): boolean {
     const bytes = toBinary(rpcpb.WatchResponseSchema, head);
     if (!this.call.sendWithBody(bytes, 0, bytes.length, body)) this.congested = true;
@@ -129,7 +130,10 @@ class ProxyStream implements CallObserver {
     this.waiting.add(watcher);
   }
 
-  /** The cluster has ended a watch. Without a leader the whole stream ends, as at a member. */
+  /**
+   * Handles the failure of an upstream watch. If there is no leader, the whole stream fails, as it would on a
+   * member.
+   */
   onFailed(watcher: ProxyWatcher, error: EtcdError): void {
     if (error.row === ErrNoLeader) {
       this.onCancel();
@@ -138,12 +142,16 @@ class ProxyStream implements CallObserver {
     this.forget(watcher.id);
     const isCompacted = error.row === ErrCompacted && error instanceof WatchCanceledError;
     const compactRevision = isCompacted ? BigInt(error.compactRevision) : 0n;
-    // As a member says it: clients take a cancellation without both for a revision that is in the future.
+    // Mimic a member: clients interpret a cancellation with neither a compact revision nor a reason as a
+    // future revision.
     const cancelReason = isCompacted || error.row === ErrFutureRev ? "" : error.text;
     this.send(response({ watchId: watcher.id, canceled: true, compactRevision, cancelReason }));
   }
 
-  /** Answers a progress request once every watch of the stream has delivered everything up to the revision. */
+  /**
+   * Responds to a pending progress request once every watcher on the stream has delivered all events up to
+   * the revision.
+   */
   onProgress(header: ResponseHeader): void {
     if (!this.progressWanted) return;
     for (const watcher of this.watchers.values()) if (watcher.deliveredRevision < header.revision) return;
@@ -158,7 +166,7 @@ class ProxyStream implements CallObserver {
     });
   }
 
-  /** The header of the revision that the watch is created at, or why it is refused. */
+  /** Returns the header with the revision at which the watch is created, or the reason for rejecting it. */
   private async startOf(request: rpcpb.WatchCreateRequest): Promise<ResponseHeader | string> {
     if (request.startRevision < 0n) return ErrCompacted.message;
     if (request.key.length === 0) request.key = FIRST_KEY;
@@ -217,13 +225,13 @@ class ProxyStream implements CallObserver {
   }
 }
 
-/** A watcher, which shares a watch at the cluster with others. */
+/** One caller's watcher, which receives its events from a shared upstream watch. */
 export class ProxyWatcher implements Listener {
-  /** First revision that the watcher wants. */
+  /** The first revision that this watcher still needs. */
   nextRevision: number;
   /** All events up to this revision have been sent. */
   deliveredRevision: number;
-  /** Of the last response. */
+  /** The header of the last response. */
   header: ResponseHeader;
   private readonly subject: Subject;
   private topic: Topic | undefined;
@@ -246,7 +254,7 @@ export class ProxyWatcher implements Listener {
   }
 
   join(): void {
-    // A topic ends with its last watcher, so it may be another one than before.
+    // A topic is removed with its last watcher, so look it up again.
     this.topic = this.stream.proxy.topic(this.subject);
     this.topic.join(this);
   }
@@ -255,7 +263,7 @@ export class ProxyWatcher implements Listener {
     this.topic?.leave(this);
   }
 
-  /** Events of the broadcast; some may be older than `nextRevision`. */
+  /** Handles events from the broadcast. Some of them may be older than `nextRevision`. */
   onEvents(update: Update): void {
     const { events, header } = update;
     const wanted = events.filter(
@@ -269,7 +277,7 @@ export class ProxyWatcher implements Listener {
     const { proxy } = this.stream;
     proxy.coalescedEvents += wanted.length;
     const { prevKv } = this.request;
-    // Watchers that want all events of a response share its encoding; only the id is their own.
+    // Watchers that need all events of a response share its encoding. Only the watch ID differs.
     let body = wanted.length === events.length ? update.encoded.get(prevKv) : undefined;
     body ??= encodeEvents(header, wanted, prevKv, proxy.namespace);
     if (wanted.length === events.length) update.encoded.set(prevKv, body);
@@ -278,7 +286,7 @@ export class ProxyWatcher implements Listener {
     this.stream.wait(this);
   }
 
-  /** All events up to `header.revision` have been delivered. */
+  /** Records that all events up to `header.revision` have been delivered. */
   onProgress(header: ResponseHeader): void {
     this.deliveredRevision = Math.max(this.deliveredRevision, header.revision);
     this.nextRevision = Math.max(this.nextRevision, header.revision + 1);

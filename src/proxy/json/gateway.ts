@@ -1,7 +1,8 @@
-// The JSON form of the API: POST requests below /v3/, each the call of a gRPC method with its messages as JSON. The gateway is a
-// client of the server beside it: every HTTP connection has a connection of its own to the RPC server, in memory. Authentication, limits,
-// fairness between clients and the counting of calls are therefore those of gRPC, and the end of a client's connection cancels its
-// calls. The only identity that is passed on is the token in the request's headers.
+// The JSON gateway, which serves the gRPC API as POST requests under /v3/ with JSON messages. It is a client
+// of the local RPC server, and each HTTP connection gets its own in-process connection to that server.
+// Authentication, limits, fairness between clients and call metrics therefore work as they do for gRPC, and
+// closing an HTTP connection cancels its calls. The only identity that is forwarded is the token in the
+// request's headers.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -26,32 +27,44 @@ import { JsonPrinter } from "./json-writer.js";
 import { GATEWAY_ROUTES } from "./routes.js";
 import { GatewayStream } from "./stream.js";
 
-/** Clients get responses of any size, as over gRPC. */
+/** Responses may have any size, as they may over gRPC. */
 const RESPONSE_BYTES_MAX = 0x7fffffff;
-/** Bytes of JSON for one of a message: four for three in base64, and room for escapes and spaces. */
+/**
+ * The JSON bytes allowed per byte of a protobuf message. Base64 needs 4/3, and the rest is for escapes and
+ * whitespace.
+ */
 const JSON_BYTES_PER_BYTE = 4;
 
-/** Long responses are printed in pieces of so many characters, some milliseconds of work, and one piece in a turn of the event loop. */
+/**
+ * Large responses are encoded in chunks of this many characters, which take a few milliseconds. One chunk is
+ * encoded per event-loop iteration.
+ */
 const PIECE_CHARS = 256 * 1024;
 const printing = new Lane(NODE_CLOCK, { tasks: Number.POSITIVE_INFINITY, budget: PIECE_CHARS });
-/** Bytes of a body that are read for the sake of the connection alone. Who sends more is cut. */
+/**
+ * The maximum unread request body that is drained to keep the connection usable. A client that sends more is
+ * disconnected.
+ */
 const DROPPED_BYTES_MAX = 64 * 1024 * 1024;
 const IGNORED_NAME =
   "CommonName of client sending a request against gateway will be ignored and not used as expected";
 
-/** A browser does not interpret it. */
+/** These headers stop a browser from interpreting the response. */
 const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 
 export class JsonGateway {
   private readonly connections = new WeakMap<Socket, ClientConnection>();
 
-  /** @param certificatesNameUsers whether a client certificate says who the user is now: the gateway does not pass that name on */
+  /**
+   * @param certificatesNameUsers returns true if client certificates currently identify users. The gateway
+   * cannot forward that identity, so it rejects such requests.
+   */
   constructor(
     private readonly rpc: RpcServer,
     private readonly certificatesNameUsers: () => boolean,
   ) {}
 
-  /** @param path what follows /v3/ */
+  /** Serves one request. `path` is the part after /v3/. */
   async serve(request: IncomingMessage, response: ServerResponse, path: string): Promise<void> {
     try {
       if (this.certificatesNameUsers() && commonNameOf(request.socket) !== "")
@@ -93,13 +106,13 @@ export class JsonGateway {
     await stream.run(call, messages);
   }
 
-  /** The first message of a body; what follows is not looked at. An empty body is the empty message. */
+  /** Reads the first message of a body and ignores the rest. An empty body is an empty message. */
   private async oneMessage(input: DescMessage, body: IncomingMessage): Promise<Uint8Array> {
     for await (const json of jsonObjects(body, this.jsonBytesMax)) return readJsonMessage(input, json);
     return EMPTY_BYTES;
   }
 
-  /** The messages of a body, up to its end or to what is no message. */
+  /** Reads the messages of a body until it ends or contains something invalid. */
   private async *allMessages(input: DescMessage, body: IncomingMessage): AsyncGenerator<Uint8Array> {
     try {
       for await (const json of jsonObjects(body, this.jsonBytesMax)) yield readJsonMessage(input, json);
@@ -112,7 +125,7 @@ export class JsonGateway {
     return this.rpc.options.maxReceiveBytes * JSON_BYTES_PER_BYTE;
   }
 
-  /** The connection to the RPC server that belongs to an HTTP connection. */
+  /** Returns the in-process RPC connection for an HTTP connection, creating it if necessary. */
   private async connectionOf(socket: Socket): Promise<ClientConnection> {
     const known = this.connections.get(socket);
     if (known?.usable === true) return known;
@@ -129,12 +142,12 @@ export class JsonGateway {
   }
 }
 
-/** Sends a response of any length without holding up other requests. */
+/** Sends a response of any length without blocking other requests. */
 async function send(response: ServerResponse, printer: JsonPrinter): Promise<void> {
   for (;;) {
     const piece = printer.print(PIECE_CHARS);
     if (printer.isDone) {
-      // Without it a client of HTTP/1.0 cannot keep its connection.
+      // Without a Content-Length, an HTTP/1.0 client cannot keep its connection alive.
       if (!response.headersSent) response.setHeader("Content-Length", Buffer.byteLength(piece));
       response.end(piece);
       return;
@@ -155,7 +168,7 @@ function nextTurn(): Promise<void> {
   });
 }
 
-/** Resolves when there is room for more, or when the client has gone. */
+/** Resolves when the response can accept more data, or when the client has disconnected. */
 function drained(response: ServerResponse): Promise<void> {
   return new Promise((resolve) => {
     const settle = (): void => {
@@ -166,7 +179,10 @@ function drained(response: ServerResponse): Promise<void> {
   });
 }
 
-/** Reads what is left of a body that was answered early: the next request of the connection comes behind it. */
+/**
+ * Drains the rest of a request body after an early response, so that the next request on the connection can
+ * be read.
+ */
 function dropRest(request: IncomingMessage): void {
   if (request.complete || request.destroyed) return;
   let bytes = 0;
@@ -182,7 +198,7 @@ function commonNameOf(socket: Socket): string {
   return tls.authorized === true ? String(tls.getPeerCertificate?.().subject?.CN ?? "") : "";
 }
 
-/** Headers that become metadata under the rest of their name. */
+/** Headers with this prefix become gRPC metadata, named by the rest of the header name. */
 const METADATA_PREFIX = "grpc-metadata-";
 
 interface CallTerms {
@@ -190,7 +206,10 @@ interface CallTerms {
   readonly timeoutMs: number | undefined;
 }
 
-/** @throws RpcStatusError for a timeout or bytes that cannot be read */
+/**
+ * Extracts the metadata and timeout from the headers. Throws RpcStatusError for an invalid timeout or binary
+ * value.
+ */
 function termsOf({ headers }: IncomingMessage): CallTerms {
   const metadata: [string, string | Uint8Array][] = [];
   if (headers.authorization !== undefined) metadata.push(["authorization", headers.authorization]);
@@ -199,13 +218,13 @@ function termsOf({ headers }: IncomingMessage): CallTerms {
     const name = header.slice(METADATA_PREFIX.length);
     const text = String(value);
     if (!name.endsWith("-bin")) metadata.push([name, text]);
-    // Node joins the values of a header that was sent several times.
+    // Node joins the values of a repeated header with commas.
     else for (const one of text.split(", ")) metadata.push([name, bytesIn(header, one)]);
   }
   return { metadata, timeoutMs: timeoutOf(headers["grpc-timeout"]) };
 }
 
-/** Base64 may leave out its padding. */
+/** Decodes a base64 header value, whose padding is optional. */
 function bytesIn(header: string, text: string): Buffer {
   const end = text.length % 4 === 0 ? text.replace(/==?$/, "").length : text.length;
   const wrong = text.slice(0, end).search(/[^A-Za-z0-9+/]/);

@@ -1,13 +1,16 @@
-// The body of a request as a sequence of JSON objects. Reading stops while the consumer is busy, so a body of any length takes no
-// more memory than one object, and all bodies together have a budget.
+// Splits a request body into a sequence of JSON objects. Reading pauses while the consumer is busy, so a body
+// of any length needs only the memory for one object. All bodies together also have a memory limit.
 
 import type { IncomingMessage } from "node:http";
 import { StatusCode } from "#proto";
 import { failure } from "./errors.js";
 
-/** Bytes of JSON that all clients together may have sent of messages that are not complete. */
+/** The maximum bytes of incomplete messages that are buffered across all clients. */
 const JSON_BYTES_TOTAL = 256 * 1024 * 1024;
-/** Braces, commas and strings of an object. A member does nothing else while it reads them, which takes a quarter of a second. */
+/**
+ * The maximum number of braces, brackets, commas and strings in one object. Parsing this many blocks the
+ * event loop for a quarter of a second.
+ */
 const PARTS_MAX = 500_000;
 
 const [QUOTE, BACKSLASH, COMMA] = Buffer.from('"\\,');
@@ -15,13 +18,13 @@ const OPENING: ReadonlySet<number> = new Set(Buffer.from("{["));
 const CLOSING: ReadonlySet<number> = new Set(Buffer.from("}]"));
 const SPACE: ReadonlySet<number> = new Set(Buffer.from(" \t\r\n"));
 
-/** Bytes of incomplete objects, over all bodies. */
+/** The bytes of incomplete objects that are currently buffered across all bodies. */
 let bytesHeld = 0;
 
 /**
- * The objects of a body, in order.
- * @param bytesMax of one object
- * @throws RpcStatusError for an object that is too long, and for what is none
+ * Yields the JSON objects in a body, in order.
+ * @param bytesMax the maximum size of one object
+ * @throws RpcStatusError if an object is too large, or if the body contains anything else
  */
 export async function* jsonObjects(body: IncomingMessage, bytesMax: number): AsyncGenerator<Uint8Array> {
   let held: Buffer[] = [];
@@ -50,7 +53,7 @@ export async function* jsonObjects(body: IncomingMessage, bytesMax: number): Asy
   }
 }
 
-/** Looks for the end of an object that comes in pieces. */
+/** Finds the end of a JSON object that arrives in chunks. */
 class ObjectEnd {
   private depth = 0;
   private parts = 0;
@@ -61,7 +64,7 @@ class ObjectEnd {
     return this.depth > 0;
   }
 
-  /** @returns the place behind the last brace, if it is there */
+  /** Returns the offset after the object's closing brace, or undefined if it is not in these bytes. */
   find(bytes: Uint8Array): number | undefined {
     for (let i = 0; i < bytes.length; i++) {
       const byte = bytes[i];
@@ -74,7 +77,7 @@ class ObjectEnd {
     return undefined;
   }
 
-  /** @returns whether this ends the object */
+  /** Processes a byte outside a string. Returns true if it closes the object. */
   private take(byte: number): boolean {
     if (OPENING.has(byte)) this.depth++;
     else if (this.depth === 0 && !SPACE.has(byte))

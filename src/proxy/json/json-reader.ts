@@ -1,4 +1,5 @@
-// Makes an encoded message of a JSON object (proto3 JSON): names in either spelling, 64-bit integers as text or numbers, unknown ones ignored.
+// Converts a JSON request (proto3 JSON) to an encoded protobuf message. Field names may be in camel case or
+// snake case, 64-bit integers may be strings or numbers, and unknown fields are ignored.
 
 import { type DescMessage, fromJson, toBinary } from "@bufbuild/protobuf";
 import { errorText } from "#base";
@@ -7,16 +8,19 @@ import { failure } from "./errors.js";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
-/** A string, or a number that JavaScript may round, such as the id of a lease. */
+/**
+ * Matches a string, which is skipped, or an integer that JSON.parse might round, such as a lease ID, which is
+ * then quoted.
+ */
 const STRING_OR_LONG = /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.])-?\d{16,}(?![\d.eE])/g;
 
-/** @throws RpcStatusError for what is no such message */
+/** Throws RpcStatusError if the JSON is not a valid message of this type. */
 export function readJsonMessage(schema: DescMessage, json: Uint8Array): Uint8Array {
   try {
     const text = UTF8.decode(json).replace(STRING_OR_LONG, (found) =>
       found.startsWith('"') ? found : `"${found}"`,
     );
-    // Some clients send null for each field that they do not set, also where only one of several may be set.
+    // Some clients send null for every unset field, even for the members of a oneof, so drop nulls.
     const fields = JSON.parse(text, (_name, value) => value ?? undefined);
     return toBinary(schema, fromJson(schema, fields, { ignoreUnknownFields: true }));
   } catch (error) {

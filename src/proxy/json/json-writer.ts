@@ -1,16 +1,17 @@
-// Prints an encoded message as proto3 JSON in etcd's form: the field names of the schema, 64-bit integers as strings, bytes as
-// base64, enumerations by name, and no zero values, which the encoding leaves out already. The text is made straight from the
-// bytes: a range of thousands of keys would take several times as long through message objects.
+// Converts an encoded protobuf response to proto3 JSON in etcd's style: the schema's field names, 64-bit
+// integers as strings, bytes as base64, enums by name, and no zero values (which the encoding already omits).
+// The JSON is generated directly from the bytes, because decoding a range of thousands of keys into objects
+// first would take several times as long.
 
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { WireReader } from "#base";
 
-/** The whole text of a message of moderate size. */
+/** Converts a message of moderate size in one step. */
 export function messageToJson(schema: DescMessage, bytes: Uint8Array): string {
   return new JsonPrinter(schema, new WireReader(bytes), bytes.length).print();
 }
 
-/** What is printed before a field's value, by field number. */
+/** A field, with the quoted name that precedes its value in the JSON. */
 interface Row {
   readonly field: DescField;
   readonly name: string;
@@ -29,14 +30,14 @@ function rowsOf(schema: DescMessage): readonly (Row | undefined)[] {
   return rows;
 }
 
-/** Prints one message, in pieces if it is long. */
+/** Converts one message to JSON, in chunks if it is large. */
 export class JsonPrinter {
   private readonly rows: readonly (Row | undefined)[];
   private isBegun = false;
   private hasFields = false;
   private list: DescField | undefined;
 
-  /** @param end where the message ends that begins at the reader's position */
+  /** @param end the offset at which the message that starts at the reader's position ends */
   constructor(
     schema: DescMessage,
     private readonly reader: WireReader,
@@ -49,7 +50,7 @@ export class JsonPrinter {
     return this.isBegun && this.reader.pos >= this.end;
   }
 
-  /** The next piece; it ends with the field that makes it longer than `charsMax`. */
+  /** Returns the next chunk. It ends after the first field that takes it beyond `charsMax`. */
   print(charsMax = Number.POSITIVE_INFINITY): string {
     const { reader, end, rows } = this;
     let text = this.isBegun ? "" : "{";
@@ -64,7 +65,10 @@ export class JsonPrinter {
     return text + (this.list === undefined ? "}" : "]}");
   }
 
-  /** What stands before a value. The elements of a list stand together, as every encoder of ours writes them. */
+  /**
+   * Returns the punctuation and name that precede a value. It assumes that a repeated field's elements are
+   * adjacent, as all our encoders write them.
+   */
   private prefixOf({ field, name }: Row): string {
     const { list } = this;
     const comma = this.hasFields ? "," : "";
@@ -98,7 +102,7 @@ function writeValue(field: DescField, reader: WireReader): string {
     case ScalarType.BOOL:
       return String(reader.bool());
     default:
-      // The one other type in a response is uint32.
+      // The only other scalar type in responses is uint32.
       return String(reader.uint32());
   }
 }

@@ -1,4 +1,5 @@
-// The methods of the JSON gateway by their paths below /v3/. All are POST requests with the whole request message as their body.
+// The JSON gateway's routing table, from paths under /v3/ to gRPC methods. Every route is a POST whose body
+// is the whole request message.
 
 import type { DescMethod } from "@bufbuild/protobuf";
 import { electionpb, lockpb, rpcpb } from "#proto";

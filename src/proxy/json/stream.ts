@@ -1,6 +1,7 @@
-// A streaming call of the JSON gateway: the body's messages go to the method as they come, its responses come back as lines of
-// {"result": ...}. Both directions wait for the slower side. What is no message ends the client's half, as the end of the body
-// does; a watch then goes on, and its client learns nothing of it, which is how etcd has it.
+// A streaming call through the JSON gateway. The messages in the request body are passed to the method as
+// they arrive, and each response is written as a line of the form {"result": ...}. Both directions have
+// backpressure. Invalid input half-closes the call, just as the end of the body does. As in etcd, a watch
+// then continues, and its client gets no error.
 
 import type { ServerResponse } from "node:http";
 import type { DescMethod } from "@bufbuild/protobuf";
@@ -11,7 +12,7 @@ import { messageToJson } from "./json-writer.js";
 export class GatewayStream implements ClientObserver {
   private call: ClientCall | undefined;
   private isOver = false;
-  /** Continues a sender that waits for room. */
+  /** Resumes the sender that is waiting for the call to drain. */
   private resume: (() => void) | undefined;
 
   constructor(
@@ -19,7 +20,7 @@ export class GatewayStream implements ClientObserver {
     private readonly response: ServerResponse,
   ) {}
 
-  /** Sends the client's messages. @param messages ends with the body, or with a text that is no message */
+  /** Sends the client's messages. `messages` ends at the end of the body, or at the first invalid input. */
   async run(call: ClientCall, messages: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
     this.call = call;
     this.response.on("drain", () => call.release());
