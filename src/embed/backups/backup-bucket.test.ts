@@ -18,6 +18,9 @@ class PlayedBucket {
   config: object = {};
   /** Answers nothing any more. */
   isSilent = false;
+  /** Replaces fields of the last page of a listing. */
+  lastPage: Input = {};
+  pagesListed = 0;
 
   get library(): S3Library {
     const { objects, uploads } = this;
@@ -77,7 +80,9 @@ class PlayedBucket {
         const keys = [...objects.keys()].filter((key) => key.startsWith(String(Prefix)));
         const end = Number(ContinuationToken) + 2;
         const Contents = keys.slice(end - 2, end).map((Key) => ({ Key, Size: objects.get(Key)!.length }));
-        return { Contents, NextContinuationToken: end < keys.length ? String(end) : undefined };
+        if (++this.pagesListed > 100) throw new Error("the listing is endless");
+        if (end >= keys.length) return { Contents, ...this.lastPage };
+        return { Contents, IsTruncated: true, NextContinuationToken: String(end) };
       }),
     };
   }
@@ -144,6 +149,31 @@ test("a server that does not answer any more holds up no end", async () => {
   const written = bucket.write({ size: BYTES.length, chunks: chunks() }, 0, isStopped);
   await expect(written).rejects.toThrow("This operation was aborted");
 });
+
+function bucketOfTwoPages(lastPage: Input): { played: PlayedBucket; bucket: BackupBucket } {
+  const played = new PlayedBucket();
+  played.lastPage = lastPage;
+  for (const second of [1, 2, 3]) played.objects.set(`etcd-c-20010909T01464${second}Z.db`, Buffer.alloc(1));
+  return { played, bucket: new BackupBucket("s3://store", "c", played.library) };
+}
+
+test.each([
+  { IsTruncated: false, NextContinuationToken: "" },
+  { IsTruncated: false, NextContinuationToken: "2" },
+  { NextContinuationToken: "" },
+])("a listing ends with a page that says %o", async (lastPage) => {
+  const { played, bucket } = bucketOfTwoPages(lastPage);
+  expect([(await bucket.list()).length, played.pagesListed]).toEqual([3, 2]);
+});
+
+test.each([{ IsTruncated: true }, { IsTruncated: true, NextContinuationToken: "2" }])(
+  "a listing that cannot continue after %o fails",
+  async (lastPage) => {
+    await expect(bucketOfTwoPages(lastPage).bucket.list()).rejects.toThrow(
+      "without a new continuation token",
+    );
+  },
+);
 
 test("a server is trusted by the system's authorities", () => {
   const played = new PlayedBucket();

@@ -90,7 +90,8 @@ export class BackupBucket {
   async list(): Promise<Backup[]> {
     const { Bucket, prefix } = this;
     const backups: Backup[] = [];
-    let ContinuationToken: unknown;
+    const tokens = new Set<string>();
+    let ContinuationToken: string | undefined;
     do {
       const input = { Bucket, Prefix: `${prefix}etcd-`, ContinuationToken };
       const page = await this.send(new this.library.ListObjectsV2Command(input));
@@ -99,7 +100,7 @@ export class BackupBucket {
         if (backup !== undefined && (this.clusterId ?? backup.clusterId) === backup.clusterId)
           backups.push(backup);
       }
-      ContinuationToken = page["NextContinuationToken"];
+      ContinuationToken = nextToken(page, tokens);
     } while (ContinuationToken !== undefined);
     return backups.sort((a, b) => b.madeAt - a.madeAt);
   }
@@ -174,6 +175,25 @@ export async function backupsIn(place: string): Promise<Backup[]> {
   } finally {
     bucket.close();
   }
+}
+
+/**
+ * Returns the token of the page after this one, or undefined after the last page. Some servers send an empty
+ * or a stale token with the last page.
+ * @param used the tokens of this listing so far; the new one is added
+ * @throws Error when the listing is incomplete and cannot continue
+ */
+function nextToken(page: Answer, used: Set<string>): string | undefined {
+  const { IsTruncated, NextContinuationToken } = page;
+  const token = typeof NextContinuationToken === "string" ? NextContinuationToken : "";
+  if (IsTruncated === false || (IsTruncated === undefined && token === "")) return undefined;
+  if (token === "" || used.has(token)) {
+    throw new Error(
+      "the S3 server truncated the list of backups without a new continuation token: it must support ListObjectsV2",
+    );
+  }
+  used.add(token);
+  return token;
 }
 
 /** Buckets with Object Lock demand it. Systems in FIPS mode do not have it. */
