@@ -11,6 +11,7 @@ import { type Disk, type DiskFile, type DiskLock, errorCode, type FileStat, type
 import { allocate } from "./allocate.js";
 import { lockDatabase } from "./database-lock.js";
 import { DirectFile } from "./direct-file.js";
+import { availableBytes } from "./free-space.js";
 import { diskError, NodeFile, settle } from "./node-file.js";
 import { lockPath } from "./process-lock.js";
 
@@ -60,8 +61,7 @@ export class NodeDisk implements Disk {
   }
 
   async freeBytes(path: string): Promise<number> {
-    const { bavail, bsize } = await settle("statfs", path, statfs(path));
-    return bavail * bsize;
+    return availableBytes(path, await settle("statfs", path, statfs(path)));
   }
 
   async stat(path: string): Promise<FileStat | undefined> {
