@@ -21,6 +21,7 @@ const HEAVY = [
   "test/e2e/secrets.test.ts",
   "test/interop/bbolt-engine.test.ts",
   "test/interop/certificate-path.test.ts",
+  "test/interop/v2-keys.test.ts",
   "test/package/package.test.ts",
 ];
 

@@ -143,6 +143,8 @@ const CLUSTERING = {
   "--auto-compaction-retention": ["auto-compaction-retention", "string", "0", "History that automatic compaction keeps: hours, a duration such as 5m, or revisions. 0: no compaction.", { emptyIsDefault: true }],
   "--auto-compaction-mode": ["auto-compaction-mode", "word", "periodic", "`periodic` or `revision`.", { values: ["periodic", "revision"] }],
   "--v2-deprecation": ["v2-deprecation", "string", "", "Accepted without effect."],
+  /** Run although the cluster has keys of the v2 API, which are then lost. */
+  discardV2Keys: ["discard-v2-keys", "bool", false, "Takes over from etcd 3.4 or 3.5 although the cluster has keys of the v2 API. Those keys are lost.", { isNew: true }],
   /** Learners allowed in the cluster at once. */
   maxLearners: ["max-learners", "int", 1, "Learners allowed at once."],
 } as const satisfies Rows;

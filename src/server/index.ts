@@ -24,5 +24,6 @@ export { confirmed } from "./own-requests.js";
 export type { OtherMembers, PeerLinks, Questions } from "./peers.js";
 export { openServer, type Server, type ServerEnvironment } from "./server.js";
 export { sha1 } from "./sha1.js";
+export { findV2Keys, mayServeV2, v2KeysProblem } from "./v2-keys.js";
 export { type Evidence, judge, PROOF_TIMEOUTS } from "./voting/judge.js";
 export { standingOf } from "./voting/standing.js";

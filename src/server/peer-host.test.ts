@@ -35,7 +35,13 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
   const replica = { appliedIndex: 1, node, driver: { storage } } as unknown as Replica;
   const state = { members: { member: () => undefined } } as unknown as State;
   const unused = undefined as never;
-  return createPeerHost(state, replica, unused, { cluster: unused, lease: unused }, unused);
+  return createPeerHost(
+    state,
+    replica,
+    unused,
+    { cluster: unused, lease: unused },
+    { clock: unused, failure: unused },
+  );
 }
 
 test.each([

@@ -1,7 +1,8 @@
 // This server as other members reach it: raft messages and database images go to the replica, questions to the services.
 
-import type { Failure } from "#base";
+import { panic } from "#base";
 import { memberJson } from "#cluster";
+import type { Environment } from "#config";
 import type { PeerHost } from "#peer";
 import { BUILD, ETCD_VERSION, type MemberId } from "#proto";
 import type { Replica } from "#replica";
@@ -10,6 +11,7 @@ import type { Services } from "./api/services.js";
 import type { Duties } from "./duties/create-duties.js";
 import { RemovedError } from "./duties/removal.js";
 import { confirmed } from "./own-requests.js";
+import { findV2Keys, v2KeysProblem } from "./v2-keys.js";
 import { standingOf } from "./voting/standing.js";
 
 export function createPeerHost(
@@ -17,13 +19,17 @@ export function createPeerHost(
   replica: Replica,
   duties: Pick<Duties, "hashKv" | "votingRight">,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
-  failure: Pick<Failure, "report">,
+  { clock, failure }: Pick<Environment, "clock" | "failure">,
 ): PeerHost {
   const { members } = state;
   return {
     receive: (message) => replica.driver.receive(message),
     onSender: (address) => duties.votingRight.onSender(address),
-    receiveImage: (message, chunks) => replica.receiveImage(message, chunks),
+    receiveImage: async (message, chunks) => {
+      const v2Keys = state.discardsV2Keys ? [] : findV2Keys(message.snapshot?.data, [], clock.wallTime());
+      if (v2Keys.length > 0) panic(v2KeysProblem("the leader's snapshot", v2Keys));
+      await replica.receiveImage(message, chunks);
+    },
     onGone: (id) => replica.onGone(id),
     onUnreachable: (id) => replica.onUnreachable(id),
     onImageSent: (to, delivered) => replica.onImageSent(to, delivered),

@@ -55,7 +55,7 @@ export class Server {
     this.replica = new Replica(booted.origin, this.state, others.links, remedying);
     this.duties = createDuties(booted, this.state, this.replica, others, guarded);
     this.services = new Services(this.state, this.replica, this.duties, passwords, guarded);
-    this.peerHost = createPeerHost(this.state, this.replica, this.duties, this.services, failure);
+    this.peerHost = createPeerHost(this.state, this.replica, this.duties, this.services, guarded);
     failure.listen(() => this.abandon());
   }
 

@@ -31,6 +31,8 @@ import { applyV2Request, V2_OPERATION } from "./v2-request.js";
 export interface Applied {
   readonly alarms: Alarms;
   readonly auth: Auth;
+  /** --discard-v2-keys. */
+  readonly discardsV2Keys: boolean;
   readonly leases: Lessor;
   readonly logger: Logger;
   readonly members: Membership;
@@ -66,10 +68,14 @@ const EFFECTS: ReadonlyMap<number, Effect> = new Map<number, Effect>([
   ),
   effect(Operation.DowngradeVersionTest, () => {}),
   [NO_OPERATION, () => {}],
-  [V2_REQUEST, ({ members }, { entry }) => applyV2Request(entry.data, members)],
+  [
+    V2_REQUEST,
+    ({ members, discardsV2Keys }, { entry }) => applyV2Request(entry.data, members, discardsV2Keys),
+  ],
   [
     V2_OPERATION.field,
-    ({ members }, { entry, from }) => applyV2Request(entry.data.subarray(from.start, from.end), members),
+    ({ members, discardsV2Keys }, { entry, from }) =>
+      applyV2Request(entry.data.subarray(from.start, from.end), members, discardsV2Keys),
   ],
 ]);
 

@@ -48,6 +48,7 @@ export class State {
   readonly auth: Auth;
 
   readonly logger: Logger;
+  readonly discardsV2Keys: boolean;
 
   /**
    * Loads the state from the backend.
@@ -63,6 +64,7 @@ export class State {
     const { bounds, config, logger, random } = environment;
     const { maxLearners, maxRequestBytes, watchProgressNotifyIntervalMs } = config;
     this.logger = logger;
+    this.discardsV2Keys = config.discardV2Keys === true;
     const persistsCheckpoints = featureEnabled(config, "LeaseCheckpointPersist");
     this.members = new Membership(backend, maxLearners);
     this.leases = new Lessor(backend, {

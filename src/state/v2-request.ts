@@ -22,6 +22,11 @@ import {
 /** The field of InternalRaftRequest that holds a request of etcd's second API. */
 export const V2_OPERATION = { field: 2 } as const;
 
+/** What an operator can do about keys of the v2 API. */
+export const V2_REMEDY =
+  "run the previous etcd with --enable-v2, move the keys and their clients to the v3 API, and delete the v2 keys. " +
+  "Or, to give them up, run etcd-ts with --discard-v2-keys (ETCD_DISCARD_V2_KEYS=true) until every member is replaced";
+
 const ATTRIBUTES = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/;
 
 /** The request that sets a member's name and client URLs. */
@@ -35,20 +40,20 @@ export function publishInV2(id: MemberId, name: string, clientUrls: readonly str
   return out.finish();
 }
 
-export function applyV2Request(data: Uint8Array, members: Membership): void {
+/** Reads, deletions and expiries of v2 keys have no effect. @param discardsKeys neither have writes */
+export function applyV2Request(data: Uint8Array, members: Membership, discardsKeys: boolean): void {
   const { method, path, value } = decode(data);
-  if (method === "SYNC") return;
   const id = memberIn(path);
   if (method === "PUT" && path === "/0/version") members.setVersion(value);
   else if (method === "PUT" && id !== undefined) {
     const attributes = parseMember(value);
     if (attributes === undefined) panic("log entry holds attributes of a member that are not JSON", { path });
     members.publish(id, attributes.name, attributes.clientUrls);
-  } else
-    panic("log entry holds a request of etcd's second API, which this version does not have", {
-      method,
-      path,
-    });
+  } else if ((method === "PUT" || method === "POST") && !discardsKeys)
+    panic(
+      `a client wrote a key through the v2 API of another member, and etcd-ts cannot store it. Remedy: ${V2_REMEDY}`,
+      { method, path },
+    );
 }
 
 /** The member whose name and client URLs the request sets. */

@@ -14,6 +14,7 @@ const OWN = [
     "backup-url",
     "backup-interval",
     "backup-keep",
+    "discard-v2-keys",
     "enable-console",
     "force-new-cluster-beside-others",
   ],

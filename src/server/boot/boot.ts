@@ -73,7 +73,7 @@ async function open(options: BootOptions, files: OpenFiles): Promise<Booted> {
     onFailure: (panic: Panic) => failure.report(panic),
   };
   const { ask } = options;
-  const parts = { config, disk, files, dataDir, snapshotter, backend, walOptions, logger, ask };
+  const parts = { config, clock, disk, files, dataDir, snapshotter, backend, walOptions, logger, ask };
   const found = await start(parts, options);
   const { clusterId, localId, learned } = found;
   const { memberDirectory, snapDirectory } = dataDir;

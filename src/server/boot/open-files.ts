@@ -1,6 +1,6 @@
 // The files that a server holds open. They are closed in the reverse order of their opening.
 
-import type { Disk, Logger } from "#base";
+import type { Clock, Disk, Logger } from "#base";
 import type { Member } from "#cluster";
 import type { EtcdConfig } from "#config";
 import type { Origin } from "#replica";
@@ -32,6 +32,7 @@ export type BootQuestions = Pick<Questions, "members" | "version" | "isDowngrade
 
 export interface BootParts {
   readonly config: EtcdConfig;
+  readonly clock: Clock;
   readonly disk: Disk;
   /** Closes what a start has opened, should it fail. */
   readonly files: OpenFiles;

@@ -6,6 +6,7 @@ import { completeConfState, installImage, readApplied, readConfState } from "#re
 import { validSnapshots, Wal, type WalContents, WalSnapshot } from "#storage";
 import { checkDataMatchesLog, checkRestoredLog } from "./data-matches-log.js";
 import type { BootParts, Found } from "./open-files.js";
+import { checkNoV2Keys } from "./v2-data.js";
 
 /** An open log, and whose it is. Without a snapshot it is there from its first entry. */
 export interface MemberLog extends Omit<Found, "peers" | "learned"> {
@@ -43,6 +44,7 @@ export async function restart(parts: BootParts, log: MemberLog): Promise<Found &
   const { backend, config, dataDir, logger } = parts;
   const { snapshot, contents, localId, clusterId } = log;
   await checkRestoredLog(parts, contents);
+  checkNoV2Keys(parts, log);
   if (snapshot !== undefined) await finishInstall(parts, snapshot.index);
   completeConfState(backend, snapshot?.confState ?? new ConfState(), contents.entries);
   const self = { id: localId, name: config.name, peerUrls: config.initialAdvertisePeerUrls };

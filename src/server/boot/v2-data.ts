@@ -1,0 +1,22 @@
+// Keeps a member from starting on the data of etcd 3.4 or 3.5 while that data contains keys of the v2 API.
+
+import { Membership } from "#cluster";
+import { ConfigError, dataDirOf } from "#config";
+import type { Snapshot } from "#proto";
+import type { WalContents } from "#storage";
+import { findV2Keys, mayServeV2, v2KeysProblem } from "../v2-keys.js";
+import type { BootParts } from "./open-files.js";
+
+/** @throws ConfigError unless there are no such keys, or --discard-v2-keys gives them up */
+export function checkNoV2Keys(
+  { backend, clock, config, logger }: BootParts,
+  { snapshot, contents }: { readonly snapshot: Snapshot | undefined; readonly contents: WalContents },
+): void {
+  const membership = new Membership(backend);
+  membership.restore();
+  if (!mayServeV2(membership.version)) return;
+  const keys = findV2Keys(snapshot?.data, contents.entries, clock.wallTime());
+  if (keys.length === 0) return;
+  if (config.discardV2Keys !== true) throw new ConfigError(v2KeysProblem(dataDirOf(config), keys));
+  logger.warn("discarding the keys of the v2 API", { count: keys.length });
+}
