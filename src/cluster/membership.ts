@@ -14,9 +14,12 @@ import { byId, goJson, hexId, type Member, memberJson, parseMember, parseObject 
 import {
   compareVersions,
   type Downgrade,
+  isBefore35,
+  MIN_CLUSTER_VERSION,
   minorOf,
   NO_DOWNGRADE,
   parseVersion,
+  type Version,
   versionText,
 } from "./version.js";
 
@@ -34,7 +37,6 @@ const REMOVED = utf8("removed");
 const KEY_VERSION = utf8("clusterVersion");
 const KEY_DOWNGRADE = utf8("downgrade");
 const STORAGE_VERSION = utf8("storageVersion");
-const V3_5 = { major: 3, minor: 5, patch: 0 };
 /** From this cluster version on the backend says which schema it has, and keeps the checkpoints of leases. */
 const FIRST_STORAGE_VERSION = { major: 3, minor: 6, patch: 0 };
 
@@ -51,6 +53,8 @@ export class Membership {
   downgrade: Downgrade = NO_DOWNGRADE;
   /** Grows with every change of the members, their URLs and names: cheap to compare after each batch of entries. */
   changes = 0;
+  /** Local knowledge, which is not replicated and has no effect on how entries are applied. */
+  private hasSeenOldServer = false;
   private readonly members = new Map<MemberId, Member>();
   private readonly removed = new Set<MemberId>();
 
@@ -101,10 +105,19 @@ export class Membership {
     return { members: this.list(), removed, version: this.version };
   }
 
-  /** Whether members of etcd 3.4 may be there. They end when they apply an operation that 3.5 added. */
+  /** False until a leader has reached every member. Until then the version is empty or 3.0, whatever they run. */
+  get isVersionDecided(): boolean {
+    return this.version !== "" && this.version !== versionText(MIN_CLUSTER_VERSION);
+  }
+
+  /** Whether there may be members of etcd 3.4, which panic on the operations that 3.5 added. */
   get mayBeBefore35(): boolean {
-    const version = parseVersion(this.version);
-    return version !== undefined && compareVersions(version, V3_5) < 0;
+    return this.isVersionDecided ? isBefore35(parseVersion(this.version)) : this.hasSeenOldServer;
+  }
+
+  /** Records the versions that members have reported. They count only while the cluster version is undecided. */
+  noteServerVersions(servers: readonly (Version | undefined)[]): void {
+    this.hasSeenOldServer ||= servers.some(isBefore35);
   }
 
   /** The schema of the backend as X.Y.0; empty before cluster version 3.6, which introduced it. */

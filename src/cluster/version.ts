@@ -19,6 +19,11 @@ export interface Version {
 /** The version that a cluster starts from while it does not know its members. */
 export const MIN_CLUSTER_VERSION: Version = { major: 3, minor: 0, patch: 0 };
 
+/** Whether a known version is older than 3.5, which replaced the v2 requests in the log with v3 operations. */
+export function isBefore35(version: Version | undefined): boolean {
+  return version !== undefined && compareVersions(version, { major: 3, minor: 5, patch: 0 }) < 0;
+}
+
 /** Reads X.Y.Z; a pre-release or build suffix is allowed and ignored. */
 export function parseVersion(text: string): Version | undefined {
   const match = /^(\d{1,9})\.(\d{1,9})\.(\d{1,9})(?:-[0-9A-Za-z.-]+)?(?:\+[0-9A-Za-z.-]+)?$/.exec(text);

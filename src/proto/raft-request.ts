@@ -24,7 +24,7 @@ import {
 
 /** `ParsedRequest.field` of an entry that asks for nothing. */
 export const NO_OPERATION = 0;
-/** `ParsedRequest.field` of a request of etcd's second API, which has no header and is no InternalRaftRequest. */
+/** In place of an operation's number: a v2 request, which has no header and is not an InternalRaftRequest. */
 export const V2_REQUEST = -1;
 
 const HEADER_FIELD = 100;
@@ -87,6 +87,7 @@ export function wrapRequest(
   end: number,
   proposer: Uint8Array = EMPTY_BYTES,
 ): Uint8Array {
+  if (field === V2_REQUEST) return withId(prefix, counter, buf.subarray(start, end), proposer);
   const length = end - start;
   const tag = field * 8 + 2;
   const headerLength = 10 + caller.length + proposer.length;
@@ -120,6 +121,15 @@ export function wrapRequest(
   if (taken !== undefined) return taken;
   if (length > 0) out.set(isWhole ? buf : buf.subarray(start, end), at);
   return new Uint8Array(out.buffer, begin, at + length - begin);
+}
+
+/** A v2 request is the whole payload. It has the id and the proposer in fields of the same numbers as a header. */
+function withId(prefix: number, counter: number, request: Uint8Array, proposer: Uint8Array): Uint8Array {
+  const out = new WireWriter(32 + request.length);
+  out.bigintField(0x08, (BigInt(prefix) << 48n) | BigInt(counter));
+  out.raw(request);
+  out.raw(proposer);
+  return out.finish();
 }
 
 /** What `parseRequest` found. One instance is reused: its fields hold until the next parse. */
@@ -172,7 +182,11 @@ export function parseRequest(data: Uint8Array, into: ParsedRequest): void {
     }
     r.pos = end;
   }
-  if (!hasHeader) into.field = V2_REQUEST;
+  if (hasHeader) return;
+  into.field = V2_REQUEST;
+  readHeader(data, 0, data.length, into);
+  // Field 2 of a v2 request is its method.
+  into.username = "";
 }
 
 const header = new WireReader();

@@ -34,9 +34,18 @@ export function proposeAsLeader<Desc extends DescMessage>(
   operation: LogOperation<Desc>,
   fields: MessageInitShape<Desc>,
 ): void {
+  proposeBytesAsLeader(replica, operation, operation.encode(fields));
+}
+
+/** As `proposeAsLeader`, of a request that is encoded already. */
+export function proposeBytesAsLeader(
+  replica: Proposer,
+  operation: Pick<LogOperation, "field">,
+  body: Uint8Array,
+): void {
   const ignore = (): void => {};
   const waiter = new OutcomeCallbacks(ignore, ignore);
-  replica.propose(operation, operation.encode(fields), waiter, undefined, true);
+  replica.propose(operation, body, waiter, undefined, true);
 }
 
 /** Resolves once this member's state is as new as the cluster's was, or to why that is not known.

@@ -16,6 +16,7 @@ import { KEPT_INDEX_KEYS_MIN } from "./limits.js";
 import { withRemedies } from "./lost-data.js";
 import { createPeerHost } from "./peer-host.js";
 import type { OtherMembers } from "./peers.js";
+import { translatingLinks } from "./translating-links.js";
 
 export interface ServerEnvironment extends ReplicaEnvironment {
   readonly failure: Failure;
@@ -52,7 +53,8 @@ export class Server {
     const guarded = { ...environment, clock: guardedClock(environment) };
     this.state = new State(booted.origin.backend, tokens, guarded, keptIndex);
     const remedying = { ...guarded, failure: withRemedies(guarded, this.state.members, booted.localId) };
-    this.replica = new Replica(booted.origin, this.state, others.links, remedying);
+    const links = translatingLinks(others.links, this.state.members);
+    this.replica = new Replica(booted.origin, this.state, links, remedying);
     this.duties = createDuties(booted, this.state, this.replica, others, guarded);
     this.services = new Services(this.state, this.replica, this.duties, passwords, guarded);
     this.peerHost = createPeerHost(this.state, this.replica, this.duties, this.services, guarded);

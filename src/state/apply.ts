@@ -25,7 +25,7 @@ import {
 } from "#proto";
 import { type Alarm, type Alarms, AlarmType } from "./alarms.js";
 import { logUserChange } from "./change-log.js";
-import { applyV2Request, V2_OPERATION } from "./v2-request.js";
+import { applyV2Request, WRAPPED_V2_FIELD } from "./v2-request.js";
 
 /** The parts of the state that entries can change. */
 export interface Applied {
@@ -73,7 +73,7 @@ const EFFECTS: ReadonlyMap<number, Effect> = new Map<number, Effect>([
     ({ members, discardsV2Keys }, { entry }) => applyV2Request(entry.data, members, discardsV2Keys),
   ],
   [
-    V2_OPERATION.field,
+    WRAPPED_V2_FIELD,
     ({ members, discardsV2Keys }, { entry, from }) =>
       applyV2Request(entry.data.subarray(from.start, from.end), members, discardsV2Keys),
   ],

@@ -2,4 +2,12 @@
 
 export { type Alarm, Alarms, AlarmType } from "./alarms.js";
 export { GRPC_OVERHEAD_BYTES, State } from "./state.js";
-export { publisherIn, publishInV2, V2_OPERATION, V2_REMEDY } from "./v2-request.js";
+export {
+  mayBeWrappedV2,
+  publisherIn,
+  publishInV2,
+  setVersionInV2,
+  translateWrappedV2,
+  V2_OPERATION,
+  V2_REMEDY,
+} from "./v2-request.js";

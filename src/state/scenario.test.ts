@@ -22,6 +22,7 @@ import {
 import { messageText, parseMessage, runCommand, testScenarios } from "#testing";
 import { TestBackend } from "../mvcc/testing/memory-backend.js";
 import { publishInV2, State, V2_OPERATION } from "./index.js";
+import { WRAPPED_V2_FIELD } from "./v2-request.js";
 
 const BUCKETS = [
   "alarm",
@@ -82,6 +83,8 @@ class Session {
     as: ([user]: string[]) => this.as(user),
     "v2-publish": ([id, name, url]: string[]) =>
       this.applyWrapped(V2_OPERATION.field, publishInV2(BigInt(id), name, [url])),
+    "wrapped-v2-publish": ([id, name, url]: string[]) =>
+      this.applyWrapped(WRAPPED_V2_FIELD, publishInV2(BigInt(id), name, [url])),
     "v2-request": ([method, path, value]: string[]) => this.v2Request(method, path, value),
     "empty-entry": () => this.applyBoth(wrapRequest(1, 1, EMPTY_BYTES, 0, EMPTY_BYTES, 0, 0).subarray(0, 13)),
     "add-member": ([id, url]: string[]) => this.addMember(BigInt(id), url),

@@ -1,39 +1,56 @@
-// Requests of etcd's second API. Leaders up to version 3.5 still write two kinds into the log: a member's name and client URLs, and
-// the version of the cluster. The entry is an etcdserverpb.Request without the header that every later request has. A member of ours writes
-// the first kind as long as there may be members of etcd 3.4, which end when they apply the request that came in its place. Its entry
-// has a header, by which it knows its own.
+// Requests of etcd's v2 API in the log. Members up to etcd 3.5 still write two kinds: a member's name and client
+// URLs, and the cluster version. We write them only beside members of etcd 3.4, which panic on the v3 requests
+// that replaced them. The payload is a bare etcdserverpb.Request. etcd 3.4 to 3.6 apply it, and 3.7 skips it.
 //
 //   PUT /0/members/<hex id>/attributes   {"name":…,"clientURLs":[…]}
 //   PUT /0/version                       X.Y.0
 //   SYNC                                 removes expired keys, of which there are none
+//
+// Our release 8d5462df wrapped the first kind in an InternalRaftRequest, on which etcd 3.7 panics. Logs may still
+// hold such entries, so we apply them, and translate them for other members (`translateWrappedV2`).
 
-import { panic, utf8Text, WireReader, WireWriter } from "#base";
+import { EMPTY_BYTES, panic, utf8Text, WireReader, WireWriter } from "#base";
 import { attributesJson, hexId, type Membership, parseMember } from "#cluster";
 import {
-  type Entry,
+  Entry,
   EntryType,
   type MemberId,
   Operation,
   ParsedRequest,
   parseRequest,
   V2_REQUEST,
+  wrapRequest,
 } from "#proto";
 
-/** The field of InternalRaftRequest that holds a request of etcd's second API. */
-export const V2_OPERATION = { field: 2 } as const;
+/** What to propose a v2 request as. */
+export const V2_OPERATION = { field: V2_REQUEST } as const;
+/** The field of InternalRaftRequest that holds a wrapped v2 request. etcd 3.7 no longer has it. */
+export const WRAPPED_V2_FIELD = 2;
+/** Where the tag of that field is: behind a header that holds nothing but an id of nine bytes. */
+const WRAPPED_V2_TAG_AT = 13;
+const WRAPPED_V2_TAG = WRAPPED_V2_FIELD * 8 + 2;
 
 /** What an operator can do about keys of the v2 API. */
 export const V2_REMEDY =
   "run the previous etcd with --enable-v2, move the keys and their clients to the v3 API, and delete the v2 keys. " +
   "Or, to give them up, run etcd-ts with --discard-v2-keys (ETCD_DISCARD_V2_KEYS=true) until every member is replaced";
 
+const VERSION_PATH = "/0/version";
 const ATTRIBUTES = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/;
 
 /** The request that sets a member's name and client URLs. */
 export function publishInV2(id: MemberId, name: string, clientUrls: readonly string[]): Uint8Array {
+  return encodePut(`/0/members/${hexId(id)}/attributes`, attributesJson({ name, clientUrls }));
+}
+
+/** The request that sets the cluster version. */
+export function setVersionInV2(version: string): Uint8Array {
+  return encodePut(VERSION_PATH, version);
+}
+
+function encodePut(path: string, value: string): Uint8Array {
   const out = new WireWriter(256);
-  const fields = ["PUT", `/0/members/${hexId(id)}/attributes`, attributesJson({ name, clientUrls })];
-  for (const [i, text] of fields.entries()) {
+  for (const [i, text] of ["PUT", path, value].entries()) {
     out.byte(((i + 2) << 3) | 2);
     out.string(text);
   }
@@ -44,7 +61,7 @@ export function publishInV2(id: MemberId, name: string, clientUrls: readonly str
 export function applyV2Request(data: Uint8Array, members: Membership, discardsKeys: boolean): void {
   const { method, path, value } = decode(data);
   const id = memberIn(path);
-  if (method === "PUT" && path === "/0/version") members.setVersion(value);
+  if (method === "PUT" && path === VERSION_PATH) members.setVersion(value);
   else if (method === "PUT" && id !== undefined) {
     const attributes = parseMember(value);
     if (attributes === undefined) panic("log entry holds attributes of a member that are not JSON", { path });
@@ -54,6 +71,37 @@ export function applyV2Request(data: Uint8Array, members: Membership, discardsKe
       `a client wrote a key through the v2 API of another member, and etcd-ts cannot store it. Remedy: ${V2_REMEDY}`,
       { method, path },
     );
+}
+
+/** False for almost all entries that are not a wrapped v2 request, and never for one that is. Reads one byte. */
+export function mayBeWrappedV2({ data }: Entry): boolean {
+  return data.length > WRAPPED_V2_TAG_AT && data[WRAPPED_V2_TAG_AT] === WRAPPED_V2_TAG;
+}
+
+/** For a wrapped v2 request, returns the v3 entry with the same id and effect. Returns any other entry as it is. */
+export function translateWrappedV2(entry: Entry): Entry {
+  const { term, index, type, data } = entry;
+  if (type !== EntryType.Normal || !mayBeWrappedV2(entry)) return entry;
+  const request = new ParsedRequest();
+  parseRequest(data, request);
+  if (request.field !== WRAPPED_V2_FIELD) return entry;
+  const { path, value } = decode(data.subarray(request.start, request.end));
+  const memberID = memberIn(path);
+  const member = parseMember(value);
+  if (memberID === undefined || member === undefined) return entry;
+  const operation = Operation.ClusterMemberAttrSet;
+  const memberAttributes = { name: member.name, clientUrls: [...member.clientUrls] };
+  const body = operation.encode({ memberID, memberAttributes });
+  const payload = wrapRequest(
+    request.prefix,
+    request.counter,
+    EMPTY_BYTES,
+    operation.field,
+    body,
+    0,
+    body.length,
+  );
+  return new Entry(term, index, type, payload);
 }
 
 /** The member whose name and client URLs the request sets. */
@@ -93,7 +141,7 @@ export function publisherIn({ type, data }: Entry): MemberId | undefined {
   const request = new ParsedRequest();
   parseRequest(data, request);
   if (request.field === V2_REQUEST) return publisherInV2(data);
-  if (request.field === V2_OPERATION.field) return publisherInV2(data.subarray(request.start, request.end));
+  if (request.field === WRAPPED_V2_FIELD) return publisherInV2(data.subarray(request.start, request.end));
   const operation = Operation.ClusterMemberAttrSet;
   return request.field === operation.field
     ? operation.decode(data, request.start, request.end).memberID

@@ -4,6 +4,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { type Logger, SILENT } from "#base";
 import { ETCD_VERSION, type LogOperation, membershippb, Operation } from "#proto";
+import { setVersionInV2, V2_OPERATION } from "#state";
 import { ManualClock } from "#testing";
 import { environmentOf } from "../../replica/testkit.js";
 import { ClusterVersion } from "./cluster-version.js";
@@ -22,6 +23,7 @@ class PlayedCluster {
   readonly members = {
     version: "3.7.0",
     downgrade: { enabled: true, target: "3.6.0" },
+    noteServerVersions: () => {},
     list: () => [{ id: 2n, name: "m2", peerUrls: [URL], clientUrls: [URL], isLearner: false }],
   };
   /** Version of the other member. */
@@ -52,7 +54,11 @@ class PlayedCluster {
   }
 
   propose(operation: LogOperation, body: Uint8Array): void {
-    if (operation === Operation.ClusterVersionSet) {
+    if (operation.field === V2_OPERATION.field) {
+      expect(body).toEqual(setVersionInV2("3.4.0"));
+      this.members.version = "3.4.0";
+      this.proposed.push("version 3.4.0 by a v2 request");
+    } else if (operation === Operation.ClusterVersionSet) {
       const { ver } = fromBinary(membershippb.ClusterVersionSetRequestSchema, body);
       this.members.version = ver;
       this.proposed.push(`version ${ver}`);
@@ -79,6 +85,17 @@ test("a downgrade lowers the cluster's version first, and is over once all membe
   cluster.server = "3.6.9";
   await cluster.pass(5);
   expect(cluster.proposed).toEqual(["version 3.6.0", "downgrade over"]);
+});
+
+test("beside a member of etcd 3.4 the version is set by the request that it knows", async () => {
+  const cluster = new PlayedCluster(0);
+  cluster.members.version = "3.0.0";
+  cluster.members.downgrade = { enabled: false, target: "" };
+  cluster.server = "3.4.23";
+  await cluster.pass(5);
+  cluster.server = ETCD_VERSION;
+  await cluster.pass(5);
+  expect(cluster.proposed).toEqual(["version 3.4.0 by a v2 request", "version 3.7.0"]);
 });
 
 test("the end of a downgrade is noticed as often as --downgrade-check-time says", async () => {

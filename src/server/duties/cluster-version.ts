@@ -8,6 +8,7 @@
 
 import {
   compareVersions,
+  isBefore35,
   isDowngradeDone,
   type Membership,
   nextClusterVersion,
@@ -16,9 +17,10 @@ import {
   versionText,
 } from "#cluster";
 import type { Environment } from "#config";
-import { ETCD_VERSION, Operation } from "#proto";
+import { ETCD_VERSION, type MemberId, Operation } from "#proto";
 import type { Replica } from "#replica";
-import { type Proposer, proposeAsLeader } from "../own-requests.js";
+import { setVersionInV2, V2_OPERATION } from "#state";
+import { type Proposer, proposeAsLeader, proposeBytesAsLeader } from "../own-requests.js";
 import type { Questions } from "../peers.js";
 import type { Duty } from "./duties.js";
 
@@ -35,7 +37,7 @@ export class ClusterVersion implements Duty {
   private readyFor = "";
 
   constructor(
-    private readonly members: Pick<Membership, "list" | "version" | "downgrade">,
+    private readonly members: Pick<Membership, "list" | "version" | "downgrade" | "noteServerVersions">,
     private readonly replica: Pick<
       Replica,
       "localId" | "isLeader" | "term" | "hasAppliedInTerm" | "requestLogSnapshot"
@@ -95,36 +97,44 @@ export class ClusterVersion implements Duty {
     this.isAsking = true;
     this.term = replica.term;
     this.nextAt = now + INTERVAL_MS;
-    this.askMembers().then((versions) => {
+    askVersions(this.members, replica.localId, this.ask).then((versions) => {
       this.isAsking = false;
       if (replica.isLeader && replica.term === this.term) this.decide(versions, checksDowngrade);
     });
-  }
-
-  /** The version of every member; undefined for one that does not answer. */
-  private askMembers(): Promise<(Version | undefined)[]> {
-    const versions = this.members.list().map(async ({ id, peerUrls }) => {
-      if (id === this.replica.localId) return parseVersion(ETCD_VERSION);
-      const answer = await this.ask.version(peerUrls);
-      return answer.ok ? parseVersion(answer.value.etcdserver) : undefined;
-    });
-    return Promise.all(versions);
   }
 
   private decide(versions: readonly (Version | undefined)[], checksDowngrade: boolean): void {
     const { members, replica } = this;
     const { logger } = this.environment;
     const { downgrade } = members;
+    members.noteServerVersions(versions);
     const current = parseVersion(members.version);
     const next = nextClusterVersion(current, versions, downgrade);
     if (next !== undefined) {
       // Each member logs the change when it is applied.
-      proposeAsLeader(replica, Operation.ClusterVersionSet, { ver: versionText(next) });
+      const ver = versionText(next);
+      if (versions.some(isBefore35)) proposeBytesAsLeader(replica, V2_OPERATION, setVersionInV2(ver));
+      else proposeAsLeader(replica, Operation.ClusterVersionSet, { ver });
     } else if (checksDowngrade && isDowngradeDone(downgrade, versions)) {
       logger.info("the cluster has been downgraded", { "cluster-version": downgrade.target });
       proposeAsLeader(replica, Operation.DowngradeInfoSet, { enabled: false });
     }
   }
+}
+
+/** Returns the server version of every member; undefined for one that does not respond. */
+export function askVersions(
+  members: Pick<Membership, "list">,
+  localId: MemberId,
+  ask: Pick<Questions, "version">,
+  timeoutMs?: number,
+): Promise<(Version | undefined)[]> {
+  const versions = members.list().map(async ({ id, peerUrls }) => {
+    if (id === localId) return parseVersion(ETCD_VERSION);
+    const response = await ask.version(peerUrls, timeoutMs);
+    return response.ok ? parseVersion(response.value.etcdserver) : undefined;
+  });
+  return Promise.all(versions);
 }
 
 /** X.Y of a version X.Y.Z, as log lines have it. */

@@ -45,7 +45,7 @@ export function createDuties(
   const revokeLeases = new RevokeLeases(leases, auth, replica, environment);
   const transferLeadership = new TransferLeadership(replica, environment);
   const votingRight = new VotingRight(booted, members, replica, ask, environment);
-  const readiness = new Readiness(members, replica, votingRight, corruptionCheck, environment);
+  const readiness = new Readiness(members, replica, ask, votingRight, corruptionCheck, environment);
   const all = together([
     votingRight,
     followMembers(members, links),

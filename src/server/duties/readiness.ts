@@ -8,6 +8,8 @@ import { ErrStopped, Operation, type RpcError } from "#proto";
 import type { Replica } from "#replica";
 import { publishInV2, V2_OPERATION } from "#state";
 import { confirmed, proposeBytes, proposeOwn } from "../own-requests.js";
+import type { Questions } from "../peers.js";
+import { askVersions } from "./cluster-version.js";
 import type { CorruptionCheck } from "./corruption-check.js";
 import type { Duty } from "./duties.js";
 import type { VotingRight } from "./voting-right.js";
@@ -18,12 +20,15 @@ export class Readiness implements Duty {
   /** Ends `wait`; without effect if the server has become ready before. */
   stop = (): void => {};
   private onLeader = (): void => {};
+  /** This member has published itself by a v2 request, which a member of etcd 3.7 that joins later would skip. */
+  private needsV3Publish = false;
 
   constructor(
     private readonly members: Membership,
     private readonly replica: Replica,
-    private readonly votingRight: VotingRight,
-    private readonly corruptionCheck: CorruptionCheck,
+    private readonly ask: Pick<Questions, "version">,
+    private readonly votingRight: Pick<VotingRight, "onConfirmed">,
+    private readonly corruptionCheck: Pick<CorruptionCheck, "checkAtStart">,
     private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {}
 
@@ -40,6 +45,14 @@ export class Readiness implements Duty {
     if (this.replica.hasLeader) this.onLeader();
   }
 
+  onTick(): void {
+    if (!this.needsV3Publish || this.members.mayBeBefore35) return;
+    this.needsV3Publish = false;
+    this.publish().then((error) => {
+      if (error !== undefined) this.needsV3Publish = true;
+    });
+  }
+
   private async becomeReady(): Promise<void> {
     const { replica } = this;
     // A read that is asked for before that would fail, and count as one that did.
@@ -49,6 +62,7 @@ export class Readiness implements Duty {
     // With other voters the entry is proposed in any case: when it is applied here, the leader's log and this one agree, so the cluster has
     // confirmed this member's data.
     if (!replica.isOnlyVoter || !this.isKnown()) {
+      if (!this.members.isVersionDecided) await this.lookForOldMembers();
       await this.untilDone(() => this.publish());
       this.environment.logger.info("published local member to cluster through raft", {
         "local-member-id": replica.localId,
@@ -56,6 +70,14 @@ export class Readiness implements Duty {
       });
     }
     this.votingRight.onConfirmed();
+  }
+
+  /** Only the members themselves can say whether one of them runs etcd 3.4. A silent one must not delay the start much. */
+  private async lookForOldMembers(): Promise<void> {
+    const { ask, environment, members, replica } = this;
+    members.noteServerVersions(
+      await askVersions(members, replica.localId, ask, environment.config.electionTimeoutMs),
+    );
   }
 
   /** Repeats what may fail while the cluster has no leader. */
@@ -77,6 +99,7 @@ export class Readiness implements Duty {
     const { name, advertiseClientUrls } = this.environment.config;
     const memberAttributes = { name, clientUrls: [...advertiseClientUrls] };
     const fields = { memberID: replica.localId, memberAttributes };
+    this.needsV3Publish = members.mayBeBefore35;
     return new Promise((resolve) => {
       if (members.mayBeBefore35)
         proposeBytes(replica, V2_OPERATION, publishInV2(replica.localId, name, advertiseClientUrls), resolve);
