@@ -7,7 +7,7 @@
 import { utf8Text, WireReader } from "#base";
 import { compareVersions, parseVersion } from "#cluster";
 import { type Entry, EntryType, ParsedRequest, parseRequest, V2_REQUEST } from "#proto";
-import { V2_OPERATION, V2_REMEDY } from "#state";
+import { V2_REMEDY, WRAPPED_V2_FIELD } from "#state";
 
 /** Keys are below /1; users and roles are below /2. The membership, below /0, is also in the database. */
 const CLIENT_PATH = /^\/(?:1|2\/users|2\/roles)(?:\/|$)/;
@@ -41,7 +41,7 @@ export function findV2Keys(
     if (type !== EntryType.Normal || data.length === 0) continue;
     parseRequest(data, parsed);
     if (parsed.field === V2_REQUEST) replay(decodeWrite(data), keys);
-    else if (parsed.field === V2_OPERATION.field)
+    else if (parsed.field === WRAPPED_V2_FIELD)
       replay(decodeWrite(data.subarray(parsed.start, parsed.end)), keys);
   }
   const paths = [...keys].filter(([, expiresMs]) => expiresMs > unixMs).map(([path]) => path);

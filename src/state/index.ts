@@ -10,4 +10,5 @@ export {
   translateWrappedV2,
   V2_OPERATION,
   V2_REMEDY,
+  WRAPPED_V2_FIELD,
 } from "./v2-request.js";

@@ -21,8 +21,7 @@ import {
 } from "#proto";
 import { messageText, parseMessage, runCommand, testScenarios } from "#testing";
 import { TestBackend } from "../mvcc/testing/memory-backend.js";
-import { publishInV2, State, V2_OPERATION } from "./index.js";
-import { WRAPPED_V2_FIELD } from "./v2-request.js";
+import { publishInV2, State, V2_OPERATION, WRAPPED_V2_FIELD } from "./index.js";
 
 const BUCKETS = [
   "alarm",

@@ -22,11 +22,10 @@ import {
   wrapRequest,
 } from "#proto";
 import type { Server } from "#server";
-import { publishInV2, setVersionInV2, V2_OPERATION } from "#state";
+import { publishInV2, setVersionInV2, V2_OPERATION, WRAPPED_V2_FIELD } from "#state";
 import { NodeDisk, RecordType, walkWal } from "#storage";
 import { until } from "#testing";
 import { proposeBytes } from "../../src/server/own-requests.js";
-import { WRAPPED_V2_FIELD } from "../../src/state/v2-request.js";
 import {
   freePort,
   have,
