@@ -32,7 +32,7 @@ export type { HeldOptions, WaitOptions } from "./recipes/claim.js";
 export { Election, type Leader, Leadership } from "./recipes/election.js";
 export type { HoldOptions, LockOptions } from "./recipes/hold.js";
 export { type MirrorOptions, mirror } from "./recipes/mirror.js";
-export { Lock, Mutex } from "./recipes/mutex.js";
+export { Lock, Mutex, type MutexOptions } from "./recipes/mutex.js";
 export { type ChangesOptions, Namespace } from "./recipes/namespace.js";
 export { Registration } from "./recipes/register.js";
 export type { SessionOptions } from "./recipes/session.js";

@@ -23,7 +23,9 @@ export function lockMethods(withClient: WithClient): ProxyMethod[] {
   return [
     unaryMethod(lockpb.Lock.method.lock, withClient, async ({ name, lease }, context) => {
       const { signal } = context;
-      const { header, key } = await new Mutex(await leaseOfCaller(lease, context), name).lock({ signal });
+      const mutex = new Mutex(await leaseOfCaller(lease, context), name);
+      // The lease is what holds the lock, whichever request asks for it.
+      const { header, key } = await mutex.lock({ signal, reentrant: true });
       return { header: headerMessage(header), key };
     }),
     unaryMethod(lockpb.Lock.method.unlock, withClient, async ({ key }, { client, metadata, signal }) => {

@@ -1,37 +1,52 @@
-// A lock that programs on many machines compete for, with the keys of etcd's own client (claim.ts). A program that stops
-// without unlocking loses the lock when its session expires.
+// A distributed lock that uses the same keys as etcd's Go client (claim.ts). A process that exits without
+// unlocking loses the lock when its session expires.
 //
-// A program that was suspended for longer than the TTL may continue as if it still held the lock. The fencing revision
-// prevents harm: let the protected resource refuse a smaller revision than the largest it has seen, or write to etcd with
-// `whileHeld`.
+// A process that was suspended for longer than the TTL may continue as if it still held the lock. The fencing
+// revision prevents harm: let the protected resource reject a smaller revision than the largest it has seen,
+// or write to etcd with `whileHeld`.
 //
-// A session is what holds a lock, as with etcd's own client: all its calls get the lock that it has, and the first `unlock` gives it back.
-// `client.lock` makes a session for each call.
+// The cluster sees only the session, so the tasks that share one take turns inside the process (turns.ts). The
+// task that holds the lock (holder.ts) gets it again. As in Go, there is no count: the first `unlock` releases
+// the lock.
 
 import type { ResponseHeader } from "#proto";
 import type { BytesLike } from "../check.js";
-import { checkOptions } from "../options.js";
+import { checkOptions, type OptionNames } from "../options.js";
 import type { TxnOp } from "../txn.js";
+import { warnOnce } from "../warn-once.js";
+import { onAbort } from "../within.js";
 import {
   type Claim,
+  ClaimGoneError,
   HELD_OPTIONS,
   type HeldOptions,
   prefixOf,
-  WAIT_OPTIONS,
   type WaitOptions,
 } from "./claim.js";
 import { type Contest, tryToWin, type Won, win } from "./contest.js";
+import { Holder } from "./holder.js";
 import type { SessionLease } from "./session.js";
+import { Turns } from "./turns.js";
+
+export interface MutexOptions extends WaitOptions {
+  /**
+   * What the call does while its own session holds the lock. With true it gets the lock, as in Go, and with
+   * false it waits. By default it gets the lock only if it comes from the task that holds it.
+   */
+  reentrant?: boolean | undefined;
+}
+
+const MUTEX_OPTIONS: OptionNames<MutexOptions> = { signal: true, reentrant: true };
 
 /** A lock that is held. */
 export class Lock implements AsyncDisposable {
-  private isGivenBack = false;
+  private isReleased = false;
 
   constructor(
     private readonly claim: Claim,
-    /** Header of the response that gave the lock. */
+    /** Header of the response that granted the lock. */
     readonly header: ResponseHeader,
-    /** Aborted when the lock is lost, with the error as reason: stop what needs the lock. */
+    /** Aborted, with the error as its reason, when the lock is lost. Stop the protected work then. */
     readonly signal: AbortSignal,
     private readonly release: () => Promise<void>,
     private readonly session: Pick<SessionLease, "remainingMs"> = {},
@@ -48,11 +63,11 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Milliseconds for which no other program can get the lock, even if the cluster cannot be reached from now on. Renewals make it longer again. 0:
-   * the lock is lost or given back, or another program keeps its lease alive.
+   * Milliseconds for which no other process can get the lock, even if the cluster is unreachable from now on.
+   * Lease renewals extend it. It is 0 if the lock is lost or released, or if another process renews its lease.
    */
   get remainingMs(): number {
-    return this.signal.aborted || this.isGivenBack ? 0 : (this.session.remainingMs ?? 0);
+    return this.signal.aborted || this.isReleased ? 0 : (this.session.remainingMs ?? 0);
   }
 
   /** Runs the operations in one transaction if the lock is still held. Returns whether it was. */
@@ -61,9 +76,9 @@ export class Lock implements AsyncDisposable {
     return (await this.claim.whileHeld(operations, options)).isHeld;
   }
 
-  /** Gives the lock back. It may have been lost before, which is no error. */
+  /** Releases the lock. It is not an error if the lock was lost before. */
   unlock(): Promise<void> {
-    this.isGivenBack = true;
+    this.isReleased = true;
     return this.release();
   }
 
@@ -72,8 +87,24 @@ export class Lock implements AsyncDisposable {
   }
 }
 
+/** One call of `lock` or `tryLock`, from its start until its lock is released. */
+class LockCall {
+  readonly holder = new Holder();
+  /** Set while the call holds the lock. */
+  claim: Claim | undefined;
+  stopListening = (): void => {};
+}
+
+const UNTRACED =
+  "This runtime cannot tell whether a caller already holds a Mutex, so the call counts as another task's. " +
+  "Pass { reentrant: true } where the holder locks again, and { reentrant: false } elsewhere.";
+
+const TURNS = new WeakMap<SessionLease, Turns<LockCall>>();
+
 export class Mutex {
   private readonly contest: Contest;
+  private readonly name: string;
+  private readonly turns: Turns<LockCall>;
 
   /** @param name the lock; its keys are `name/<lease id in hex>` */
   constructor(
@@ -81,26 +112,89 @@ export class Mutex {
     name: BytesLike,
   ) {
     this.contest = { prefix: prefixOf(name), expired: "mutex: session is expired" };
+    this.name = Buffer.from(this.contest.prefix).toString("latin1");
+    this.turns = TURNS.get(session) ?? new Turns();
+    TURNS.set(session, this.turns);
   }
 
   /**
-   * Waits for the lock. A session that holds it already gets it again.
-   * @throws EtcdError Canceled when `signal` is aborted; "mutex: session is expired" when the session ends meanwhile
+   * Waits for the lock, also while another task of this session holds it. The task that holds it gets it again.
+   * @throws EtcdError Canceled when `signal` is aborted; "mutex: session is expired" when the session ends first
    */
-  async lock(options: WaitOptions = {}): Promise<Lock> {
-    checkOptions(options, WAIT_OPTIONS, "lock");
-    return this.held(await win(this.session, this.contest, "", options));
+  lock(options: MutexOptions = {}): Promise<Lock> {
+    const call = new LockCall();
+    const waitAndWin = async (): Promise<Won> => {
+      const { session, contest } = this;
+      const expired = (): Error => new ClaimGoneError(contest.expired, session.lost.reason);
+      await this.turns.take(this.name, call, options.signal, session.ended ?? session.lost, expired);
+      return win(session, contest, "", options);
+    };
+    return call.holder.follow(this.acquire(call, options, "lock", waitAndWin) as Promise<Lock>);
   }
 
-  /** Takes the lock if it is free. Returns undefined if another session holds it. */
-  async tryLock(options: WaitOptions = {}): Promise<Lock | undefined> {
-    checkOptions(options, WAIT_OPTIONS, "tryLock");
-    const won = await tryToWin(this.session, this.contest, options);
-    return won && this.held(won);
+  /** Takes the lock if it is free or the calling task holds it. Returns undefined otherwise. */
+  tryLock(options: MutexOptions = {}): Promise<Lock | undefined> {
+    const call = new LockCall();
+    const winIfFree = async (): Promise<Won | undefined> =>
+      this.turns.tryTake(this.name, call) ? tryToWin(this.session, this.contest, options) : undefined;
+    return call.holder.follow(this.acquire(call, options, "tryLock", winIfFree));
   }
 
-  private held({ claim, header }: Won): Lock {
-    const release = async (): Promise<void> => void (await claim.release());
+  private async acquire(
+    call: LockCall,
+    options: MutexOptions,
+    method: string,
+    compete: () => Promise<Won | undefined>,
+  ): Promise<Lock | undefined> {
+    checkOptions(options, MUTEX_OPTIONS, method);
+    const owner = this.turns.current(this.name);
+    if (options.reentrant === undefined && !call.holder.start() && owner?.claim !== undefined)
+      warnOnce("ETCD_MUTEX_UNTRACED", UNTRACED);
+    try {
+      const mayReenter = owner !== undefined && (options.reentrant ?? owner.holder.isRunning);
+      const again = mayReenter ? await this.reenter(owner, options) : undefined;
+      if (again !== undefined) return again;
+      const won = await compete();
+      return won && this.hold(call, won);
+    } finally {
+      if (call.claim === undefined) this.finish(call);
+    }
+  }
+
+  /** Returns the lock of `owner` once more, or undefined if `owner` does not hold it. */
+  private async reenter(owner: LockCall, { signal }: WaitOptions): Promise<Lock | undefined> {
+    const { claim } = owner;
+    if (claim === undefined) return undefined;
+    const { isHeld, header } = await claim.whileHeld([], { signal, repeatable: true });
+    // If the key is gone, the caller would otherwise wait for its own turn to end.
+    if (!isHeld) this.finish(owner);
+    return owner.claim === undefined ? undefined : this.lockOf(owner, claim, header);
+  }
+
+  private hold(call: LockCall, { claim, header }: Won): Lock {
+    call.claim = claim;
+    call.stopListening = onAbort(this.session.ended, () => this.finish(call));
+    return this.lockOf(call, claim, header);
+  }
+
+  private lockOf(call: LockCall, claim: Claim, header: ResponseHeader): Lock {
+    const release = async (): Promise<void> => {
+      // From here on the holder's own calls queue up like any others.
+      call.claim = undefined;
+      try {
+        await claim.release();
+      } finally {
+        this.finish(call);
+      }
+    };
     return new Lock(claim, header, this.session.lost, release, this.session);
+  }
+
+  /** Lets the next call of the session proceed. Idempotent. */
+  private finish(call: LockCall): void {
+    call.claim = undefined;
+    call.stopListening();
+    call.holder.stop();
+    this.turns.leave(this.name, call);
   }
 }

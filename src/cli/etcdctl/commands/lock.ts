@@ -19,7 +19,7 @@ async function lock(context: Context): Promise<undefined> {
     throw badArgs("lock takes a lock name argument and an optional command to execute");
   }
   await inSession(context, { ttl: context.flags.number("ttl") }, async (session, interrupted) => {
-    const held = await new Mutex(session, bytesOf(name)).lock({ signal: interrupted });
+    const held = await new Mutex(session, bytesOf(name)).lock({ signal: interrupted, reentrant: false });
     if (command.length > 0) {
       const variables = {
         ETCD_LOCK_KEY: rawText(held.key),
