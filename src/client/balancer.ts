@@ -95,7 +95,7 @@ export class Balancer implements LinkOwner {
   }
 
   connect(): void {
-    for (const endpoint of this.endpoints) this.dial(endpoint);
+    this.dialAll(this.endpoints);
   }
 
   get lastFailure(): CallFailure | undefined {
@@ -115,7 +115,7 @@ export class Balancer implements LinkOwner {
     for (let waited = 0; ; ) {
       const candidates = this.candidates(wish.endpoint);
       if (this.isClosed || signal?.aborted) throw canceled(signal, whyWaiting(candidates));
-      for (const endpoint of candidates) this.dial(endpoint);
+      this.dialAll(candidates);
       const left = limit - waited;
       if (left <= 0 || this.isHopeless(candidates)) {
         const error = this.unreachable(wish.endpoint);
@@ -268,6 +268,15 @@ export class Balancer implements LinkOwner {
       const stopListening = signal && listenForAbort(signal, waiter.ready);
       this.waiters.add(waiter);
     });
+  }
+
+  /**
+   * The endpoint that is dialled first usually connects first, and gets the waiting calls and streams. Starting at
+   * a random one keeps short-lived clients, and the watches of all clients, from piling up on one member.
+   */
+  private dialAll(endpoints: readonly Endpoint[]): void {
+    const first = Math.floor(Math.random() * endpoints.length);
+    for (let i = 0; i < endpoints.length; i++) this.dial(endpoints[(first + i) % endpoints.length]);
   }
 
   private dial(endpoint: Endpoint): void {
