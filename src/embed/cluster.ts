@@ -8,7 +8,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sleep } from "#base";
-import { Client, type ClientConfig } from "#client";
+import type { Client, ClientConfig } from "#client";
 import { ConfigError } from "#config";
 import { NODE_CLOCK } from "#rpc";
 import { MemoryDisk } from "#storage";
@@ -17,6 +17,7 @@ import type { EtcdSettings } from "./config.js";
 import { checkNames, type EmbedOptions, type Names } from "./embed-options.js";
 import { ZapShapedLogger } from "./logger.js";
 import type { Member } from "./member.js";
+import { OpenClients } from "./open-clients.js";
 
 export interface ClusterOptions {
   /** Keeps everything in memory. Default: in a temporary folder that `stop` removes. */
@@ -66,7 +67,7 @@ export class EtcdCluster implements AsyncDisposable {
   private readonly peers = new ClusterNetwork();
   private readonly outside = new ClusterNetwork();
   private readonly places: Place[] = [];
-  private readonly clients = new Set<Client>();
+  private readonly clients = new OpenClients();
   private groups: readonly (readonly number[])[] = [];
   private isOver = false;
 
@@ -100,9 +101,7 @@ export class EtcdCluster implements AsyncDisposable {
 
   /** A client of all members. It is closed with the cluster. */
   client(config: Partial<ClientConfig> = {}): Client {
-    const client = new Client({ endpoints: this.endpoints, ...config });
-    this.clients.add(client);
-    return client;
+    return this.clients.create({ endpoints: this.endpoints, ...config });
   }
 
   /** The number of the member that a majority follows and can reach. Waits until there is one. */
@@ -201,7 +200,7 @@ export class EtcdCluster implements AsyncDisposable {
   /** Closes the clients, stops all members and removes their data. */
   async stop(): Promise<void> {
     this.isOver = true;
-    for (const client of this.clients) client.close();
+    this.clients.closeAll();
     await Promise.all(this.places.map((_, i) => this.kill(i)));
     await Promise.all(this.places.map(({ ending }) => ending));
     await Promise.all([this.peers.close(), this.outside.close()]);

@@ -8,7 +8,7 @@
 
 import { resolve } from "node:path";
 import { DiskError, errorText, Failure, Panic, SeededRandom } from "#base";
-import { Client, type ClientConfig } from "#client";
+import type { Client, ClientConfig } from "#client";
 import { dataDirOf, type EtcdConfig } from "#config";
 import { Ask, PeerHttpClient, Peers } from "#peer";
 import { ETCD_VERSION } from "#proto";
@@ -43,6 +43,7 @@ import { Listeners } from "./listeners.js";
 import { createLogger, type ZapShapedLogger } from "./logger.js";
 import { type Member, memberOf } from "./member.js";
 import { checkMemoryOption, takeOverJournal } from "./memory-data.js";
+import { OpenClients } from "./open-clients.js";
 import { Recipes } from "./recipes.js";
 import { logMonitoring, logServing, logStart } from "./start-log.js";
 import { traceCalls } from "./tracing/call-spans.js";
@@ -61,7 +62,7 @@ export class Etcd {
   private readonly rpc: RpcServer;
   private readonly recipes: Recipes;
   private readonly spans: SpanExporter | undefined;
-  private readonly clients = new Set<Client>();
+  private readonly clients = new OpenClients();
   private readonly backups: Backups | undefined;
   private samples: MemberSamples | undefined;
   private stopping: Promise<void> | undefined;
@@ -144,13 +145,11 @@ export class Etcd {
 
   /** A client of this server that needs no network. It is closed with the server. */
   client(config: Omit<ClientConfig, "endpoints" | "connector" | "tls"> = {}): Client {
-    const client = new Client({
+    return this.clients.create({
       ...config,
       endpoints: ["in-process:1"],
       connector: inProcessConnector(this.rpc),
     });
-    this.clients.add(client);
-    return client;
   }
 
   /** The port of the n-th client listener: for listen URLs with port 0. */
@@ -198,7 +197,7 @@ export class Etcd {
     await listeners.close();
     server.services.endStreams();
     this.recipes.close();
-    for (const client of this.clients) client.close();
+    this.clients.closeAll();
     await Promise.all([this.rpc.stop(DRAIN_MS), listeners.answered(DRAIN_MS)]);
     listeners.endConnections();
     // An image that is arriving must end before the files are closed.

@@ -15,15 +15,37 @@ async function startAndStop(): Promise<WeakRef<object>> {
   return new WeakRef(etcd["server"]);
 }
 
-test("a stopped server is collected, with its database", async () => {
+async function expectCollected(reference: WeakRef<object>): Promise<void> {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as () => void;
-  const stopped = await startAndStop();
   await expect
     .poll(async () => {
       await turns(1); // a WeakRef holds its object until the end of the turn
       collect();
-      return stopped.deref() === undefined; // a failed comparison would keep the object
+      return reference.deref() === undefined; // a failed comparison would keep the object
     })
     .toBe(true);
+}
+
+test("a stopped server is collected, with its database", async () => {
+  await expectCollected(await startAndStop());
+});
+
+test.each([
+  [
+    "server",
+    () => Etcd.start({ listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] }, { memory: true }),
+  ],
+  ["cluster", () => Etcd.cluster(1, { memory: true })],
+])("a running %s forgets a closed client, and closes the others when it stops", async (_name, start) => {
+  await using owner = await start();
+  const useOnce = async (): Promise<WeakRef<object>> => {
+    await using client = owner.client();
+    await client.kv.put("k", "v");
+    return new WeakRef(client);
+  };
+  const open = owner.client();
+  await expectCollected(await useOnce());
+  await owner.stop();
+  expect(open.isClosed).toBe(true);
 });
