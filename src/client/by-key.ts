@@ -57,6 +57,7 @@ export function byKey<F extends Formats>(formats: F): KeyedCodec<F> {
   };
   return {
     formats,
+    usesKey: true,
     encode: (value, key) => codecAt(key).encode(value),
     decode: (bytes, key) => codecAt(key).decode(bytes),
   };

@@ -1,12 +1,18 @@
-// How values are written and read.
+// Codecs convert an application's values to bytes and back.
 
 import { utf8Text } from "#base";
 import { type BytesLike, checkFunction, mustBe } from "./check.js";
+import { declaresKey } from "./key-parameter.js";
 import { isSchema, parseBy, type StandardSchema } from "./schema.js";
 
-/** Turns values of a program into bytes and back. */
+/** Converts values to bytes and back. */
 export interface Codec<T> {
-  /** @param key its name below the prefix for which the codec was given */
+  /**
+   * Whether `encode` and `decode` get the key as a second argument. Without this they get it only if they name
+   * that parameter like a key, because library functions such as `Buffer.from` give it another meaning.
+   */
+  readonly usesKey?: boolean | undefined;
+  /** @param key the key without the prefix for which the codec was given; see `usesKey` */
   encode(value: T, key?: string): BytesLike;
   /** Throws when the bytes are no such value. */
   decode(bytes: Uint8Array, key?: string): T;
@@ -19,12 +25,21 @@ export function checkCodec(codec: Codec<unknown>): void {
     throw mustBe("the codec", "one such as json(schema), text or bytes", codec);
 }
 
+export function encodeValue<T>(codec: Codec<T>, value: T, key: string | undefined): BytesLike {
+  return (codec.usesKey ?? declaresKey(codec.encode)) ? codec.encode(value, key) : codec.encode(value);
+}
+
+export function decodeValue<T>(codec: Codec<T>, bytes: Uint8Array, key: string | undefined): T {
+  return (codec.usesKey ?? declaresKey(codec.decode)) ? codec.decode(bytes, key) : codec.decode(bytes);
+}
+
 /** The same codec for keys that have other names where it is used. */
 export function renamed<T>(codec: Codec<T>, nameOf: (key: string) => string): Codec<T> {
   const name = (key: string | undefined): string | undefined => (key === undefined ? key : nameOf(key));
   return {
-    encode: (value, key) => codec.encode(value, name(key)),
-    decode: (bytes, key) => codec.decode(bytes, name(key)),
+    usesKey: true,
+    encode: (value, key) => encodeValue(codec, value, name(key)),
+    decode: (bytes, key) => decodeValue(codec, bytes, name(key)),
   };
 }
 

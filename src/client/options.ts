@@ -1,8 +1,10 @@
-// Options that are surely a mistake are refused. A misspelt `prefix` would otherwise delete one key in place of many, and report success. Any other
-// property is ignored, as by TypeScript: a program may hand over an object that it has for more than this.
+// Checks the names of options. An option that is clearly a mistake is rejected: a misspelt `prefix` would
+// otherwise delete one key instead of many and report success. Any other unknown property is ignored with a
+// warning, because an application may pass an object that it also uses for something else.
 
 import { editDistance } from "#base";
 import { mustBe } from "./check.js";
+import { warnOnce } from "./warn-once.js";
 
 /** The names of all options of `T`. The compiler refuses a list that lacks one. */
 export type OptionNames<T> = { readonly [Name in keyof Required<T>]: true };
@@ -27,7 +29,7 @@ const ALSO_KNOWN_AS: readonly (readonly [name: string, here: string])[] = [
 /**
  * @param known its keys are the names of the options
  * @param what the function or object that `options` are for
- * @throws TypeError that names an option which does not exist, and the one that was meant
+ * @throws TypeError for a misspelt option; its message names the one that was meant
  */
 export function checkOptions(options: object, known: object, what: string): void {
   if (typeof options !== "object" || options === null)
@@ -40,6 +42,10 @@ export function checkOptions(options: object, known: object, what: string): void
       throw new TypeError(
         `${what} has no option ${JSON.stringify(name)}; did you mean ${JSON.stringify(meant)}?`,
       );
+    warnOnce(
+      "ETCD_UNKNOWN_OPTION",
+      `etcd-ts ignores the unknown option ${JSON.stringify(name)} of ${what}. The options are: ${Object.keys(known).join(", ")}.`,
+    );
   }
 }
 

@@ -1,7 +1,7 @@
 // Changes of keys with their values decoded.
 
 import { errorText } from "#base";
-import type { Codec } from "../codec.js";
+import { type Codec, decodeValue } from "../codec.js";
 import type { WatchEvent } from "../messages.js";
 import { atOnce } from "../schema.js";
 import { nameOf } from "./key-name.js";
@@ -36,7 +36,7 @@ export type Decoded<T> = { readonly value: T } | { readonly error: Error };
 
 export function decoded<T>(codec: Codec<T>, key: string, bytes: Uint8Array): Decoded<T> {
   try {
-    return { value: atOnce(codec.decode(bytes, key)) };
+    return { value: atOnce(decodeValue(codec, bytes, key)) };
   } catch (cause) {
     return { error: new Error(`the value of ${key} cannot be read: ${errorText(cause)}`, { cause }) };
   }

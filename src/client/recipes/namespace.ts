@@ -2,7 +2,7 @@
 
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
-import { type Codec, checkCodec, renamed } from "../codec.js";
+import { type Codec, checkCodec, encodeValue, renamed } from "../codec.js";
 import { CALL_OPTIONS, type CallOptions } from "../config.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import type { PutOptions } from "../range.js";
@@ -57,7 +57,7 @@ export class Namespace<T = string> {
 
   async put(key: string, value: T, options: Pick<PutOptions, "lease"> & CallOptions = {}): Promise<void> {
     checkOptions(options, PUT_OPTIONS, "put");
-    await this.client.kv.put(this.keyOf(key), this.codec.encode(value, key), options);
+    await this.client.kv.put(this.keyOf(key), encodeValue(this.codec, value, key), options);
   }
 
   /** Returns whether the key existed. */
@@ -130,7 +130,7 @@ export class Namespace<T = string> {
 
   /** The encoding of a value as it is now. */
   private copyOf(value: T, key: string): Buffer {
-    return Buffer.from(bytesOf(this.codec.encode(value, key), "the value"));
+    return Buffer.from(bytesOf(encodeValue(this.codec, value, key), "the value"));
   }
 
   private get scope(): Scope<T> {

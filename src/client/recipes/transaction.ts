@@ -5,6 +5,7 @@
 
 import { ErrCompacted } from "#proto";
 import type { BaseClient } from "../base-client.js";
+import { encodeValue } from "../codec.js";
 import type { CallOptions } from "../config.js";
 import { EtcdError } from "../errors.js";
 import { op } from "../kv.js";
@@ -58,7 +59,7 @@ export class Transaction<T> {
 
   /** Writes the key when the transaction ends. */
   put(key: string, value: T, options?: Pick<PutOptions, "lease">): void {
-    const operation = op.put(this.keyOf(key), this.scope.codec.encode(value, key), options);
+    const operation = op.put(this.keyOf(key), encodeValue(this.scope.codec, value, key), options);
     this.written.set(key, { operation, value });
   }
 

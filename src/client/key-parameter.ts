@@ -1,0 +1,23 @@
+// Recognizes codecs that want the key but do not set `usesKey`.
+//
+// Release fafbd25b called codecs with one argument, so applications pass library functions whose second
+// parameter means something else, such as protobufjs's `decode(input, length)`. Release 8d5462df passed the key
+// to every codec, so others rely on `decode(bytes, key)`. Both must keep working, and the name of the second
+// parameter is the only thing that tells them apart.
+
+/** Matches a function's source up to its second parameter. The first one may be a destructuring pattern. */
+const SECOND_PARAMETER = /^[^(=]*\(\s*(?:\{[^}]*\}|\[[^\]]*\]|[^,()]*)\s*,\s*([\w$]+)/;
+const KEY_NAME = /^(?:k|\w*(?:key|name|path))$/i;
+
+const verdicts = new WeakMap<object, boolean>();
+
+/** Whether the second parameter of `method` is named `k`, or ends in `key`, `name` or `path`. */
+export function declaresKey(method: (...args: never[]) => unknown): boolean {
+  let verdict = verdicts.get(method);
+  if (verdict === undefined) {
+    const parameter = SECOND_PARAMETER.exec(Function.prototype.toString.call(method))?.[1];
+    verdict = parameter !== undefined && KEY_NAME.test(parameter);
+    verdicts.set(method, verdict);
+  }
+  return verdict;
+}

@@ -1,0 +1,19 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import { FakeCluster } from "./testkit.js";
+
+test("an unknown option is ignored with one warning", async () => {
+  const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => emitWarning.mockRestore());
+  for (let i = 0; i < 2; i++) {
+    const client = new FakeCluster().client([1], { tls: { rootCA: "" } as object });
+    const options = { timeoutMs: 5, signal: AbortSignal.abort() };
+    await expect(client.lock("a", options)).rejects.toThrow("context canceled");
+    await client.kv.get("a", { limit: 1, notGiven: undefined } as object);
+    client.close();
+  }
+  const code = "ETCD_UNKNOWN_OPTION";
+  expect(emitWarning.mock.calls).toEqual([
+    [expect.stringContaining('unknown option "rootCA" of tls. The options are: ca, cert,'), { code }],
+    [expect.stringMatching(/unknown option "timeoutMs" of .*lock\. The options are: .*signal/), { code }],
+  ]);
+});
