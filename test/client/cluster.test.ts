@@ -90,7 +90,8 @@ describe.each(selectedTargets())("a client of three members of %s", (target) => 
       const key = `frozen/${pid}`;
       while (!(await other.kv.put(key, "", { timeoutMs: 2000 }).then(() => true, isTransient)));
       await other.kv.get(key, { timeoutMs: 20_000 });
-      while (seen.at(-1) !== key) {
+      // A put that timed out on the previous member can still be applied, after this one.
+      while (!seen.includes(key)) {
         const { value } = await events.next();
         for (const { kv } of value!.events) seen.push(utf8Text(kv.key));
       }
