@@ -1,0 +1,82 @@
+// Runs the client tests and examples of every release, unchanged, against today's built package:
+//
+//   npm run test:released-clients                         # all releases
+//   npm run test:released-clients -- --project fafbd25b   # one
+//
+// Each release's tests come from the git history, and are unpacked into a directory whose package.json, bin and
+// dist are today's. A test that imports a public module gets today's build. Modules that were never public are
+// only scaffolding for the tests, so those stay the release's own. The unit tests in src/client are not run:
+// they import files that an application cannot.
+
+import { execFileSync } from "node:child_process";
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from "vitest/config";
+import { RELEASES } from "./excluded-tests.js";
+
+const ROOT = resolve(import.meta.dirname, "../..");
+
+const PUBLIC_MODULES: Readonly<Record<string, string>> = {
+  "#client": "dist/client/index.js",
+  "#embed": "dist/embed/index.js",
+  "#proto": "dist/proto/public.js",
+};
+
+const unpacked = mkdtempSync(join(tmpdir(), "released-tests-"));
+process.once("exit", () => rmSync(unpacked, { recursive: true, force: true }));
+
+function git(...args: string[]): Buffer {
+  return execFileSync("git", args, { cwd: ROOT, maxBuffer: 2 ** 28 });
+}
+
+function unpack(release: string): string {
+  const directory = join(unpacked, release);
+  mkdirSync(directory);
+  execFileSync("tar", ["-x", "-C", directory], { input: git("archive", release) });
+  rmSync(join(directory, "bin"), { recursive: true });
+  for (const name of ["bin", "dist", "node_modules"]) symlinkSync(join(ROOT, name), join(directory, name));
+  copyFileSync(join(ROOT, "package.json"), join(directory, "package.json"));
+  return directory;
+}
+
+function resolveModules(directory: string): Plugin {
+  return {
+    name: "released-modules",
+    enforce: "pre",
+    resolveId(id, importer) {
+      if (!id.startsWith("#")) return undefined;
+      const isPublicUse =
+        id in PUBLIC_MODULES && importer?.startsWith(join(directory, "test/client")) === true;
+      return isPublicUse ? join(ROOT, PUBLIC_MODULES[id]) : join(directory, "src", id.slice(1), "index.ts");
+    },
+  };
+}
+
+function projectOf(release: string): TestProjectInlineConfiguration {
+  const directory = unpack(release);
+  return {
+    root: directory,
+    plugins: [resolveModules(directory)],
+    test: {
+      name: release,
+      include: ["test/client/*.test.ts"],
+      globalSetup: release === "4bf73d9" ? [] : ["test/support/global-setup.ts"],
+      setupFiles: [join(import.meta.dirname, "skip-excluded.ts")],
+      // Today's tests cover the Go etcd.
+      env: { TARGETS: "process" },
+      server: { deps: { external: [new RegExp(`^${ROOT}/dist/`)] } },
+      pool: "forks",
+      isolate: false,
+      testTimeout: 300_000,
+      hookTimeout: 300_000,
+      expect: { poll: { timeout: 100_000 } },
+    },
+  };
+}
+
+if (git("rev-parse", "--is-shallow-repository").toString().trim() === "true")
+  throw new Error("The tests of the releases come from the git history. Run `git fetch --unshallow` first.");
+
+// The tests spend most of their time waiting for leases and elections.
+export default defineConfig({ test: { maxWorkers: 4, projects: RELEASES.map(projectOf) } });
