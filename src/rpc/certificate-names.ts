@@ -1,39 +1,47 @@
-// The names in a peer's certificate, and whether they agree with the address that the peer comes from.
+// Reads the names in a certificate, and checks that a peer's certificate names the address that the peer
+// connects from. etcd applies that check at its peer port, so a stolen member certificate is of no use on
+// another machine.
 
 import type { X509Certificate } from "node:crypto";
 import { reverse } from "node:dns/promises";
 import { isIP, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { ADDRESSES } from "./addresses.js";
+import { canonicalAddress, namesInHostsFile, readHostsFile } from "./hosts-file.js";
 
-/** The name service. */
+/** Forward and reverse name resolution. */
 export interface Resolver {
-  /** Names of an address. */
+  /** Returns the names of an address. */
   reverse(address: string): Promise<string[]>;
-  /** Addresses of a name. */
+  /** Returns the addresses of a name. */
   lookup(name: string): Promise<string[]>;
 }
 
+/** Like Go's resolver, this one asks DNS only about addresses that the hosts file does not list. */
 export const SYSTEM_RESOLVER: Resolver = {
-  reverse: (address) => reverse(address),
+  reverse: async (address) => {
+    const names = namesInHostsFile(address, readHostsFile());
+    return names.length > 0 ? names : reverse(address);
+  },
   lookup: async (name) => (await ADDRESSES.find(name)).map(({ address }) => address),
 };
 
-/** The common name in the certificate that a client has proved to own, "" if it has none; undefined when there is no certificate. */
+/** Returns the common name (CN) of the client's verified certificate: "" if the certificate has no CN, and
+ *  undefined if there is no verified certificate. */
 export function commonNameOf(socket: Socket): string | undefined {
   const secure = socket as Partial<TLSSocket>;
   const certificate = secure.authorized === true ? secure.getPeerX509Certificate?.() : undefined;
   return certificate && commonNameIn(certificate);
 }
 
-/** The common name of a certificate's owner; of several the last, as in Go. */
+/** Returns the common name of the certificate's subject. If there are several, the last counts, as in Go. */
 export function commonNameIn(certificate: X509Certificate): string {
   const name = certificate.toLegacyObject().subject.CN as string | string[] | undefined;
   return (Array.isArray(name) ? name.at(-1) : name) ?? "";
 }
 
-/** True when the certificate is valid for a host name, which may end in the dot of the root, or an IP address. The common name does not
- *  count. */
+/** Whether a subject alternative name (SAN) matches `host`, which is an IP address or a host name with an
+ *  optional trailing dot. The common name is never used. */
 export function isValidFor(certificate: X509Certificate, host: string): boolean {
   if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;
   return (
@@ -42,47 +50,57 @@ export function isValidFor(certificate: X509Certificate, host: string): boolean 
   );
 }
 
-/** Why a certificate does not belong to the address that its owner comes from, or undefined when it does. A certificate
- *  without names belongs to any address. A name has to lead to the address, or the address to the name. */
+/**
+ * Checks a certificate against the source address of the connection. It matches if it has no SANs at all, if
+ * it lists the address, or if one of its DNS names matches the address by forward or reverse lookup.
+ * @returns etcd's error text, or undefined if the certificate matches
+ */
 export async function addressMismatch(
   certificate: X509Certificate,
   address: string,
   resolver: Resolver,
 ): Promise<string | undefined> {
-  const host = address.replace(/^::ffff:(?=\d+\.)/, "");
+  const host = canonicalAddress(address);
   const ips = namesOf(certificate, "IP Address");
   const names = namesOf(certificate, "DNS");
   if (ips.length + names.length === 0 || certificate.checkIP(host) !== undefined) return undefined;
   if (names.length === 0) return `x509: certificate is valid for ${ips.join(", ")}, not ${host}`;
-  // All at once, because a name service may take longer to say that it knows nothing than a handshake may.
-  const known = settled(resolver.reverse(host)).then((found) => found.map((name) => name.replace(/\.$/, "")));
-  const answers = names.flatMap((name) => {
-    if (name.startsWith("*."))
-      return [known.then((found) => found.some((one) => one.endsWith(name.slice(1))))];
-    const addresses = settled(resolver.lookup(name));
-    return [known.then((found) => found.includes(name)), addresses.then((found) => found.includes(host))];
+  // The lookups run concurrently, because a single failing one can outlast the handshake timeout.
+  const hostNames = orEmpty(resolver.reverse(host));
+  const matches = names.flatMap((name) => {
+    const byReverse = hostNames.then((found) => found.some((one) => matchesName(name, one)));
+    if (name.startsWith("*.")) return [byReverse];
+    const addresses = orEmpty(resolver.lookup(name));
+    return [byReverse, addresses.then((found) => found.map(canonicalAddress).includes(host))];
   });
-  if (await isAny(answers)) return undefined;
+  if (await isAny(matches)) return undefined;
   const list = names.map((name) => JSON.stringify(name)).join(" ");
   return `tls: ${JSON.stringify(host)} does not match any of DNSNames [${list}]`;
 }
 
-/** True as soon as one of the answers is. */
-function isAny(answers: readonly Promise<boolean>[]): Promise<boolean> {
+/** Compares a SAN with a resolved name, ignoring case. As in etcd, a wildcard matches any number of labels. */
+function matchesName(san: string, resolved: string): boolean {
+  const pattern = san.toLowerCase();
+  const name = resolved.toLowerCase().replace(/\.$/, "");
+  return pattern.startsWith("*.") ? name.endsWith(pattern.slice(1)) : name === pattern;
+}
+
+/** Resolves to true as soon as one of the promises does, without waiting for the others. */
+function isAny(results: readonly Promise<boolean>[]): Promise<boolean> {
   return new Promise((resolve) => {
-    for (const answer of answers) answer.then((isTrue) => isTrue && resolve(true));
-    Promise.all(answers).then(() => resolve(false));
+    for (const result of results) result.then((isTrue) => isTrue && resolve(true));
+    Promise.all(results).then(() => resolve(false));
   });
 }
 
-/** The answer of the name service; empty when it fails. */
-function settled(answer: Promise<string[]>): Promise<string[]> {
-  return answer.catch(() => []);
+/** Treats a failed lookup as one without results. */
+function orEmpty(lookup: Promise<string[]>): Promise<string[]> {
+  return lookup.catch(() => []);
 }
 
 const NAME = /(DNS|IP Address|[A-Za-z ]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/g;
 
-/** The subject alternative names of one kind. Node quotes those with special characters. */
+/** Returns the SANs of one kind. Node writes those that contain special characters as JSON strings. */
 export function namesOf(certificate: X509Certificate, kind: "DNS" | "IP Address"): string[] {
   const names: string[] = [];
   for (const [, found, name] of (certificate.subjectAltName ?? "").matchAll(NAME)) {
