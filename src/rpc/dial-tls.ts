@@ -1,10 +1,9 @@
 // The client's side of TLS: as node:tls does it, except that a server's certificate which OpenSSL refuses gets a second look by Go's
-// rules (certificate-path.ts), and that the server is told when it is refused.
+// rules (certificate-path.ts).
 
 import { X509Certificate } from "node:crypto";
 import { type ConnectionOptions, connect, type DetailedPeerCertificate, type TLSSocket } from "node:tls";
 import { errorCode } from "#base";
-import { alertOnRefusal } from "./certificate-alert.js";
 import { isGoodDespite, Usage } from "./certificate-path.js";
 
 export interface DialOptions extends ConnectionOptions {
@@ -19,10 +18,11 @@ interface Verifier {
 
 export function dialTls(options: DialOptions): TLSSocket {
   const socket = connect(options);
-  alertOnRefusal(socket);
   const { authorities } = options;
-  // Not earlier: each address of a host that is tried gets a handle of its own.
-  if (authorities !== undefined) socket.once("connect", () => lookTwice(socket, authorities));
+  if (authorities === undefined) return socket;
+  // Each address of a host that is tried gets a new handle, so the final one exists only after "connect".
+  if (options.socket === undefined) socket.once("connect", () => lookTwice(socket, authorities));
+  else lookTwice(socket, authorities);
   return socket;
 }
 

@@ -45,7 +45,7 @@ export function beginHandshake(
   secured.on("_tlsError", () => secured.destroy());
   // Clients that use node:tls as it is send no alert when they do not accept a certificate.
   secured.once("close", () =>
-    fail("EOF: the handshake did not end; the client may not accept this certificate"),
+    fail("EOF: the client closed the connection during the TLS handshake; it may not trust this certificate"),
   );
   secured.once("secure", () => {
     isOver = true;

@@ -206,26 +206,20 @@ test("the log says in Go's words why a handshake has failed", async () => {
 });
 
 test.each([
-  ["of an unknown authority", "TLS_AES_128_GCM_SHA256", () => ({ ca: stranger.cert })],
-  ["of another host", "TLS_AES_256_GCM_SHA384", () => ({ servername: "other.test" })],
-  [
-    "that its own check refuses",
-    "TLS_CHACHA20_POLY1305_SHA256",
-    () => ({ checkServerIdentity: () => new Error() }),
-  ],
-])("a client tells the server that it refuses a certificate %s", async (_, ciphers, options) => {
-  await listen(rules());
-  await call({ ciphers, ...options() });
-  await until(() => rejected.length === 1);
-  expect(rejected).toEqual(["remote error: tls: bad certificate"]);
-});
-
-test("the log says what it may mean when a client leaves without an alert, as those of node:tls do", async () => {
-  await listen(rules());
-  connect({ host: "127.0.0.1", port, ca: stranger.cert }).on("error", () => {});
-  await until(() => rejected.length === 1);
-  expect(rejected).toEqual(["EOF: the handshake did not end; the client may not accept this certificate"]);
-});
+  ["of an unknown CA", () => ({ ca: stranger.cert }), /unable to verify|issuer/],
+  ["of another host", () => ({ servername: "other.test" }), /does not match certificate's altnames/],
+])(
+  "when a client rejects a certificate %s, both sides report the likely cause",
+  async (_, options, cause) => {
+    await listen(rules());
+    expect(await call(options())).toMatch(cause);
+    await until(() => rejected.length === 1);
+    // node:tls sends no alert, so the server sees only that the connection was closed.
+    expect(rejected).toEqual([
+      "EOF: the client closed the connection during the TLS handshake; it may not trust this certificate",
+    ]);
+  },
+);
 
 test("authorities of one name, in any order: the one that has signed counts, in both directions", async () => {
   const next = await Authority.create();
@@ -364,6 +358,8 @@ test("the names must belong to the address that the client comes from", async ()
   expect(await outcome({ dns: ["unknown.test", "known.test"] })).toBe("hello test");
   expect(await outcome({ dns: ["host.members.test"] })).toBe("hello test");
   expect(await outcome({ dns: ["*.members.test"] })).toBe("hello test");
+  expect(await outcome({ dns: ["*.Members.TEST"] })).toBe("hello test");
+  expect(await outcome({ dns: ["*.embers.test"] })).toContain("does not match any of DNSNames");
   expect(await outcome({ ips: ["10.0.0.1"] })).toContain("certificate is valid for 10.0.0.1, not 127.0.0.1");
   await outcome({ dns: ["unknown.test"], ips: ["10.0.0.1"] });
   expect(rejected.at(-1)).toBe('tls: "127.0.0.1" does not match any of DNSNames ["unknown.test"]');
