@@ -101,7 +101,7 @@ groups:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its {{ $labels.side }} {{ if eq $labels.kind "authority" }}CA {{ end }}certificate has expired'
           risk: new TLS connections that depend on it are rejected
           remedy: overwrite the file given to --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file with a new {{ if eq $labels.kind "authority" }}CA {{ end }}certificate; the member reloads it without a restart
-          guide: docs/operating.md#certificates-that-end
+          guide: docs/operating.md#expiring-and-expired-certificates
       - alert: EtcdCertificateEnds
         expr: last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) - time() > 0 * 86400 < 7 * 86400
         for: 5m
@@ -111,7 +111,7 @@ groups:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its {{ $labels.side }} {{ if eq $labels.kind "authority" }}CA {{ end }}certificate expires in {{ $value | humanizeDuration }}'
           risk: after that, new TLS connections that depend on it are rejected
           remedy: overwrite the file given to --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file with a new {{ if eq $labels.kind "authority" }}CA {{ end }}certificate; the member reloads it without a restart
-          guide: docs/operating.md#certificates-that-end
+          guide: docs/operating.md#expiring-and-expired-certificates
       - alert: EtcdCertificateEnds
         expr: last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) - time() > 7 * 86400 < 30 * 86400
         for: 5m
@@ -121,7 +121,7 @@ groups:
           summary: '{{ with $labels.instance }}{{ . }}: {{ end }}its {{ $labels.side }} {{ if eq $labels.kind "authority" }}CA {{ end }}certificate expires in {{ $value | humanizeDuration }}'
           risk: after that, new TLS connections that depend on it are rejected
           remedy: overwrite the file given to --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file with a new {{ if eq $labels.kind "authority" }}CA {{ end }}certificate; the member reloads it without a restart
-          guide: docs/operating.md#certificates-that-end
+          guide: docs/operating.md#expiring-and-expired-certificates
       - alert: EtcdDiskFull
         expr: (etcd_disk_full{job="etcd"} == 1) and on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)
         for: 0s

@@ -44,7 +44,7 @@ function cause<Param extends string = never>(
 /** Headings in docs/operating.md. */
 const SECTION = {
   backups: "Backups",
-  certificates: "Certificates that end",
+  certificates: "Expiring and expired certificates",
   clocks: "Clocks",
   compaction: "Compaction and space",
   corruption: "Members with different data",

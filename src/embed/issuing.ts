@@ -1,4 +1,5 @@
-// Makes certificates: those of --auto-tls, which are signed by themselves, and those of `etcdctl certificates`.
+// Creates X.509 certificates: the self-signed ones of --auto-tls, and the CAs and leaf certificates of
+// `etcdctl certificates`. This file only signs; that command verifies the result before it writes it.
 
 import "./reflect-metadata.js";
 import { createPrivateKey, type KeyObject, randomBytes, webcrypto } from "node:crypto";
@@ -7,9 +8,9 @@ import * as x509 from "@peculiar/x509";
 
 x509.cryptoProvider.set(webcrypto as never);
 
-/** etcd takes P-521. A handshake with that costs 60 times the processor time, and some gRPC clients do not take it. */
+/** etcd uses P-521, but a handshake with it costs 60 times the CPU time, and some gRPC clients reject it. */
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
-/** Names of the curves in Web Cryptography. */
+/** Maps OpenSSL's curve names to those of the Web Crypto API. */
 const CURVES: Readonly<Record<string, string>> = {
   prime256v1: "P-256",
   secp384r1: "P-384",
@@ -17,8 +18,8 @@ const CURVES: Readonly<Record<string, string>> = {
 };
 /** The subject of certificates that name no user. */
 const NOBODY = "O=etcd";
-/** Certificates begin so much earlier: the clocks of machines differ. */
-const CLOCKS_DIFFER_MS = 3_600_000;
+/** Certificates are backdated by this much, to tolerate clock skew between machines. */
+const BACKDATE_MS = 3_600_000;
 const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = x509.KeyUsageFlags;
 const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
 
@@ -28,17 +29,17 @@ export interface Identity {
   readonly key: string;
 }
 
-/** Whom a certificate is for. */
+/** The member or client that a certificate is issued to. */
 export interface Holder {
   /** "" for a client that must not be a user, such as a proxy. */
   readonly commonName: string;
   /** Host names and IP addresses. */
   readonly hosts: readonly string[];
-  /** Clients only show it to members. Members show it to clients too. */
+  /** A client's certificate is valid for client authentication only, a member's also for servers. */
   readonly isClient: boolean;
 }
 
-/** What a certificate says, beside its key and who has signed it. */
+/** The fields of a certificate other than its public key and its issuer. */
 interface Content {
   readonly subject: string | x509.Name;
   readonly notAfter: Date;
@@ -50,12 +51,12 @@ interface Signer {
   readonly key: webcrypto.CryptoKey;
 }
 
-/** A certificate that proves no identity. */
+/** Creates a self-signed certificate, which allows encryption but proves no identity. */
 export function selfSigned(hosts: readonly string[], notAfter: Date): Promise<Identity> {
   return signedByItself({ subject: NOBODY, notAfter, extensions: usesOf(hosts, false) });
 }
 
-/** An authority, which signs the certificates of others. */
+/** Creates a root CA. */
 export function newAuthority(commonName: string, notAfter: Date): Promise<Identity> {
   const extensions = [
     new x509.BasicConstraintsExtension(true, undefined, true),
@@ -70,7 +71,8 @@ function signedByItself(content: Content): Promise<Identity> {
   return withNewKey(({ publicKey, privateKey }) => certify(content, publicKey, { subject, key: privateKey }));
 }
 
-/** @throws Error for a key that is encrypted, or of a kind that no certificates are signed with */
+/** Creates a key and a certificate for it.
+ *  @throws Error if the CA's key is encrypted or of an unsupported type */
 export async function issue(authority: Identity, holder: Holder, notAfter: Date): Promise<Identity> {
   const content = {
     subject: subjectOf(holder.commonName),
@@ -80,12 +82,21 @@ export async function issue(authority: Identity, holder: Holder, notAfter: Date)
   return withNewKey((keys) => sign(authority, content, keys.publicKey));
 }
 
-/** The same certificate with another end, signed anew. It belongs to the same private key, which is not needed. */
+/** Signs a certificate again with a new expiry date. It keeps its public key, so the private key is not needed. */
 export async function renew(authority: Identity, cert: string, notAfter: Date): Promise<string> {
   const old = new x509.X509Certificate(cert);
+  return pemOf(await sign(authority, renewedContent(old, notAfter), old.publicKey));
+}
+
+/** Like `renew`, but for a new key. The result can stand in for the renewed certificate in a test handshake. */
+export function renewWithNewKey(authority: Identity, cert: string, notAfter: Date): Promise<Identity> {
+  const content = renewedContent(new x509.X509Certificate(cert), notAfter);
+  return withNewKey((keys) => sign(authority, content, keys.publicKey));
+}
+
+function renewedContent(old: x509.X509Certificate, notAfter: Date): Content {
   const extensions = old.extensions.filter((one) => !(one instanceof x509.AuthorityKeyIdentifierExtension));
-  const renewed = await sign(authority, { subject: old.subjectName, notAfter, extensions }, old.publicKey);
-  return pemOf(renewed);
+  return { subject: old.subjectName, notAfter, extensions };
 }
 
 async function sign(authority: Identity, content: Content, publicKey: x509.PublicKeyType) {
@@ -103,7 +114,7 @@ function certify({ subject, notAfter, extensions }: Content, publicKey: x509.Pub
     subject,
     issuer: signer.subject,
     serialNumber: randomBytes(15).toString("hex"),
-    notBefore: new Date(Date.now() - CLOCKS_DIFFER_MS),
+    notBefore: new Date(Date.now() - BACKDATE_MS),
     notAfter,
     publicKey,
     signingKey: signer.key,
@@ -126,7 +137,7 @@ function pemOf(certificate: x509.X509Certificate): string {
   return `${certificate.toString("pem")}\n`;
 }
 
-/** As an object, because in a text commas and the like would begin another part of the name. */
+/** The name is built as an object, because in the string form a comma would start another attribute. */
 function subjectOf(commonName: string): x509.Name {
   if (commonName === "") return new x509.Name(NOBODY);
   return new x509.Name([{ CN: [{ utf8String: commonName }] }]);
@@ -145,7 +156,7 @@ function usesOf(hosts: readonly string[], isClient: boolean): x509.Extension[] {
   ];
 }
 
-/** Authorities may come from another tool, so their keys are of several kinds. */
+/** A CA may have been created by another tool, so its key can be of several types. */
 function signingKeyOf(key: KeyObject): Promise<webcrypto.CryptoKey> {
   const der = key.export({ type: "pkcs8", format: "der" });
   return webcrypto.subtle.importKey("pkcs8", der, algorithmOf(key), false, ["sign"]);
@@ -157,6 +168,6 @@ function algorithmOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject) {
   if (asymmetricKeyType === "ed25519") return { name: "Ed25519" };
   if (namedCurve !== undefined) return { name: "ECDSA", namedCurve };
   throw new Error(
-    `keys of the kind ${asymmetricKeyType} sign no certificates here: use RSA, P-256 or Ed25519`,
+    `cannot sign with a CA key of type ${asymmetricKeyType}: use RSA, P-256, P-384, P-521 or Ed25519`,
   );
 }

@@ -13,7 +13,7 @@ import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { runOurs, runOurUtl } from "../cli/in-process.js";
-import { ownBin } from "../support/index.js";
+import { have, ownBin, referenceBin } from "../support/index.js";
 import { eventually, Program } from "../world/support.js";
 
 const TEXT = readFileSync(resolve(import.meta.dirname, "../../docs/operating.md"), "utf8");
@@ -192,23 +192,68 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
     expect(await run(FIRST, "etcdctl get greeting --print-value-only")).toBe("again\n");
   }, 600_000);
 
-  test("with TLS and users: another authority, a backup and the metrics", async () => {
-    const cluster = next("A cluster of three").replaceAll("http://", "https://");
-    await run(next("With TLS and users"));
-    await start([1, 2, 3], `${cluster} \\\n${next("With TLS and users")}`);
-    const settings = next("With TLS and users");
-    const health = async (...user: string[]): Promise<boolean> =>
-      (await run(settings, ["etcdctl", ...user, "endpoint health 2>&1"].join(" "))).match(/is healthy/g)
-        ?.length === 3;
-    for (const step of next("With TLS and users").split("\n")) {
-      await run(step);
-      await eventually(`the members trust each other after ${step}`, health);
+  /** Whether the n-th member responds at its peer port to a connection with the certificate of that name. */
+  async function acceptsAsPeer(n: number, name: string): Promise<boolean> {
+    const [cert, key] = ["pem", "key"].map((kind) => readFileSync(join(root, `${name}.${kind}`)));
+    const url = on(1, `https://10.0.0.${n}:2380/members`);
+    const request = get(url, { cert, key, rejectUnauthorized: false, agent: false });
+    try {
+      const [response] = (await once(request, "response")) as [IncomingMessage];
+      return response.resume().statusCode === 200;
+    } catch (error) {
+      // Go etcd rejects a certificate with a TLS alert.
+      if (/alert|ECONNRESET|EPIPE|socket hang up/.test(String(error))) return false;
+      throw error;
     }
+  }
 
-    expect(await run(settings, next("With TLS and users"))).toContain("Snapshot saved at backup.db");
-    // The certificate names the user `client`, who has no rights.
-    await expect(run(settings, "etcdctl get a")).rejects.toThrow("etcdserver: permission denied");
-    expect(await health("--user root:PASSWORD")).toBe(true);
+  test("adding a peer CA to a running cluster, with a Go member if there is one", async () => {
+    const cluster = next("A cluster of three").replaceAll("http://", "https://");
+    // Earlier releases wrote the same directory, without the files of the peer CA.
+    await run(next("TLS and mTLS"), "rm ./*.peer.*");
+    const flags = next("TLS and mTLS");
+    const settings = next("TLS and mTLS");
+    const command = (n: number, tls: string): string =>
+      `${n === 3 && have("reference") ? `${referenceBin()}/` : ""}${cluster} \\\n${tls}`;
+    const restart = async (n: number): Promise<void> => {
+      await start([n], command(n, flags));
+      await eventually(`all members serve after the restart of m${n}`, () =>
+        run(settings, "etcdctl endpoint health"),
+      );
+    };
+    const accepted = (name: string) => Promise.all([1, 2, 3].map((n) => acceptsAsPeer(n, name)));
+    await Promise.all([1, 2, 3].map((n) => start([n], command(n, flags.replaceAll(".peer.", ".")))));
+    expect(await accepted("client")).toEqual([true, true, true]);
+
+    await run(next("Adding a peer CA"));
+    for (const n of [1, 3, 2]) await restart(n);
+    await run(next("Adding a peer CA"));
+    await run(next("Adding a peer CA"));
+    await restart(3);
+    await eventually("the peer ports reject clients", async () => !(await accepted("client")).includes(true));
+    expect(await accepted("m1")).toEqual([false, false, false]);
+    expect(await accepted("m1.peer")).toEqual([true, true, true]);
+  }, 600_000);
+
+  test("mTLS and RBAC: a CA rotation, a renewal, a backup and the metrics", async () => {
+    const cluster = next("A cluster of three").replaceAll("http://", "https://");
+    await run(next("TLS and mTLS"));
+    await start([1, 2, 3], `${cluster} \\\n${next("TLS and mTLS")}`);
+    const settings = next("TLS and mTLS");
+    expect([await acceptsAsPeer(1, "client"), await acceptsAsPeer(1, "m2.peer")]).toEqual([false, true]);
+
+    expect(await run(settings, next("Authentication and RBAC"))).toContain("Snapshot saved at backup.db");
+    // The certificate names the user `client`, who has no permissions yet.
+    await expect(run(settings, "etcdctl get /app/a")).rejects.toThrow("etcdserver: permission denied");
+    await run(settings, next("Authentication and RBAC"));
+    expect(await run(settings, "etcdctl put /app/a 1")).toBe("OK\n");
+
+    for (const step of [...next("CA rotation").split("\n"), next("Expiring and expired certificates")]) {
+      await run(step);
+      await eventually(`the members trust each other after ${step}`, () =>
+        run(settings, "etcdctl --user root:PASSWORD endpoint health"),
+      );
+    }
 
     const [scrape] = (parse(/```yaml\n([\s\S]*?)```/.exec(TEXT)![1]) as Scrapes).scrape_configs;
     const [ca, cert, key] = ["ca_file", "cert_file", "key_file"].map((name) =>

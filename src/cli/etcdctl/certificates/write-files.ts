@@ -1,5 +1,6 @@
-// Writes certificates and keys. Members may read the files at any moment, so each gets its name when it is whole. One that is replaced keeps its
-// owner and its readers: members often run as a user of their own.
+// Writes certificates and keys. A running member may read them at any moment, so each file is written under a
+// temporary name and then renamed. A replaced file keeps its owner and mode, because members usually run as a
+// separate user.
 
 import {
   closeSync,
@@ -12,31 +13,48 @@ import {
   renameSync,
   rmSync,
   statSync,
-  writeSync,
+  writeFileSync,
 } from "node:fs";
-import { resolve } from "node:path";
-import { allOrNothing } from "#storage";
+import { basename, dirname, join } from "node:path";
+import { allOrNothing, NodeDisk } from "#storage";
+import { ExitCode, ExitError } from "../../command/command.js";
 
 export interface NewFile {
   readonly path: string;
+  /** One byte per character. */
   readonly text: string;
-  /** A private key, which others than its owner, and the group that its owner has chosen, must not read. */
+  /** The file contains a private key, so only its owner and a group that the owner has chosen may read it. */
   readonly isSecret?: boolean;
+  /** If `path` is a symbolic link, the link is replaced. By default the file that it points to is. */
+  readonly replacesLink?: boolean;
 }
 
-/** Writes all the files, and then gives them their names in this order. Of two names that lead to one file the last counts. */
+/** Writes and fsyncs all of the files, and then renames them in the given order.
+ *  @throws ExitError, before anything is written, if links would make one file overwrite another */
 export function writeFiles(files: readonly NewFile[]): Promise<void> {
-  const byTarget = new Map(files.map((file) => [targetOf(file.path), file]));
+  const byTarget = new Map<string, NewFile>();
+  for (const file of files) {
+    const target = targetOf(file);
+    const other = byTarget.get(target);
+    if (other !== undefined && other.text !== file.text)
+      throw new ExitError(
+        ExitCode.Error,
+        `${other.path} and ${file.path} are the same file, but need different contents: replace the link with a copy`,
+      );
+    byTarget.set(target, file);
+  }
   const partOf = (target: string): string => `${target}.part`;
-  return allOrNothing([...byTarget.keys()].map(partOf), async () => {
+  const targets = [...byTarget.keys()];
+  return allOrNothing(targets.map(partOf), async () => {
     for (const [target, file] of byTarget) write(partOf(target), target, file);
-    for (const target of byTarget.keys()) renameSync(partOf(target), target);
+    for (const target of targets) renameSync(partOf(target), target);
+    for (const directory of new Set(targets.map(dirname))) await new NodeDisk().syncDirectory(directory);
   });
 }
 
-/** Links stay links. */
-function targetOf(path: string): string {
-  return existsSync(path) ? realpathSync(path) : resolve(path);
+function targetOf({ path, replacesLink = false }: NewFile): string {
+  if (!replacesLink && existsSync(path)) return realpathSync(path);
+  return join(realpathSync(dirname(path)), basename(path));
 }
 
 function write(part: string, target: string, { text, isSecret = false }: NewFile): void {
@@ -48,7 +66,7 @@ function write(part: string, target: string, { text, isSecret = false }: NewFile
       if (process.getuid?.() === 0) fchownSync(descriptor, old.uid, old.gid);
       fchmodSync(descriptor, old.mode & (isSecret ? 0o770 : 0o777));
     }
-    writeSync(descriptor, text);
+    writeFileSync(descriptor, text, "latin1");
     fsyncSync(descriptor);
   } finally {
     closeSync(descriptor);

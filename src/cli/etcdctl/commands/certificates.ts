@@ -1,135 +1,155 @@
-// etcdctl certificates: an authority, and what it signs, as files. It asks no member.
+// etcdctl certificates: creates CAs and the certificates of members and clients, as files in a directory. It
+// never contacts a member.
 
+import type { Holder } from "#embed";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
-import { CertificateFolder, type Found } from "../certificates/folder.js";
+import { CERTIFICATE_DAYS, CertificateDirectory, type Found } from "../certificates/directory.js";
 import { hostsOf } from "../certificates/hosts.js";
 import type { Context, CtlCommand } from "../context.js";
 
 const AUTHORITY_DAYS = 3650;
-const CERTIFICATE_DAYS = 365;
-/** A date with more than four digits for the year is more than many verifiers read. */
+/** Keeps the year within four digits, which is all that many verifiers can parse. */
 const DAYS_MAX = 36_500;
 
-const daysFlag = (days: number, help = "how long the certificate is valid"): Flag =>
+const daysFlag = (days: number, help = "days until the certificate expires"): Flag =>
   flag("days", days, help, { type: "uint" });
 const ANONYMOUS = flag(
   "anonymous",
   false,
-  "name no user in the certificate, as 'etcd grpc-proxy start --cert' needs it",
+  "omit the common name (CN), as 'etcd grpc-proxy start --cert' requires",
 );
-const OVERWRITE = flag("overwrite", false, "replace the key and the certificate of this name");
+const OVERWRITE = flag("overwrite", false, "replace an existing certificate and key of this name");
 
 export const CERTIFICATES: CtlCommand = {
   args: "<subcommand>",
-  long: `Makes the files that members and clients need for TLS, in a folder that only the administrator can read:
+  long: `Creates the CAs and certificates for mutual TLS (mTLS). Use a directory that only the administrator can read.
 
-  ca.pem                          the authorities to trust, for every machine
-  authority.pem, authority.key    signs certificates, and stays in the folder
-  NAME.pem, NAME.key              of a member or a client, for its machine
+  ca.pem                          CA certificates that clients and the client port trust (--trusted-ca-file)
+  ca.peer.pem                     CA certificates that the peer port trusts (--peer-trusted-ca-file)
+  NAME.pem, NAME.key              a client's certificate and key, or a member's for the client port
+  NAME.peer.pem, NAME.peer.key    a member's certificate and key for the peer port
+  authority*.pem, authority*.key  the CAs that sign certificates; do not copy them to other machines
 
-Members read files that were replaced within a second, without a restart.
+The peer port has its own CA because RBAC does not apply there. Every certificate is verified before it is
+written. Members reload changed files within a second, without a restart.
 `,
   example: `  etcdctl certificates authority
   etcdctl certificates member m1 10.0.0.1 m1.example.com
   etcdctl certificates client root
   etcdctl certificates renew`,
-  sharedFlags: [flag("dir", ".", "folder of the files")],
+  sharedFlags: [flag("dir", ".", "directory of the certificate files")],
   children: [
     {
       name: "authority",
-      short: "Makes the authority that signs all certificates",
-      long: `Makes the authority that signs all certificates. To put another one in its place while the cluster serves:
+      short: "Creates or rotates the certificate authorities (CAs)",
+      long: `Creates two certificate authorities (CAs): the main CA for the client port, and the peer CA, which signs only
+members. To use your own CA as the main CA, save it as authority.pem and authority.key first.
 
-1. Call it with --next, and copy ca.pem to every machine. Members and clients then trust both.
-2. Call 'etcdctl certificates renew', and copy each certificate to its machine.
-3. Call it with --finish, and copy ca.pem to every machine.
+CA rotation without downtime:
+
+1. Run with --next, and copy ca.pem and ca.peer.pem to every machine. The old and new CAs are now trusted.
+2. Run 'etcdctl certificates renew', and copy each certificate to its machine.
+3. Run with --finish, and copy ca.pem and ca.peer.pem to every machine. This deletes the old CAs.
+
+If the directory has no peer CA, the members accept every client certificate as a peer. To add one, replace
+step 1 with this: run with --peer, copy ca.peer.pem and NAME.peer.* to the members, and restart them one at a
+time with those files in --peer-trusted-ca-file, --peer-cert-file and --peer-key-file.
 `,
       flags: [
-        daysFlag(AUTHORITY_DAYS, "how long the authority is valid"),
-        flag("next", false, "make another authority beside the one that exists"),
-        flag("finish", false, "trust only the newest authority"),
+        daysFlag(AUTHORITY_DAYS, "days until the CA expires"),
+        flag("next", false, "start a CA rotation: create new CAs, and keep trusting the old ones"),
+        flag("finish", false, "complete a CA rotation: stop trusting the old CAs"),
+        flag(
+          "peer",
+          false,
+          "add a peer CA to the directory; with --next or --finish, rotate only the peer CA",
+        ),
       ],
       run: authority,
     },
     {
       name: "member",
       args: "<name> <address>...",
-      short: "Makes a member's certificate, for its addresses and host names",
+      short: "Issues a member's server and peer certificates for its IP addresses and host names",
       flags: [daysFlag(CERTIFICATE_DAYS), OVERWRITE],
       run: member,
     },
     {
       name: "client",
       args: "<user>",
-      short: "Makes a client's certificate; with users in the cluster it is the user of that name",
+      short: "Issues a client certificate; with authentication enabled, it identifies the user of that name",
       flags: [daysFlag(CERTIFICATE_DAYS), OVERWRITE, ANONYMOUS],
-      run: (context) => issue(context, context.only("certificates client expects one argument <user>")),
+      run: client,
     },
     {
       name: "renew",
       args: "[name]...",
-      short: "Makes certificates valid for longer, with the names and keys that they have; by default all",
-      flags: [daysFlag(0, "how long they are valid (0: as long as before)")],
+      short: "Renews expiring or expired certificates (by default all), keeping their names and keys",
+      flags: [daysFlag(0, "days until the certificates expire (default: the lifetime that each had)")],
       run: renew,
     },
-    { name: "list", short: "Lists the certificates, with their names and their end", run: list },
+    { name: "list", short: "Lists the certificates with their expiry dates and names", run: list },
   ],
 };
 
 async function authority(context: Context): Promise<Output> {
   const { flags } = context;
   context.exactly(0, "certificates authority takes no arguments");
-  if (flags.bool("next") && flags.bool("finish")) throw badArgs("--next and --finish are two steps");
-  const folder = folderOf(context);
-  if (flags.bool("finish")) return answerOf([await folder.finishExchange()]);
+  if (flags.bool("next") && flags.bool("finish"))
+    throw badArgs("--next and --finish are separate steps of a CA rotation: give one of them");
+  const directory = directoryOf(context);
+  const isPeerOnly = flags.bool("peer");
+  if (flags.bool("finish")) return outputOf(await directory.finishRotation(isPeerOnly));
   const days = daysOf(context);
-  return answerOf([
-    await (flags.bool("next") ? folder.createNextAuthority(days) : folder.createAuthority(days)),
-  ]);
+  if (flags.bool("next")) return outputOf(await directory.startRotation(days, isPeerOnly));
+  return outputOf(await (isPeerOnly ? directory.addPeerCa(days) : directory.createCas(days)));
 }
 
 async function member(context: Context): Promise<Output> {
   const [name, ...addresses] = context.args;
-  if (addresses.length === 0)
+  const hosts = hostsOf(addresses);
+  if (hosts.length === 0)
     throw badArgs(
       "certificates member expects a name, and the addresses and host names in the member's URLs",
     );
-  return issue(context, name, hostsOf(addresses));
+  return issue(context, name, { commonName: name, hosts, isClient: false });
 }
 
-async function issue(context: Context, name: string, hosts?: readonly string[]): Promise<Output> {
-  const isClient = hosts === undefined;
-  const isAnonymous = isClient && context.flags.bool("anonymous");
-  // A client without a password is the user of its certificate's name.
-  const holder = { commonName: isAnonymous ? "" : name, hosts: hosts ?? [], isClient };
+async function client(context: Context): Promise<Output> {
+  const name = context.only("certificates client expects one argument <user>");
+  // A client that sends no password is authenticated as the user in its certificate's common name.
+  const commonName = context.flags.bool("anonymous") ? "" : name;
+  return issue(context, name, { commonName, hosts: [], isClient: true });
+}
+
+async function issue(context: Context, name: string, holder: Holder): Promise<Output> {
   const overwrite = context.flags.bool("overwrite");
-  const found = await folderOf(context).issue(name, holder, daysOf(context), overwrite);
-  return answerOf([found]);
+  return outputOf(await directoryOf(context).issue(name, holder, daysOf(context), overwrite));
 }
 
 async function renew(context: Context): Promise<Output> {
-  const days = context.flags.has("days") ? daysOf(context) : 0;
-  return answerOf(await folderOf(context).renew(context.args, days));
+  const days = context.flags.has("days") ? daysOf(context) : undefined;
+  return outputOf(await directoryOf(context).renew(context.args, days));
 }
 
 async function list(context: Context): Promise<Output> {
-  context.exactly(0, "certificates list takes no arguments; --dir names the folder");
-  return answerOf(folderOf(context).listAll());
+  context.exactly(0, "certificates list takes no arguments; select the directory with --dir");
+  return outputOf(directoryOf(context).list());
 }
 
-function folderOf({ flags }: Context): CertificateFolder {
-  return new CertificateFolder(flags.text("dir"));
+function directoryOf({ flags, streams }: Context): CertificateDirectory {
+  return new CertificateDirectory(flags.text("dir"), (message) => streams.err(`Warning: ${message}\n`));
 }
 
 function daysOf({ flags }: Context): number {
   const days = flags.number("days");
   if (days >= 1 && days <= DAYS_MAX) return days;
-  throw new ExitError(ExitCode.BadArgs, `--days is between 1 and ${DAYS_MAX}, not ${days}`);
+  throw new ExitError(ExitCode.BadArgs, `--days must be between 1 and ${DAYS_MAX}, not ${days}`);
 }
 
-function answerOf(found: readonly Found[]): Output {
+function outputOf(found: readonly Found[]): Output {
   const rows = found.map(({ name, certificate }) => ({
     file: `${name}.pem`,
     validUntil: new Date(certificate.validTo).toISOString().slice(0, 10),

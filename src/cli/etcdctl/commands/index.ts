@@ -38,7 +38,7 @@ const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
     ["top", "Shows the load of every member, again and again", async () => (await import("./top.js")).TOP],
     ["console", "Shows the cluster in a browser of this machine", async () => (await import("./console.js")).CONSOLE],
     ["backup", "Lists the backups that members have saved, and fetches them", async () => (await import("./backup.js")).BACKUP],
-    ["certificates", "Makes and renews the certificates of members and clients", async () => (await import("./certificates.js")).CERTIFICATES],
+    ["certificates", "Creates and renews TLS certificates and their CAs", async () => (await import("./certificates.js")).CERTIFICATES],
     ["downgrade", "Downgrade related commands. Use `etcdctl downgrade --help` to see subcommands", async () => (await import("./downgrade.js")).DOWNGRADE],
   ],
   "Concurrency commands": [
