@@ -28,8 +28,12 @@ const PURE_BANS = [
 const NAMES_PARTS = new Set(["state", "server"]);
 /** Modules that may touch the file system directly. */
 const MAY_USE_FS = new Set(["storage", "embed", "cli", "sim", "testing"]);
-/** Read the system's authorities and its search list, which Node does not know, for servers and clients alike. */
-const MAY_READ_SYSTEM_FILES = new Set(["src/rpc/system-authorities.ts", "src/rpc/search-list.ts"]);
+/** These read system files that Node does not expose: the trusted CAs, resolv.conf and the hosts file. */
+const MAY_READ_SYSTEM_FILES = new Set([
+  "src/rpc/system-authorities.ts",
+  "src/rpc/search-list.ts",
+  "src/rpc/hosts-file.ts",
+]);
 /** Tests and what only tests use. tsconfig.build.json leaves the same files out. */
 const TEST_CODE = /\.test\.ts$|\/testkit\.ts$|\/testing\//;
 /** Entry files: run by path, so nothing imports them. */
