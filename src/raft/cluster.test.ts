@@ -535,7 +535,9 @@ function optionsOf(seed: number): Options {
     raft: {
       preVote: flag(),
       checkQuorum: flag(),
-      asyncStorageWrites: random.below(3) === 0,
+      ...[{}, { asyncStorageWrites: true }, { asyncStorageWrites: true, runAheadOfStorage: true }][
+        random.below(3)
+      ],
       inflightMessagesMax: 1 + random.below(8),
       messageBytesMax: 20 + random.below(100),
       applyingBytesMax: 40 + random.below(200),

@@ -76,6 +76,12 @@ export interface RaftConfig {
    * storage-messages.ts. Default false.
    */
   readonly asyncStorageWrites?: boolean;
+  /**
+   * With `asyncStorageWrites`: a member keeps up with the cluster while its own writes are pending. Committed
+   * entries are handed out before they are durable here, and followers report what they have received
+   * (receipts.ts). The application must not persist the effects of an entry before the entry. Default false.
+   */
+  readonly runAheadOfStorage?: boolean;
   /** Followers drop proposals instead of forwarding them. Default false. */
   readonly disableProposalForwarding?: boolean;
   /**
@@ -104,6 +110,7 @@ const DEFAULTS = {
   applyingBytesMax: 0,
   pendingReadsMax: 4096,
   asyncStorageWrites: false,
+  runAheadOfStorage: false,
   disableProposalForwarding: false,
   disableConfChangeValidation: false,
   stepDownOnRemoval: false,
@@ -130,6 +137,8 @@ function problemOf(config: ResolvedConfig): string | undefined {
     return "max inflight bytes must be >= max message size";
   if (config.pendingReadsMax <= 0) return "max pending reads must be greater than 0";
   if (config.applyingBytesMax <= 0) return "max committed bytes must be greater than 0";
+  if (config.runAheadOfStorage && !config.asyncStorageWrites)
+    return "runAheadOfStorage needs asyncStorageWrites";
   if (config.readOnlyMode === ReadOnlyMode.LeaseBased && !config.checkQuorum) {
     return "CheckQuorum must be enabled when ReadOnlyOption is ReadOnlyLeaseBased";
   }

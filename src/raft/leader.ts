@@ -9,6 +9,7 @@ import { type Progress, ProgressState } from "./progress.js";
 import { handleProposal } from "./proposal.js";
 import type { Raft } from "./raft.js";
 import { confirmReads, handleReadIndex, releaseReads } from "./read-index.js";
+import { onReceipt } from "./receipts.js";
 import { broadcastAppend, broadcastHeartbeat, maybeCommit, maybeSendAppend } from "./replication.js";
 import { StepResult } from "./role.js";
 
@@ -154,11 +155,14 @@ function onHeartbeatAnswered(raft: Raft, m: RaftMessage, member: Progress): void
   member.recentActive = true;
   member.heardTick = raft.ticksAsLeader;
   member.appendPaused = false;
+  if (m.index > member.match) onReceipt(raft, member, m.index);
   // The follower is behind, or its log position is unknown. Send an append to find out where its log ends;
   // the append is empty if the in-flight window is full.
   if (member.match < raft.log.lastIndex || member.state === ProgressState.Probe) {
     maybeSendAppend(raft, member, true);
   }
+  // A receipt may have freed the window for several appends.
+  if (m.index > member.match) while (maybeSendAppend(raft, member, false)) {}
   if (m.context.length > 0) confirmReads(raft, m);
 }
 

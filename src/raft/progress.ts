@@ -25,6 +25,8 @@ export const PROGRESS_STATE_NAMES: readonly string[] = ["probe", "replicate", "s
 export class Progress {
   /** The highest index up to which this member's log is known to be durable and to match the leader's. */
   match = 0;
+  /** Highest index that the member has reported as received, though perhaps not durable (receipts.ts). */
+  received = 0;
   /** The highest commit index sent to this member. It is lowered when an append may have been lost. */
   sentCommit = 0;
   state: ProgressState = ProgressState.Probe;
@@ -48,6 +50,7 @@ export class Progress {
   /** Resets everything for a new term: the leader probes from the end of its own log. */
   resetForTerm(match: number, next: number, inflights: Inflights): void {
     this.match = match;
+    this.received = 0;
     this.next = next;
     this.sentCommit = 0;
     this.state = ProgressState.Probe;
@@ -62,13 +65,13 @@ export class Progress {
     // Assume that a snapshot that was sent has arrived, although it has not been acknowledged yet.
     const sent = this.state === ProgressState.Snapshot ? this.pendingSnapshot : 0;
     this.enter(ProgressState.Probe);
-    this.next = Math.max(this.match, sent) + 1;
+    this.next = Math.max(this.match, this.received, sent) + 1;
     this.sentCommit = Math.min(this.sentCommit, this.next - 1);
   }
 
   becomeReplicate(): void {
     this.enter(ProgressState.Replicate);
-    this.next = this.match + 1;
+    this.next = Math.max(this.match, this.received) + 1;
   }
 
   becomeSnapshot(index: number): void {
@@ -126,6 +129,8 @@ export class Progress {
     // A member that rejects an index that it has already acknowledged has lost data, unless the message is
     // stale. Raft cannot repair that.
     if (rejected <= this.match) return false;
+    // The member may have restarted and lost entries that it had only received.
+    this.received = Math.min(this.received, hint);
     if (this.state === ProgressState.Replicate) {
       this.next = this.match + 1;
     } else {

@@ -67,6 +67,9 @@ export class Raft {
   heartbeatElapsed = 0;
   electionTimeout = 0;
 
+  /** Follower: the log matches that of this term's leader up to here, durably or not (receipts.ts). */
+  received = 0;
+
   messages: RaftMessage[] = [];
   messagesAfterPersist: RaftMessage[] = [];
   readStates: ReadState[] = [];
@@ -122,9 +125,15 @@ export class Raft {
       default:
         m.term = this.term;
     }
-    if (DEPENDS_ON_DISK.has(m.type)) this.messagesAfterPersist.push(m);
+    if (this.mustWaitForDisk(m)) this.messagesAfterPersist.push(m);
     else if (m.to === this.id) panic("message to oneself", { type: m.type });
     else this.messages.push(m);
+  }
+
+  /** A rejected append promises nothing, and the leader needs it to find out where the logs agree. */
+  private mustWaitForDisk({ type, reject }: RaftMessage): boolean {
+    if (reject && type === MessageType.AppResp && this.config.runAheadOfStorage) return false;
+    return DEPENDS_ON_DISK.has(type);
   }
 
   // --- roles ---
@@ -143,6 +152,7 @@ export class Raft {
     this.transferee = NO_MEMBER;
     this.tracker.votes.clear();
     this.tracker.resetProgress(this.id, this.log.lastIndex);
+    this.received = 0;
     this.pendingConfIndex = 0;
     this.uncommittedBytes = 0;
     this.reads = new ReadIndexQueue();

@@ -48,6 +48,8 @@ interface Advance {
 export class RawNode {
   private readonly raft: Raft;
   private readonly async: boolean;
+  /** Whether committed entries may be applied before they are durable on this member. */
+  private readonly appliesUnstable: boolean;
   private softState: SoftState;
   private hardState: HardState;
   /** What the driver works on, and what `advance` tells this member of it. Undefined while no Ready is being processed. */
@@ -59,6 +61,7 @@ export class RawNode {
   constructor(config: RaftConfig) {
     this.raft = new Raft(resolveConfig(config));
     this.async = this.raft.config.asyncStorageWrites;
+    this.appliesUnstable = !this.async || this.raft.config.runAheadOfStorage;
     this.softState = new SoftState(this.raft.leader, this.raft.role);
     this.hardState = new HardState(this.raft.term, this.raft.vote, this.raft.log.committed);
   }
@@ -187,7 +190,7 @@ export class RawNode {
       raft.readStates.length > 0 ||
       log.inProgress <= log.lastIndex ||
       log.nextSnapshot !== undefined ||
-      log.appliableIndex(!this.async) > log.applying ||
+      log.appliableIndex(this.appliesUnstable) > log.applying ||
       log.committed !== hardState.commit ||
       raft.term !== hardState.term ||
       raft.vote !== hardState.vote ||
@@ -203,7 +206,7 @@ export class RawNode {
     const { log, term, vote, leader, role } = raft;
     const ready = new Ready();
     ready.entries = log.takeUnwritten();
-    ready.committedEntries = log.takeCommitted(!this.async);
+    ready.committedEntries = log.takeCommitted(this.appliesUnstable);
     ready.snapshot = log.nextSnapshot;
     log.nextSnapshot = undefined;
     const isVoteNew = term !== hardState.term || vote !== hardState.vote;
@@ -287,6 +290,11 @@ export class RawNode {
   /** Highest committed index that this member knows of. */
   get commitIndex(): number {
     return this.raft.log.committed;
+  }
+
+  /** The entries up to here are durable on this member. */
+  get durableIndex(): number {
+    return this.raft.log.unstable.firstIndex - 1;
   }
 
   get last(): LogPosition {

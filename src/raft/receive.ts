@@ -9,6 +9,7 @@ import { switchConfiguration } from "./apply-change.js";
 import { Configuration } from "./configuration.js";
 import type { RaftLog } from "./log.js";
 import type { Raft } from "./raft.js";
+import { noteReceived } from "./receipts.js";
 import { Role } from "./role.js";
 
 export function handleAppend(raft: Raft, m: RaftMessage): void {
@@ -24,6 +25,7 @@ export function handleAppend(raft: Raft, m: RaftMessage): void {
     if (last >= 0) answer.index = last;
     else rejectAppend(raft, m, answer);
   }
+  if (!answer.reject) noteReceived(raft, answer.index);
   raft.send(answer);
 }
 
@@ -48,6 +50,7 @@ export function handleHeartbeat(raft: Raft, m: RaftMessage): void {
   raft.log.commitTo(m.commit);
   const answer = new RaftMessage(MessageType.HeartbeatResp, m.from);
   answer.context = m.context;
+  answer.index = raft.received;
   raft.send(answer);
 }
 
@@ -55,6 +58,7 @@ export function handleSnapshot(raft: Raft, m: RaftMessage): void {
   const restored = m.snapshot !== undefined && restore(raft, m.snapshot);
   const answer = new RaftMessage(MessageType.AppResp, m.from);
   answer.index = restored ? raft.log.lastIndex : raft.log.committed;
+  noteReceived(raft, answer.index);
   raft.send(answer);
 }
 

@@ -1,7 +1,7 @@
 // Scenarios: commands drive small clusters, and every message and every Ready is printed and compared with the text behind
 // the command (testdata/*.txt). After REWRITE=1 compare the diff with the paper.
 //
-//   cluster voters=1,2,3 [learners=4] [prevote] [checkquorum] [async] [lease] [stepdown] [noforward] [novalidation]
+//   cluster voters=1,2,3 [learners=4] [prevote] [checkquorum] [async [ahead]] [lease] [stepdown] [noforward] [novalidation]
 //           [inflight=N] [inflight-bytes=N] [message-bytes=N] [uncommitted=N] [applying=N]    all members, empty logs
 //           [lazy]              a commit index is saved only with the next entry, term or vote, as by the server
 //   member 1 [terms=1,1,2|keep=N] [term=T] [vote=V] [commit=C] [voters=..] [learners=..] [empty]  (re)creates one with that
@@ -243,6 +243,7 @@ class World implements ScenarioSession {
       preVote: words.includes("prevote"),
       checkQuorum: words.includes("checkquorum") || words.includes("lease"),
       asyncStorageWrites: words.includes("async"),
+      runAheadOfStorage: words.includes("ahead"),
       readOnlyMode: words.includes("lease") ? ReadOnlyMode.LeaseBased : ReadOnlyMode.Safe,
       stepDownOnRemoval: words.includes("stepdown"),
       disableProposalForwarding: words.includes("noforward"),

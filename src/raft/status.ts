@@ -26,6 +26,8 @@ export interface BasicStatus {
 export interface MemberStatus {
   readonly id: MemberId;
   readonly match: number;
+  /** Highest index that the member has reported as received, though perhaps not durable. */
+  readonly received: number;
   readonly next: number;
   readonly state: ProgressState;
   readonly stateName: string;
@@ -65,6 +67,7 @@ export function fullStatus(raft: Raft): Status {
     members: members.map((member) => ({
       id: member.id,
       match: member.match,
+      received: member.received,
       next: member.next,
       state: member.state,
       stateName: PROGRESS_STATE_NAMES[member.state],
