@@ -4,20 +4,24 @@
 // work of the member. A line that cannot be written is lost, with a warning of the process: a full disk for logs must not end a member.
 
 import {
+  close,
   closeSync,
   createReadStream,
   createWriteStream,
   existsSync,
   fstatSync,
+  open,
   openSync,
   renameSync,
+  write,
   writeSync,
 } from "node:fs";
-import { readdir, rm } from "node:fs/promises";
+import { readdir, rename, rm } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { promisify } from "node:util";
 import { createGzip } from "node:zlib";
-import { errorText } from "#base";
+import { errorCode, errorText } from "#base";
 import { ConfigError, orConfigError } from "#config";
 import { makeDirectorySync } from "#storage";
 
@@ -32,9 +36,13 @@ export interface Rotation {
   readonly compresses: boolean;
 }
 
+const writeAsync = promisify(write);
+const openAsync = promisify(open);
+const closeAsync = promisify(close);
+
 const COMPRESSED = ".gz";
 
-/** Where lines go. Each call of `write` gets one whole line with its newline. */
+/** Where lines go. Each call of `write` gets whole lines with their newlines. */
 export interface LogSink {
   write(line: string): void;
   /** Opens files again, which an outer program has renamed. */
@@ -63,9 +71,22 @@ export class LogFile implements LogSink {
     if (this.isClosed) return;
     const bytes = Buffer.from(line);
     try {
-      if (this.rotation !== undefined && this.size > 0 && this.size + bytes.length > this.rotation.maxBytes)
-        this.rotate(this.rotation);
+      if (this.isFullWith(bytes)) this.rotate(this.rotation!);
       writeSync(this.fd, bytes);
+      this.size += bytes.length;
+      this.isFailing = false;
+    } catch (error) {
+      this.warn(error);
+    }
+  }
+
+  /** As `write`, without blocking the event loop. No other call may overlap with it. */
+  async writeAsync(lines: string): Promise<void> {
+    if (this.isClosed) return;
+    const bytes = Buffer.from(lines);
+    try {
+      if (this.isFullWith(bytes)) await this.rotateAsync(this.rotation!);
+      await writeAsync(this.fd, bytes);
       this.size += bytes.length;
       this.isFailing = false;
     } catch (error) {
@@ -105,13 +126,40 @@ export class LogFile implements LogSink {
     return fd;
   }
 
+  private isFullWith({ length }: Buffer): boolean {
+    return this.rotation !== undefined && this.size > 0 && this.size + length > this.rotation.maxBytes;
+  }
+
   private rotate(rotation: Rotation): void {
     if (!existsSync(this.path)) return this.reopen(); // another program has renamed or removed it
-    const extension = extname(this.path);
-    const stem = this.path.slice(0, this.path.length - extension.length);
-    const renamed = `${stem}-${timeInName(new Date(), rotation.isLocalTime)}${extension}`;
+    const renamed = this.rotatedPath(rotation);
     renameSync(this.path, renamed);
     this.reopen();
+    this.tidy(renamed, rotation);
+  }
+
+  private async rotateAsync(rotation: Rotation): Promise<void> {
+    const renamed = this.rotatedPath(rotation);
+    try {
+      await rename(this.path, renamed);
+    } catch (error) {
+      if (errorCode(error) === "ENOENT") return this.reopen(); // another program has renamed or removed it
+      throw error;
+    }
+    const old = this.fd;
+    this.fd = await openAsync(this.path, "a");
+    this.size = 0;
+    await closeAsync(old);
+    this.tidy(renamed, rotation);
+  }
+
+  private rotatedPath({ isLocalTime }: Rotation): string {
+    const extension = extname(this.path);
+    const stem = this.path.slice(0, this.path.length - extension.length);
+    return `${stem}-${timeInName(new Date(), isLocalTime)}${extension}`;
+  }
+
+  private tidy(renamed: string, rotation: Rotation): void {
     this.tidying = this.tidying
       .then(() => (rotation.compresses ? compress(renamed) : undefined))
       .then(() => this.removeOld(rotation))

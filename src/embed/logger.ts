@@ -8,10 +8,12 @@
 // Differences: msg comes after the fields (JSON gives order no meaning), times carry milliseconds, always in UTC. systemd's journal takes
 // lines from standard error.
 
-import { readFileSync, writeSync } from "node:fs";
-import { errorCode, errorStack, errorText, type Logger, type LogLevel, printable } from "#base";
+import { readFileSync } from "node:fs";
+import { errorStack, errorText, type Logger, type LogLevel, printable } from "#base";
 import type { EtcdConfig, LogFormat } from "#config";
+import { type AsyncLogSink, BackgroundSink } from "./background-sink.js";
 import { JOURNAL, LogFile, type LogSink, parseRotation, type Rotation } from "./log-file.js";
+import { StandardOutput } from "./standard-output.js";
 
 /** Characters of one value. Clients choose some of them, and a line of a megabyte holds up the whole member while it is written. */
 const VALUE_CHARS_MAX = 4096;
@@ -25,8 +27,24 @@ export class ZapShapedLogger implements Logger {
   constructor(
     private level: LogLevel,
     private readonly format: LogFormat,
-    private readonly sink: LogSink,
+    private sink: LogSink,
+    /** The outputs behind `sink`, if they can be written asynchronously. */
+    private readonly outputs: readonly AsyncLogSink[] = [],
   ) {}
+
+  /**
+   * From now on, a stalled output no longer blocks the event loop (background-sink.ts). To be called once.
+   * @returns a function that writes the queued lines synchronously, which must run when the process exits
+   */
+  writeInBackground(): () => void {
+    const onDropped = (lines: number): void =>
+      this.warn("dropped log lines, because an output had stalled", { lines });
+    const sinks = this.outputs.map((output) => new BackgroundSink(output, onDropped));
+    if (sinks.length > 0) this.sink = allOf(sinks);
+    return () => {
+      for (const sink of sinks) sink.flush();
+    };
+  }
 
   setLevel(level: LogLevel): void {
     this.level = level;
@@ -101,7 +119,7 @@ export function createLogger(
   );
   const rotation = config.enableLogRotation ? parseRotation(config.logRotation ?? "{}") : undefined;
   const sinks = [...paths].map((path) => openOutput(path, rotation, onReaderGone));
-  return new ZapShapedLogger(config.logLevel, config.logFormat, sinks.length === 1 ? sinks[0] : allOf(sinks));
+  return new ZapShapedLogger(config.logLevel, config.logFormat, allOf(sinks), sinks);
 }
 
 function allOf(sinks: readonly LogSink[]): LogSink {
@@ -118,7 +136,7 @@ function allOf(sinks: readonly LogSink[]): LogSink {
   };
 }
 
-function openOutput(path: string, rotation?: Rotation, onReaderGone?: () => void): LogSink {
+function openOutput(path: string, rotation?: Rotation, onReaderGone?: () => void): AsyncLogSink {
   if (path !== "stderr" && path !== "stdout") return new LogFile(path, rotation);
   return new StandardOutput(path === "stderr" ? 2 : 1, onReaderGone);
 }
@@ -173,41 +191,4 @@ function moduleAt(name: string, line: number): string {
   ) as BundledModules;
   const path = bundled[name.slice("bundle/".length)]?.findLast(([begin]) => begin <= line)?.[1];
   return path?.split("/").slice(-2).join("/") ?? name;
-}
-
-/** Pause before the next attempt, where another program has set the output to non-blocking and its reader is slow. */
-const RETRY_MS = 5;
-
-/** Standard output or error as a place for log lines. Writing is synchronous, so that the last line of a member that panics is not lost. A line
- *  that cannot be written is lost: a full disk must not end a member. */
-class StandardOutput implements LogSink {
-  private isGone = false;
-
-  /** @param onReaderGone called once, when the output is a pipe that has no reader any more */
-  constructor(
-    private readonly fd: 1 | 2,
-    private readonly onReaderGone: () => void = () => {},
-  ) {}
-
-  write(line: string): void {
-    const bytes = Buffer.from(line);
-    for (let at = 0; at < bytes.length && !this.isGone; ) at += this.writeSome(bytes, at);
-  }
-
-  /** Returns how many bytes are done with. */
-  private writeSome(bytes: Buffer, at: number): number {
-    try {
-      return writeSync(this.fd, bytes, at);
-    } catch (error) {
-      if (errorCode(error) === "EAGAIN") {
-        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MS);
-        return 0;
-      }
-      if (errorCode(error) === "EPIPE") {
-        this.isGone = true;
-        this.onReaderGone();
-      }
-      return bytes.length - at;
-    }
-  }
 }

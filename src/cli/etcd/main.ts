@@ -8,6 +8,10 @@ import { type ParsedArguments, parseArguments } from "./arguments.js";
 import { createProcessLogger } from "./process-logger.js";
 import { runMember } from "./run.js";
 
+// Each operation on a hung disk occupies a thread of libuv's pool. The default of four would leave none for
+// password hashes, DNS lookups and the log.
+process.env["UV_THREADPOOL_SIZE"] ??= "16";
+
 const args = rawArguments();
 void main();
 

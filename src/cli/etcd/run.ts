@@ -41,6 +41,7 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
   if (logFiles(config.logOutputs).length > 0) process.on("SIGHUP", () => logger.reopen());
   if ((await starting) === undefined) return;
   isStarted = true;
+  process.prependListener("exit", logger.writeInBackground());
   notifyReady(process.env, logger);
   watchMemory();
 

@@ -1,0 +1,84 @@
+// Writes log lines without blocking the event loop. A log file may be on the disk that hangs, and a pipe may have
+// a reader that has stalled, such as journald on that disk. A blocking write would then freeze the whole member.
+//
+// Lines wait in a bounded queue, and one asynchronous write is in flight at a time. Lines beyond the bound are
+// dropped, and their number is reported once the output accepts writes again.
+
+import type { LogSink } from "./log-file.js";
+
+/** The most that waits for one output, in characters. */
+export const QUEUE_CHARS_MAX = 4 * 1024 * 1024;
+/** The most that is joined into one write. It stays far below the smallest size at which a file is rotated. */
+const WRITE_CHARS_MAX = 16 * 1024;
+
+/** An output that can also write asynchronously. `writeAsync` reports its own errors and never rejects. */
+export interface AsyncLogSink extends LogSink {
+  writeAsync(text: string): Promise<void>;
+}
+
+export class BackgroundSink implements LogSink {
+  private readonly queue: string[] = [];
+  private queuedChars = 0;
+  private dropped = 0;
+  private isWriting = false;
+  /** Calls that must not overlap with a write in flight, because they close its file descriptor. */
+  private readonly deferred = new Set<"reopen" | "close">();
+
+  /** @param onDropped gets the number of lines that were dropped, when there is room for lines again */
+  constructor(
+    private readonly output: AsyncLogSink,
+    private readonly onDropped: (lines: number) => void,
+  ) {}
+
+  write(line: string): void {
+    if (this.queuedChars + line.length > QUEUE_CHARS_MAX) {
+      this.dropped++;
+      return;
+    }
+    this.queue.push(line);
+    this.queuedChars += line.length;
+    if (this.isWriting) return;
+    this.isWriting = true;
+    // Not at once: if the process exits in this iteration, `flush` writes its last lines in order.
+    setImmediate(() => void this.drain());
+  }
+
+  /** Writes what is queued, and blocks until that is done. For the exit of the process. */
+  flush(): void {
+    while (this.queue.length > 0) this.output.write(this.nextChunk());
+  }
+
+  reopen(): void {
+    this.whenIdle("reopen");
+  }
+
+  close(): void {
+    this.whenIdle("close");
+  }
+
+  private whenIdle(call: "reopen" | "close"): void {
+    if (this.isWriting) this.deferred.add(call);
+    else this.output[call]?.();
+  }
+
+  private async drain(): Promise<void> {
+    while (this.queue.length > 0) {
+      await this.output.writeAsync(this.nextChunk());
+      if (this.deferred.delete("reopen")) this.output.reopen?.();
+    }
+    this.isWriting = false;
+    for (const call of this.deferred) this.output[call]?.();
+    this.deferred.clear();
+    const { dropped } = this;
+    this.dropped = 0;
+    if (dropped > 0) this.onDropped(dropped);
+  }
+
+  private nextChunk(): string {
+    let count = 0;
+    let chars = 0;
+    while (count < this.queue.length && chars < WRITE_CHARS_MAX) chars += this.queue[count++].length;
+    this.queuedChars -= chars;
+    return this.queue.splice(0, count).join("");
+  }
+}
