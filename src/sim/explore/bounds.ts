@@ -23,6 +23,18 @@ export const BOUNDS: readonly Row[] = [
     ...{ members: 3, messages: 3, timeouts: 2, writes: 1, isQuick: true },
   },
   {
+    name: "ahead",
+    what: "members apply entries that their disks do not have yet, and the power fails",
+    members: 3,
+    messages: 2,
+    isOld: true,
+    pendingWrites: 2,
+    timeouts: 1,
+    writes: 1,
+    crashes: 1,
+    isQuick: true,
+  },
+  {
     name: "lost-disk",
     what: "the disk of one member is lost, and all restart in any order",
     ...{ ...FORGETFUL, lostDisks: 1, isQuick: true },

@@ -18,7 +18,8 @@ export const BEAT: Act = [4, { do: "beat" }];
 export const READ: Act = [5, { do: "read" }];
 export const RELAX: Act = [6, { do: "relax" }];
 export const LOSE_DISK: Act = [7, { do: "forget", content: BLANK }];
-const FURTHER = 8;
+export const PERSIST: Act = [8, { do: "persist" }];
+const FURTHER = 10;
 
 export class Cluster {
   readonly layout: Layout;
@@ -31,11 +32,20 @@ export class Cluster {
   private readonly codes = new Map<string, number>();
 
   constructor(readonly bounds: Bounds) {
-    const { members, voters = members, hasLearners, asks, preVote, publications = 0 } = bounds;
+    const {
+      members,
+      voters = members,
+      hasLearners,
+      asks,
+      preVote,
+      publications = 0,
+      pendingWrites = 0,
+    } = bounds;
     this.layout = new Layout(bounds);
     this.ids = Array.from({ length: members }, (_, i) => BigInt(i + 1));
     const rules = {
       ...{ voters: this.ids.slice(0, voters), members: this.ids },
+      pendingWrites,
       learners: hasLearners === true ? this.ids.slice(voters) : [],
       ...{ asks: asks === true, preVote: preVote === true, publishes: publications > 0 },
     };

@@ -49,8 +49,11 @@ export class DiskLog implements LogStorage {
   }
 
   save(saved: HardState, entries: readonly Entry[]): void {
-    const kept =
-      entries.length === 0 ? this.content.entries : this.content.entries.slice(0, entries[0].index - 1);
-    this.content = { saved, entries: kept.concat(entries) };
+    this.content = { saved, entries: appended(this.content.entries, entries) };
   }
+}
+
+/** Returns the log with these entries appended. They replace those at their indexes and after them. */
+export function appended(log: readonly Entry[], entries: readonly Entry[]): readonly Entry[] {
+  return entries.length === 0 ? log : log.slice(0, entries[0].index - 1).concat(entries);
 }

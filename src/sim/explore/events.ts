@@ -2,7 +2,7 @@
 
 import { type MemberId, NO_MEMBER } from "#proto";
 import type { Configuration } from "#raft";
-import { type Act, BEAT, type Cluster, LOSE_DISK, READ, START, STOP, TIME_OUT } from "./cluster.js";
+import { type Act, BEAT, type Cluster, LOSE_DISK, PERSIST, READ, START, STOP, TIME_OUT } from "./cluster.js";
 import { answerFor, dutiesOf } from "./duties.js";
 import type { Budget, State } from "./layout.js";
 import { type Input, NEVER } from "./machine.js";
@@ -88,6 +88,7 @@ class Events {
     const { layout, bounds } = cluster;
     const { isLeader, id, machine } = cluster.local(state, place);
     this.deliveries(place);
+    if (machine.process!.pending.length > 0) this.happen(state.slice(), place, PERSIST);
     if (isLeader) this.spend("beats", place, BEAT);
     else this.spend("timeouts", place, TIME_OUT);
     this.spend("crashes", place, STOP);

@@ -35,6 +35,11 @@ export interface Bounds extends Partial<Readonly<Record<Budget, number>>> {
   /** More than so many messages are never on their way at once: any of them is lost then. */
   readonly messages: number;
   readonly preVote?: boolean;
+  /**
+   * Members write asynchronously and run ahead of their disks, as the server does. A write becomes durable at any
+   * later time, and at the latest when more than this many are pending. Without it, each step waits for its writes.
+   */
+  readonly pendingWrites?: number;
   /** Members that start ask the others before they vote. Otherwise the search is about raft alone. */
   readonly asks?: boolean;
   /** Members that are down start before another one has waited for them for an election timeout. */

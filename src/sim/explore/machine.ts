@@ -7,14 +7,16 @@ import {
   ConfChange,
   ConfChangeType,
   ConfState,
+  type Entry,
   EntryType,
-  type HardState,
+  HardState,
   type MemberId,
+  MessageType,
   type RaftMessage,
 } from "#proto";
 import { confChangeOf, isUpToDate, type LogPosition, RawNode } from "#raft";
 import { type Evidence, judge, standingOf } from "#server";
-import { type Content, DiskLog } from "./disk-log.js";
+import { appended, type Content, DiskLog } from "./disk-log.js";
 import { NO_CHANCE } from "./portrait.js";
 
 export interface Rules {
@@ -27,11 +29,15 @@ export interface Rules {
   /** A member that has started again can become ready. */
   readonly publishes: boolean;
   readonly preVote: boolean;
+  /** As in `Bounds`; 0 if each step waits for its writes. */
+  readonly pendingWrites: number;
 }
 
 export type Input =
   | { readonly do: "receive"; readonly message: RaftMessage }
   | { readonly do: "time out" | "beat" | "read" | "start" | "stop" | "stop for good" }
+  /** The oldest pending write becomes durable. */
+  | { readonly do: "persist" }
   /** While the machine is off its disk is replaced, by an empty one or by one with an old copy. */
   | { readonly do: "forget"; readonly content: Content }
   | { readonly do: "write"; readonly write: number }
@@ -80,6 +86,8 @@ interface Process {
   readonly node: RawNode;
   /** The newest one. A commit index alone is written only with the next entry, vote or term. */
   hardState: HardState;
+  /** StorageAppend messages whose writes are not durable yet, oldest first. */
+  readonly pending: RaftMessage[];
   /** Writes of clients that wait for an answer. */
   readonly waiting: Set<number>;
   /** Undefined once it is decided. */
@@ -176,6 +184,8 @@ export class Machine {
         node.proposeConfChange(new ConfChange(0n, types[kind], id));
         return;
       }
+      case "persist":
+        return this.persist(process, this.effects!);
       case "transfer":
         return node.transferLeader(input.to);
       case "read":
@@ -207,12 +217,15 @@ export class Machine {
     const node = new RawNode({
       ...{ id, storage: log, random: NO_CHANCE, applied: commit, preVote: rules.preVote },
       ...{ electionTicks: 2, checkQuorum: false },
+      asyncStorageWrites: rules.pendingWrites > 0,
+      runAheadOfStorage: rules.pendingWrites > 0,
     });
     this.process = {
       ...{ node, hardState: log.content.saved, waiting: new Set(), publishedIn: 0 },
       ...{ required: undefined, requiredWithoutLeader: NOTHING },
       unready: !rules.asks ? 0 : rules.publishes || this.starts === 0 ? ++this.starts : NO_START,
       question: undefined,
+      pending: [],
     };
     if (!rules.asks) return;
     const atStart = {
@@ -246,6 +259,7 @@ export class Machine {
   private settle(effects: Effects, failsAt: number): void {
     const { process, log } = this;
     if (process === undefined) return;
+    if (this.rules.pendingWrites > 0) return this.settleAhead(process, effects);
     const { node } = process;
     while (node.hasReady()) {
       const ready = node.ready();
@@ -256,12 +270,60 @@ export class Machine {
         log.save(process.hardState, ready.entries);
       }
       effects.messages.push(...ready.messagesAfterPersist);
-      for (const entry of ready.committedEntries) {
-        if (entry.type !== EntryType.Normal) node.applyConfChange(confChangeOf(entry)!);
-        else this.apply(process, utf8Text(entry.data), entry.index, effects);
-      }
+      this.applyAll(process, ready.committedEntries, effects);
       for (const { index } of ready.readStates) effects.reads.push(index);
       node.advance();
+    }
+  }
+
+  /** As `settle`, in the order of replica/driver.ts. A power failure between two steps loses the pending writes. */
+  private settleAhead(process: Process, effects: Effects): void {
+    const { node, pending } = process;
+    for (;;) {
+      while (pending.length > this.rules.pendingWrites || this.needsNoSync(pending[0]))
+        this.persist(process, effects);
+      if (!node.hasReady()) return;
+      const { messages, readStates } = node.ready();
+      for (const message of messages) {
+        if (message.type === MessageType.StorageAppend) pending.push(message);
+        else if (message.type !== MessageType.StorageApply) effects.messages.push(message);
+        else {
+          this.applyAll(process, message.entries, effects);
+          for (const response of message.responses) node.stepOwn(response);
+        }
+      }
+      for (const { index } of readStates) effects.reads.push(index);
+    }
+  }
+
+  /** Whether a write has only a commit index or responses, so that the WAL completes it without the disk. */
+  private needsNoSync(write: RaftMessage | undefined): boolean {
+    if (write === undefined || write.entries.length > 0) return false;
+    const { term, vote } = this.log.content.saved;
+    return write.term === 0 || (write.term === term && write.vote === vote);
+  }
+
+  private persist(process: Process, effects: Effects): void {
+    const write = process.pending.shift();
+    if (write === undefined) return;
+    if (write.term > 0) process.hardState = new HardState(write.term, write.vote, write.commit);
+    if (!this.needsNoSync(write)) this.log.save(process.hardState, write.entries);
+    for (const response of write.responses) {
+      if (response.to === this.id) process.node.stepOwn(response);
+      else effects.messages.push(response);
+    }
+  }
+
+  /** The log as Raft sees it: the entries on disk, changed by the pending writes. */
+  get entries(): readonly Entry[] {
+    const writes = this.process?.pending ?? [];
+    return writes.reduce((log, { entries }) => appended(log, entries), this.log.content.entries);
+  }
+
+  private applyAll(process: Process, entries: readonly Entry[], effects: Effects): void {
+    for (const entry of entries) {
+      if (entry.type !== EntryType.Normal) process.node.applyConfChange(confChangeOf(entry)!);
+      else this.apply(process, utf8Text(entry.data), entry.index, effects);
     }
   }
 

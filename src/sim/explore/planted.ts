@@ -28,6 +28,10 @@ export const PLANTED: readonly Planted[] = [
   { bug: bugNamed("appendOutOfOrderAccepted"), bounds: { members: 3, messages: 2, timeouts: 3 } },
   { bug: bugNamed("staleTermAccepted"), bounds: { members: 3, messages: 3, timeouts: 2, writes: 1 } },
   { bug: bugNamed("readBeforeFirstCommitOfTerm"), bounds: { ...SERVING, timeouts: 1, writes: 1, reads: 1 } },
+  {
+    bug: bugNamed("receiptCountsAsDurable"),
+    bounds: { ...SERVING, pendingWrites: 2, timeouts: 1, writes: 1, beats: 1, crashes: 1 },
+  },
   { bug: bugNamed("learnerCounted"), bounds: { ...SERVING, ...WITH_LEARNER, timeouts: 1, writes: 1 } },
   {
     bug: {

@@ -2,7 +2,7 @@
 // be elected from every state then. A member that waits for ever would prevent it.
 
 import type { MemberId } from "#proto";
-import { type Act, BEAT, type Cluster, START, STOP_FOR_GOOD, TIME_OUT } from "./cluster.js";
+import { type Act, BEAT, type Cluster, PERSIST, START, STOP_FOR_GOOD, TIME_OUT } from "./cluster.js";
 import { answerFor, dutiesOf } from "./duties.js";
 import type { State } from "./layout.js";
 import { Seen } from "./seen.js";
@@ -45,6 +45,8 @@ export function recover(
 /** The next message, or what a member does of itself. @param next loses the message */
 function nextAct(cluster: Cluster, next: number[]): readonly [place: number, act: Act] | undefined {
   const { network } = cluster.layout;
+  const writer = cluster.all(next).findIndex(({ machine }) => (machine.process?.pending.length ?? 0) > 0);
+  if (writer >= 0) return [writer, PERSIST];
   if (next.length > network) {
     const [message] = next.splice(network, 1);
     return [Number(cluster.steps.messages.things[message].to) - 1, cluster.receive(message)];

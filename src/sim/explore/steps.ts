@@ -33,10 +33,10 @@ export interface Outcome {
 }
 
 function localOf(machine: Machine): Local {
-  const { process, log, id } = machine;
+  const { process, log, id, entries } = machine;
   const node = process?.node;
   const role = node?.basicStatus().role;
-  const { saved, entries } = log.content;
+  const { saved } = log.content;
   const { incoming, outgoing } = (
     node?.configuration ?? Configuration.fromConfState(log.initialState().confState)
   ).voters;

@@ -8,12 +8,12 @@ import { NEVER } from "./machine.js";
 import type { Found } from "./search.js";
 
 export function scenarioOf(bounds: Bounds, { problem, before, events }: Found): string {
-  const { members, voters = members, hasLearners, preVote } = bounds;
+  const { members, voters = members, hasLearners, preVote, pendingWrites = 0 } = bounds;
   const ids = Array.from({ length: members }, (_, i) => i + 1);
   const learners = hasLearners === true ? ` learners=${ids.slice(voters)}` : "";
   return [
     `# ${problem}.`,
-    `cluster voters=${ids.slice(0, voters)}${learners} lazy${preVote === true ? " prevote" : ""}`,
+    `cluster voters=${ids.slice(0, voters)}${learners} lazy${preVote === true ? " prevote" : ""}${pendingWrites > 0 ? " async ahead" : ""}`,
     ...ids.map((id) => `member ${id} term=1`),
     ...before.flatMap((event) => {
       const [command] = wordsOf({ ...event, part: undefined }, bounds);
@@ -44,6 +44,8 @@ function wordsOf({ id, input, failsAt, isDuplicate, part }: Event, { members, as
       return [`change ${id} ${{ add: "l", promote: "v", remove: "r" }[input.kind]}${input.id} v1`, work];
     case "transfer":
       return [`transfer ${id} ${input.to}`, work];
+    case "persist":
+      return [`thread ${id} append 1`, work];
     case "read":
       return [`read ${id} read`, work];
     case "stop":
