@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Costs of the log on this machine: encoding, one save at a time in both ways, bulk, start.
+// Costs of the log on this machine: encoding, one save at a time, bulk, start.
 //
 //   node tools/bench-wal.mjs [directory on the disk to measure]
 
@@ -22,7 +22,6 @@ try {
   const wal = await Wal.create(disk, join(directory, "wal"), new Uint8Array(22));
   report("create", performance.now() - made, "ms");
   for (const size of [1, 10, 100]) {
-    await benchSaves(`saveSync, ${size} entries`, size, 300, saveSync);
     await benchSaves(`save, ${size} entries`, size, 300, (state, entries) => wal.save(state, entries));
   }
   await benchSaves("save, 1000 entries, over segments", 1000, 400, (state, entries) =>
@@ -33,11 +32,6 @@ try {
   const again = await Wal.open(disk, join(directory, "wal"));
   report(`open, ${again.contents.entries.length} entries`, performance.now() - opened, "ms");
   await again.wal.close();
-
-  async function saveSync(state, entries) {
-    if (wal.canSaveSync) wal.saveSync(state, entries);
-    else await wal.save(state, entries);
-  }
 } finally {
   rmSync(directory, { recursive: true });
 }

@@ -58,29 +58,38 @@ export interface FileStat {
  *  them. */
 export const UNSYNCED_BYTES_MAX = 2 << 20;
 
-/** An open file. Positions are bytes from the start. Every failure is a `DiskError`. */
-export interface DiskFile {
+/**
+ * An open file whose writes never block the event loop. Positions are byte offsets from the start. Every
+ * failure is a `DiskError`.
+ */
+export interface AsyncFile {
   readonly path: string;
-  /** The system's number of the open file, by which another thread can read it too. Absent where there is no system. */
-  readonly descriptor?: number;
-  /** Opened by `Disk.openDirect`: a write waits for the disk, however short it is. */
+  /** True if writes bypass the page cache (see `Disk.openDirect`). */
   readonly isDirect?: boolean;
-  /** Up to `length` bytes; fewer only at the end of the file. The result belongs to the caller. @param memory to read into, in place of new memory */
+  /**
+   * Reads `length` bytes, or fewer at the end of the file. The result belongs to the caller.
+   * @param memory a buffer to read into, instead of a new one
+   */
   read(position: number, length: number, memory?: Uint8Array): Promise<Uint8Array>;
-  /** Reads into `target`, from `at` on, before it returns. Returns how many bytes there were: fewer than `length` only at the end of the file. */
+  /** Reads into `target` at offset `at`. Returns the number of bytes read, fewer only at the end of the file. */
   readSync(position: number, target: Uint8Array, at: number, length: number): number;
   /** Writes all of `bytes`, which must not change until the promise settles. */
   write(position: number, bytes: Uint8Array): Promise<void>;
-  /** Writes all of `bytes` before it returns. For the short writes of the log, where a thread hop costs more. */
-  writeSync(position: number, bytes: Uint8Array): void;
-  /** Makes data (and the size needed to read it back) durable. */
+  /** fdatasync: makes the data durable, and the size that is needed to read it back. */
   datasync(): Promise<void>;
-  datasyncSync(): void;
-  /** Makes data and metadata durable. */
+  /** fsync: makes data and metadata durable. */
   sync(): Promise<void>;
   truncate(size: number): Promise<void>;
   size(): Promise<number>;
   close(): Promise<void>;
+}
+
+/** An open file that also has blocking writes. Only worker threads and offline tools may use them. */
+export interface DiskFile extends AsyncFile {
+  /** The file descriptor, by which another thread can read the file too. Absent for files in memory. */
+  readonly descriptor?: number;
+  writeSync(position: number, bytes: Uint8Array): void;
+  datasyncSync(): void;
 }
 
 /** A held lock; released by `release` or by the end of the process. */
@@ -91,9 +100,12 @@ export interface DiskLock {
 /** Files and directories. Every failure is a `DiskError`; `stat` alone answers undefined for what is not there. */
 export interface Disk {
   open(path: string, mode: OpenMode, permissions?: number): Promise<DiskFile>;
-  /** Opens a file for a log: writes pass the system's cache by, where it allows that, and still need their sync. Each write may put zeros
-   *  anywhere behind its end, and make the file up to 4 KiB longer than that. One at a time. */
-  openDirect?(path: string): Promise<DiskFile>;
+  /**
+   * Opens a WAL segment for appending. Writes bypass the page cache where the system allows it, and still need
+   * their fsync. A write may put zeros anywhere after its end, and may extend the file by up to 4 KiB more than
+   * its length. Only one write may be in flight.
+   */
+  openDirect?(path: string): Promise<AsyncFile>;
   /** Creates the directory and its missing parents; existing ones are left as they are. */
   makeDirectory(path: string, permissions?: number): Promise<void>;
   /** Names (not paths) in the directory, sorted. */

@@ -1,6 +1,7 @@
 // What the failure of a call says about the member that it was sent to.
 
 import {
+  ErrDiskBehind,
   ErrLeaderChanged,
   ErrNoLeader,
   ErrStopped,
@@ -16,9 +17,12 @@ const TIMEOUTS: ReadonlySet<string> = new Set(
   [ErrTimeout, ErrTimeoutDueToConnectionLost, ErrTimeoutDueToLeaderFail].map(({ message }) => message),
 );
 
-/** The member has refused the call because it has no leader. It has done nothing, so a write may go elsewhere too. */
+/**
+ * The member has rejected the call because it has no leader, or because its disk keeps it from following the
+ * leader. It has done nothing, so even a write may be sent to another member.
+ */
 export function isLeaderless({ detail }: CallFailure): boolean {
-  return detail === ErrNoLeader.message;
+  return detail === ErrNoLeader.message || detail === ErrDiskBehind.message;
 }
 
 export function cannotServe(failure: CallFailure): boolean {

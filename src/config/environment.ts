@@ -17,8 +17,8 @@ export interface Environment {
 export interface Bounds {
   /** Bytes of a segment of the log. */
   readonly walSegmentBytes?: number;
-  /** Whether log writes may run on the main thread. */
-  readonly mainThreadSync?: boolean;
+  /** Bytes that a member may hold in memory for a disk that is behind. */
+  readonly diskBacklogBytes?: number;
   readonly watchQueueResponses?: number;
   /** Watch responses above this size go out in fragments to clients that asked for them. */
   readonly watchFragmentBytes?: number;

@@ -135,6 +135,8 @@ const CLUSTERING = {
   strictReconfigCheck: ["strict-reconfig-check", "bool", true, "Refuses member changes that would risk the quorum."],
   /** Ask the other members before an election is started. */
   preVote: ["pre-vote", "bool", true, "Asks the other members before starting an election."],
+  /** Leadership moves to the healthy voter with the highest priority. */
+  leaderPriority: ["leader-priority", "int", 0, "Leadership moves to the healthy voter with the highest priority. May be negative.", { isNew: true }],
   // Two flags are read together, because the mode gives the number its meaning: see cli/etcd/auto-compaction.ts.
   /** How `autoCompactionRetention` counts: `periodic` by time, `revision` by revisions. */
   autoCompactionMode: ["", "word", "periodic" as AutoCompactionMode, ""],

@@ -158,6 +158,8 @@ function standingIn(body: Uint8Array): Standing | undefined {
     isPublished: fields.isPublished === true,
     isUnstarted: fields.isUnstarted === true,
     hasLeader: fields.hasLeader === true,
+    isVoter: fields.isVoter === true,
+    leaderPriority: Number.isSafeInteger(fields.leaderPriority) ? Number(fields.leaderPriority) : 0,
   };
 }
 

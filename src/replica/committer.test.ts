@@ -3,8 +3,9 @@
 import { expect, test, vi } from "vitest";
 import { Histogram } from "#base";
 import { BboltBackend, MemoryDisk, type StorageBackend } from "#storage";
-import { ManualClock } from "#testing";
-import { Committer } from "./committer.js";
+import { ManualClock, turns } from "#testing";
+import { readApplied } from "./applied.js";
+import { Committer, type CommitterLog } from "./committer.js";
 import { BACKEND_BACKLOG_BYTES_MAX, BACKEND_REST_BYTES, BACKEND_REST_MS } from "./limits.js";
 import { environmentOf } from "./testkit.js";
 
@@ -14,13 +15,20 @@ function committerOf(
   backendBatchIntervalMs: number,
   backendBatchLimit: number,
   report: (error: unknown) => void,
+  whenDurable: CommitterLog["whenDurable"] = () => undefined,
 ): Committer {
   const environment = environmentOf(
     clock,
     { backendBatchIntervalMs, backendBatchLimit },
     { failure: { report } },
   );
-  return new Committer(backend, { isHalfUsedWith: () => false }, new Histogram([1]), environment);
+  return new Committer(
+    backend,
+    { whenDurable, onCommitted: () => {} },
+    { isHalfUsedWith: () => false },
+    new Histogram([1]),
+    environment,
+  );
 }
 
 test("the backend rests once after a load, when nothing was written for a while", async () => {
@@ -81,3 +89,29 @@ test("a limit below one operation commits each, and then nothing", async () => {
   await backend.close();
   expect(fail).not.toHaveBeenCalled();
 });
+
+test.each(["commit", "openView"] as const)(
+  "%s writes nothing before the WAL has the applied entries",
+  async (way) => {
+    const disk = new MemoryDisk();
+    const backend = await BboltBackend.open({ disk, path: "/db", inProcess: true });
+    const waits = new Map<number, { resolve: () => void; reject: (error: Error) => void }>();
+    const whenDurable = (index: number) =>
+      new Promise<void>((resolve, reject) => waits.set(index, { resolve, reject }));
+    const committer = committerOf(backend, new ManualClock(), 100, 10_000, vi.fn(), whenDurable);
+    const commitAt = async (index: number) => {
+      committer.appliedIndex = index;
+      await (await backend[way]())?.close();
+    };
+    const bytesBefore = backend.bytesWritten();
+    const [first, second] = [commitAt(7), commitAt(9)];
+    await turns();
+    expect(backend.bytesWritten()).toBe(bytesBefore);
+    waits.get(7)!.resolve();
+    await first;
+    waits.get(9)!.reject(new Error("the WAL has failed"));
+    await expect(second).rejects.toThrow("the WAL has failed");
+    await backend.close();
+    expect(readApplied(await BboltBackend.open({ disk, path: "/db", inProcess: true })).index).toBe(7);
+  },
+);

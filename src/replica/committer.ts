@@ -1,15 +1,19 @@
-// Commits the backend: every interval, or earlier when many operations are pending.
+// Decides when the database commits: at every interval, or earlier when many changes are pending.
 //
-// With the default interval a small commit waits up to `COMMIT_INTERVALS_MAX` intervals for more. Each commit syncs a file and
-// delays the log's syncs, which clients wait for; and nothing is lost by waiting, since the log has everything that is not
-// committed. From half of the quota on commits no longer wait, because the quota is compared with a size that only commits update.
+// With the default interval, a small commit waits up to `COMMIT_INTERVALS_MAX` intervals for more. Each commit
+// fsyncs a file and so delays the WAL's fsyncs, which clients wait for. Nothing is lost by waiting, because the
+// WAL has everything that is not committed. Above half of the quota, commits no longer wait, because the quota is
+// compared with a size that only commits update.
 //
-// Applied index and term are written at the start of every commit, also of one that a view or a defragmentation asked for, so
-// that they are always in the same transaction as the effects up to them: after a crash the log is replayed from exactly
-// there, and nothing is applied twice or skipped.
+// Two rules hold for every commit, also for one that a view or a defragmentation asks for:
 //
-// A full disk is no failure: the log has what is applied, and the next commit tries again. Meanwhile the member refuses growth
-// (server/duties/no-space.ts).
+//   - It contains the applied index and term. After a crash the WAL is replayed from exactly there, so that no
+//     entry is applied twice or skipped.
+//   - It is written only after the WAL has the entries up to that index. Entries can be applied before they are
+//     durable on this member, but a database that is ahead of its WAL could not be opened again.
+//
+// A full disk is not fatal: the WAL has what was applied, and the next commit tries again. Meanwhile the member
+// rejects requests that need space (server/duties/no-space.ts).
 
 import { type DiskError, type Histogram, isFullDisk, panic } from "#base";
 import type { Environment } from "#config";
@@ -26,6 +30,14 @@ import {
 } from "./limits.js";
 import type { Quota } from "./quota.js";
 
+/** The replicated log whose entries are applied to the database. */
+export interface CommitterLog {
+  /** Resolves once the WAL has the entries up to `index`. Undefined if it has them already. */
+  whenDurable(index: number): Promise<void> | undefined;
+  /** A commit has ended, so proposals that waited for it may go on. */
+  onCommitted(): void;
+}
+
 export class Committer {
   readonly intervalMs: number;
   /** Pending operations at which a commit begins. */
@@ -34,6 +46,8 @@ export class Committer {
   spaceProblem: DiskError | undefined;
   private stopped = false;
   private committing = false;
+  /** When the background commit that is in flight began. */
+  private committingSinceMs = 0;
   /** Intervals for which the present content has waited to be committed. */
   private intervalsWaited = 0;
   /** Intervals since there was something to commit. */
@@ -52,6 +66,7 @@ export class Committer {
 
   constructor(
     private readonly backend: StorageBackend,
+    private readonly log: CommitterLog,
     private readonly quota: Pick<Quota, "isHalfUsedWith">,
     private readonly durations: Histogram,
     private readonly environment: Pick<Environment, "clock" | "config" | "failure">,
@@ -64,7 +79,10 @@ export class Committer {
     this.savedTerm = term;
     this.appliedIndex = index;
     this.appliedTerm = term;
-    this.backend.beforeCommit = () => this.markAppliedIndex();
+    this.backend.beforeCommit = () => {
+      this.markAppliedIndex();
+      return log.whenDurable(this.appliedIndex);
+    };
   }
 
   stop(): void {
@@ -81,6 +99,16 @@ export class Committer {
   get keepsUp(): boolean {
     const { pendingWrites, pendingBytes } = this.backend;
     return pendingWrites <= BACKEND_BACKLOG_MAX && pendingBytes <= BACKEND_BACKLOG_BYTES_MAX;
+  }
+
+  /** The memory taken by applied changes that are not durable in the database yet. */
+  get bytes(): number {
+    return this.backend.uncommittedBytes;
+  }
+
+  /** How long the commit in flight has taken so far, including its wait for the WAL; 0 if there is none. */
+  get pendingMs(): number {
+    return this.committing ? this.environment.clock.now() - this.committingSinceMs : 0;
   }
 
   /** From now on the applied index is kept out of commits, until `release` says what it is. */
@@ -149,11 +177,14 @@ export class Committer {
 
   private commitInBackground(): void {
     this.committing = true;
+    this.committingSinceMs = this.environment.clock.now();
     this.intervalsWaited = 0;
     this.commit().then(
       () => {
         this.committing = false;
-        if (!this.stopped) this.onApplied();
+        if (this.stopped) return;
+        this.onApplied();
+        this.log.onCommitted();
       },
       (error: unknown) => {
         this.committing = false;

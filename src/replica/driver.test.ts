@@ -1,9 +1,16 @@
-// What the driver overlaps, and what it must not.
+// What the driver does without waiting for the disk, and what has to wait for it.
 
 import { describe, expect, test } from "vitest";
 import { ConfState, Entry, EntryType, type HardState, MessageType, RaftMessage, Snapshot } from "#proto";
-import type { LogWriter } from "./driver.js";
-import { ANSWERED_TOGETHER, REQUEST_TIMEOUT_MS, SYNC_BESIDE_ENTRIES } from "./limits.js";
+import type { LogWriter } from "./append-queue.js";
+import {
+  ANSWERED_TOGETHER,
+  DATABASE_STALL_MS,
+  DISK_BACKLOG_BYTES_MAX,
+  PROPOSAL_BATCH_ENTRIES_MIN,
+  REQUEST_TIMEOUT_MS,
+  WAL_STALL_MS,
+} from "./limits.js";
 import { HeldLog, PlayedReplica, requestOf, turn } from "./testkit.js";
 
 async function leader() {
@@ -33,7 +40,41 @@ function forwarded(text: string): RaftMessage {
   return m;
 }
 
-const LARGE = SYNC_BESIDE_ENTRIES + 1;
+/** An append from member 2 of the entry at `index`, which is named after it. */
+function append(index: number, commit: number): RaftMessage {
+  const entries = [new Entry(2, index, EntryType.Normal, requestOf(`e${index}`))];
+  return Object.assign(message(MessageType.App), {
+    index: index - 1,
+    logTerm: index > 1 ? 2 : 0,
+    commit,
+    entries,
+  });
+}
+
+/** Member 1 leads three members, and then its disk hangs. */
+async function hungLeader() {
+  const log = new HeldLog();
+  const member = new PlayedReplica([1n, 2n, 3n], log);
+  const from = async (id: bigint, type: MessageType, index = 0) => {
+    member.driver.receive(Object.assign(message(type), { from: id, term: 1, index }));
+    await turn();
+  };
+  member.driver.report((node) => node.campaign());
+  await turn();
+  await from(2n, MessageType.PreVoteResp);
+  await from(2n, MessageType.VoteResp);
+  for (const id of [2n, 3n]) await from(id, MessageType.AppResp, 1);
+  log.isHung = true;
+  return { log, member, acknowledge: (id: bigint) => from(id, MessageType.AppResp, member.node.last.index) };
+}
+
+function hungFollower() {
+  const log = new HeldLog();
+  log.isHung = true;
+  const member = new PlayedReplica([1n, 2n, 3n], log);
+  const sent = (type: MessageType) => member.sent.filter((m) => m.type === type);
+  return { log, member, driver: member.driver, sent };
+}
 
 describe("RaftDriver", () => {
   test("lets proposals wait while the disk falls behind", async () => {
@@ -98,18 +139,11 @@ describe("RaftDriver", () => {
       written.push(`${name} commit=${state?.commit} entries=${entries.map(({ index }) => index)}`);
       return Promise.resolve();
     };
-    const log: LogWriter = {
-      canSaveSync: false,
-      hasRoomFor: () => true,
-      saveSync: () => undefined,
-      save: (state, entries) => note("log", state, entries),
-    };
+    const log: LogWriter = { save: (state, entries) => note("log", state, entries) };
     const announce = ({ index }: Snapshot, state: HardState | undefined) =>
       note(`snapshot ${index}`, state, []);
-    const member = Object.assign(new PlayedReplica([1n, 2n], log), {
-      installSnapshot: () => Promise.resolve(),
-      snapshots: { announce },
-    });
+    const member = new PlayedReplica([1n, 2n], log);
+    Object.assign(member.installer, { announce, install: () => Promise.resolve() });
     const { driver } = member;
     const snap = message(MessageType.Snap);
     snap.snapshot = new Snapshot(5, 2, new ConfState([1n, 2n]));
@@ -127,66 +161,116 @@ describe("RaftDriver", () => {
     expect(member.applied).toEqual(["six"]);
   });
 
-  test("writes and applies a small batch in one turn", async () => {
+  test("halves a large batch, and lets responses leave while the rest of a half is applied", async () => {
     const { log, member, propose } = await leader();
-    await propose(3, "a");
-    expect(member.applied).toEqual(["a0", "a1", "a2"]);
-    expect(log.savedHere).toContain(3);
-    expect(log.savedBeside).toEqual([]);
-  });
-
-  test("applies a large batch while the next one is being synced, and that one only when it is durable", async () => {
-    const { log, member, errors, propose } = await leader();
-    await propose(LARGE, "a");
-    expect(log.savedBeside).toEqual([LARGE]);
-    expect(member.applied).toEqual([]);
-    await propose(LARGE, "b");
-    // It waits for the first: one write at a time.
-    expect(log.savedBeside).toEqual([LARGE]);
-
-    await log.endSave();
-    expect(log.savedBeside).toEqual([LARGE, LARGE]);
-    expect(member.applied).toHaveLength(LARGE);
-    expect(member.applied.at(-1)).toBe(`a${LARGE - 1}`);
-
-    await log.endSave();
-    expect(member.applied).toHaveLength(2 * LARGE);
-    expect(member.applied.at(-1)).toBe(`b${LARGE - 1}`);
-    expect(errors).toEqual([]);
-  });
-
-  test("halves what is more than a large batch, and lets answers leave while the rest of a half is applied", async () => {
-    const { log, member, propose } = await leader();
-    const count = 8 * SYNC_BESIDE_ENTRIES;
+    const count = 4 * PROPOSAL_BATCH_ENTRIES_MIN;
+    log.isHung = true;
     await propose(count, "a");
-    expect(log.savedBeside).toEqual([count / 2]);
-    await log.endSave();
-    expect(log.savedBeside).toEqual([count / 2, count / 2]);
+    expect(log.saved).toEqual([1, count / 2, count / 2]);
+    await log.endSave(1);
     expect(member.answered).toEqual(expect.arrayContaining([1, 2, 3, 4].map((n) => n * ANSWERED_TOGETHER)));
     expect(member.applied).toHaveLength(count / 2);
   });
 
-  test("answers the first append of a round at once, and syncs the others together", async () => {
-    const log = new HeldLog();
-    const { driver, sent } = new PlayedReplica([1n, 2n, 3n], log);
-    for (let index = 0; index < 4; index++) {
-      const entries = [new Entry(2, index + 1, EntryType.Normal, requestOf("a"))];
-      const logTerm = index === 0 ? 0 : 2;
-      driver.receive(Object.assign(message(MessageType.App), { index, logTerm, commit: index, entries }));
-    }
-    expect(sent.map(({ index }) => index)).toEqual([1]);
-    await turn();
-    expect(log.savedHere).toEqual([1, 3]);
-  });
-
-  test("applies nothing of a batch whose sync never ends", async () => {
+  test("an only voter applies nothing whose fsync never ends", async () => {
     const { driver, log, member, propose } = await leader();
-    await propose(LARGE, "a");
-    await propose(1, "b");
+    log.isHung = true;
+    await propose(1, "a");
     for (let i = 0; i < 100; i++) driver.tick(0);
     await turn();
-    expect(log.savedBeside).toEqual([LARGE]);
     expect(member.applied).toEqual([]);
+    await log.endSave();
+    expect(member.applied).toEqual(["a0"]);
+  });
+
+  test("a leader with a hung disk commits once both followers have the entry, and not before", async () => {
+    const { acknowledge, member } = await hungLeader();
+    await member.propose("a");
+    await acknowledge(2n);
+    expect(member.outcomes).toEqual([]);
+    await acknowledge(3n);
+    expect(member.outcomes).toEqual(["a: written"]);
+    expect(member.node.durableIndex).toBe(1);
+  });
+
+  test.each([
+    ["its WAL", WAL_STALL_MS, 0],
+    ["its database", 0, DATABASE_STALL_MS],
+  ])(
+    "a leader stops waiting for its database when %s has stalled, up to the bound",
+    async (_, walMs, databaseMs) => {
+      const { acknowledge, member } = await hungLeader();
+      await member.propose("a");
+      for (const id of [2n, 3n]) await acknowledge(id);
+      member.committer.keepsUp = false;
+      await member.propose("b");
+      expect(member.node.last.index).toBe(2);
+      member.clock.advance(walMs);
+      member.committer.pendingMs = databaseMs;
+      await member.propose();
+      expect(member.node.last.index).toBe(3);
+      member.committer.bytes = DISK_BACKLOG_BYTES_MAX / 2;
+      await member.propose("c");
+      expect(member.node.last.index).toBe(3);
+    },
+  );
+
+  test("a follower with a hung disk applies and responds to heartbeats, but neither acknowledges nor votes", async () => {
+    const { driver, log, member, sent } = hungFollower();
+    for (const m of [append(1, 0), append(2, 2), message(MessageType.Heartbeat)]) driver.receive(m);
+    await turn();
+    expect(member.applied).toEqual(["e1", "e2"]);
+    expect(sent(MessageType.HeartbeatResp).map(({ index }) => index)).toEqual([1, 2]);
+    const context = new TextEncoder().encode("CampaignTransfer");
+    driver.receive(
+      Object.assign(message(MessageType.Vote), { from: 3n, term: 3, index: 2, logTerm: 2, context }),
+    );
+    await turn();
+    expect([...sent(MessageType.AppResp), ...sent(MessageType.VoteResp)]).toEqual([]);
+    await log.endSave(1);
+    expect(sent(MessageType.AppResp).map(({ index }) => index)).toEqual([1, 2]);
+    expect(sent(MessageType.VoteResp)).toEqual([]);
+    await log.endSave();
+    expect(sent(MessageType.VoteResp)).toMatchObject([{ reject: false }]);
+  });
+
+  test("an entry is durable only when the write that replaces an older one at its index is", async () => {
+    const { driver, log } = hungFollower();
+    driver.receive(append(1, 0));
+    await turn();
+    const entries = [new Entry(3, 1, EntryType.Normal, requestOf("new"))];
+    driver.receive(Object.assign(append(1, 1), { term: 3, entries }));
+    await turn();
+    await log.endSave(1);
+    expect(driver.storage.lastIndex()).toBe(1);
+    expect(driver.appends.whenDurable(1)).toBeDefined();
+    await log.endSave();
+    expect(driver.appends.whenDurable(1)).toBeUndefined();
+  });
+
+  test("a follower with a full backlog drops appends, and is overrun until it has caught up", async () => {
+    const { driver, member } = hungFollower();
+    const receive = async (backlogBytes: number, m: RaftMessage) => {
+      member.committer.bytes = backlogBytes;
+      driver.receive(m);
+      await turn();
+      return [member.node.last.index, driver.backlog.isOverrun];
+    };
+    expect(await receive(0, append(1, 1))).toEqual([1, false]);
+    expect(await receive(DISK_BACKLOG_BYTES_MAX, append(2, 1))).toEqual([1, false]);
+    expect(await receive(DISK_BACKLOG_BYTES_MAX / 2, append(3, 3))).toEqual([1, true]);
+    expect(await receive(0, append(2, 3))).toEqual([2, true]);
+    expect(await receive(0, append(3, 3))).toEqual([3, false]);
+  });
+
+  test("a failed write stops the member, and what waits for it is rejected", async () => {
+    const failure = new Error("EIO");
+    const member = new PlayedReplica([1n, 2n, 3n], { save: () => Promise.reject(failure) });
+    member.driver.receive(append(1, 1));
+    await turn();
+    expect(member.errors).toEqual([failure]);
+    expect(member.sent.filter(({ type }) => type === MessageType.AppResp)).toEqual([]);
+    await expect(member.driver.appends.whenDurable(1)).rejects.toBe(failure);
   });
 
   test("logs messages that raft does not take, and goes on", async () => {

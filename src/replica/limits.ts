@@ -38,19 +38,10 @@ export const PURGE_INTERVAL_MS = 30_000;
 
 /** Largest encoded size of the entries handed to one log write, so that a burst does not become one giant write. */
 export const PROPOSAL_BATCH_BYTES_MAX = 8 * 1024 * 1024;
-/** Log writes run on the main thread while their recent average stays below this; a slower disk gets a thread. */
-export const QUICK_SYNC_MS = 1;
-/** A batch of more entries is synced on a thread even on a quick disk: meanwhile the one before it is applied. */
-export const SYNC_BESIDE_ENTRIES = 128;
+/** A batch of proposals is not split below this size (proposals.ts). */
+export const PROPOSAL_BATCH_ENTRIES_MIN = 256;
 /** Committed entries that are applied before what they answer leaves: clients go on while the rest is applied. */
 export const ANSWERED_TOGETHER = 128;
-/** How long a message waits for one that takes its place (notices.ts). */
-export const NOTICE_WAIT_MS = 5;
-/** Entries that may wait for a follower that the majority does not need, and the size of each (thrift.ts). */
-export const THRIFT_ENTRIES_MAX = 16;
-export const THRIFT_ENTRY_BYTES_MAX = 32 * 1024;
-/** The followers that get a write at once may take so many times as long to answer as one that is spared. */
-export const THRIFT_SLOWER_MAX = 1.5;
 /** Interval for timeouts, expired leases and progress notices. */
 export const TICK_MS = 100;
 /** Time between two commits of the backend, unless configured. */
@@ -67,7 +58,16 @@ export const BACKEND_REST_BYTES = 4 * 1024 * 1024;
  *  the log's syncs wait for the disk to take them. */
 export const BACKEND_BACKLOG_MAX = 200_000;
 export const BACKEND_BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
+/** The most that a member holds in memory for a disk that is behind (disk-backlog.ts). */
+export const DISK_BACKLOG_BYTES_MAX = 128 * 1024 * 1024;
+/** What an entry or a write counts in that backlog, in addition to its payload. */
+export const QUEUED_ITEM_BYTES = 256;
+/** A leader stops waiting for its database when a WAL write that a quorum already has, or a commit of the
+ *  database, has been pending for this long. */
+export const WAL_STALL_MS = 50;
+export const DATABASE_STALL_MS = 1000;
 
+assert(4 * BACKEND_BACKLOG_BYTES_MAX < DISK_BACKLOG_BYTES_MAX, "a healthy leader stays far below the bound");
 assert(PROPOSAL_BACKLOG_BYTES_MAX < PROPOSED_BYTES_MAX, "what is not proposed yet waits for its entry too");
 assert(
   CATCHUP_LOG_BYTES < SNAPSHOT_LOG_BYTES,

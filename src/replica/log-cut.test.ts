@@ -19,7 +19,7 @@ function storageOf(entries: number): MemoryLogStorage {
 }
 
 function member(id: number, state: ProgressState, match: number, next: number): MemberStatus {
-  return { id: BigInt(id), state, match, next } as MemberStatus;
+  return { id: BigInt(id), state, match, received: 0, next } as MemberStatus;
 }
 
 describe("the cut of the log after a snapshot", () => {
@@ -76,6 +76,7 @@ describe("a member that answers nothing while it installs an image", () => {
       confState: new ConfState(),
       node: { status: () => ({ id: 1n, members }) },
       links: { reaches: () => false },
+      whenDurable: () => undefined,
     };
     const environment = {
       clock,

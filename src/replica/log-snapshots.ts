@@ -2,7 +2,7 @@
 // state itself is in the backend; the snapshot file only holds index, term and membership.
 //
 // Order, which is what a crash at any point rests on:
-//   1. the backend commits everything up to the index,
+//   1. the WAL has the entries up to the index, and the backend commits their effects,
 //   2. the snapshot file is written and synced,
 //   3. the log gets a record that the snapshot exists,
 //   4. raft's log in memory is cut, and segments that hold nothing newer are released.
@@ -38,6 +38,8 @@ export interface CutLog {
   readonly confState: ConfState;
   readonly node: Pick<RawNode, "status">;
   readonly links: Pick<Links, "reaches">;
+  /** Resolves once the WAL has the entries up to `index`. Undefined if it has them already. */
+  whenDurable(index: number): Promise<void> | undefined;
 }
 
 export class LogSnapshots {
@@ -49,6 +51,7 @@ export class LogSnapshots {
   /** Ends when a file of entries that no member needed any more is gone. */
   private dropping: Promise<void> | undefined;
   private purgeTimer: Timer | undefined;
+  private isPurging = false;
   private stopped = false;
 
   constructor(
@@ -135,7 +138,10 @@ export class LogSnapshots {
     this.lastIndex = index;
     this.bytesSince = 0;
     this.isRequested = false;
-    const snapshot = storage.createSnapshot(index, log.confState, state.snapshotData());
+    const { confState } = log;
+    const data = state.snapshotData();
+    await log.whenDurable(index);
+    const snapshot = storage.createSnapshot(index, confState, data);
     if (snapshot === undefined) return;
     await log.committer.commit();
     const began = clock.now();
@@ -177,6 +183,9 @@ export class LogSnapshots {
   private purge(): void {
     if (this.stopped) return;
     this.purgeTimer = this.environment.clock.setTimer(PURGE_INTERVAL_MS, () => this.purge());
+    // On a hung disk, each further round would block more threads of Node's pool.
+    if (this.isPurging) return;
+    this.isPurging = true;
     const { config, logger } = this.environment;
     const { wal, snapshotter } = this.origin;
     const { maxWals, maxSnapshots } = config;
@@ -187,10 +196,12 @@ export class LogSnapshots {
     const work: Promise<unknown>[] = [snapshotter.removeOrphanDatabases(this.log.committer.appliedIndex + 1)];
     if (maxWals > 0) work.push(wal.purge(maxWals));
     if (maxSnapshots > 0) work.push(snapshotter.purge(maxSnapshots));
-    Promise.all(work).catch((error: unknown) => {
+    Promise.all(work)
       // Old files that stay cost space, not safety; the next round tries again.
-      logger.warn("failed to purge files", { error: errorText(error) });
-    });
+      .catch((error: unknown) => logger.warn("failed to purge files", { error: errorText(error) }))
+      .finally(() => {
+        this.isPurging = false;
+      });
   }
 }
 
@@ -223,7 +234,8 @@ export function neededBehind(
   let lowest = Number.POSITIVE_INFINITY;
   for (const member of members) {
     // While entries are pipelined, `next` runs ahead of what has arrived.
-    const has = member.state === ProgressState.Replicate ? member.match : member.next - 1;
+    const has =
+      member.state === ProgressState.Replicate ? Math.max(member.match, member.received) : member.next - 1;
     if (member.id !== id && counts(member.id, has)) lowest = Math.min(lowest, has);
   }
   return lowest;

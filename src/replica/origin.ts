@@ -44,6 +44,8 @@ export function createNode(
     heartbeatTicks: 1,
     preVote: config.preVote,
     checkQuorum: true,
+    asyncStorageWrites: true,
+    runAheadOfStorage: true,
     inflightBytesMax: INFLIGHT_BYTES_MAX,
     ...bounds?.raft,
   });

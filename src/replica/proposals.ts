@@ -24,9 +24,9 @@ import { type RawNode, StepResult } from "#raft";
 import {
   PROPOSAL_BACKLOG_BYTES_MAX,
   PROPOSAL_BATCH_BYTES_MAX,
+  PROPOSAL_BATCH_ENTRIES_MIN,
   PROPOSALS_MAX,
   PROPOSED_BYTES_MAX,
-  SYNC_BESIDE_ENTRIES,
 } from "./limits.js";
 import { RequestIds } from "./request-ids.js";
 import type { ReplicaStatistics } from "./statistics.js";
@@ -131,7 +131,7 @@ export class Proposals {
     if (this.hasBound) this.dropOutdated();
     if (this.queued.length === 0 || !mayPropose) return;
     const payloads: Uint8Array[] = [];
-    const most = Math.max(2 * SYNC_BESIDE_ENTRIES, (this.queued.length + this.lastGiven) / 2);
+    const most = Math.max(PROPOSAL_BATCH_ENTRIES_MIN, (this.queued.length + this.lastGiven) / 2);
     let bytes = 0;
     for (const waiter of this.queued) {
       if (bytes >= PROPOSAL_BATCH_BYTES_MAX || payloads.length >= most) break;

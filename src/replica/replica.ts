@@ -8,6 +8,7 @@ import {
   type ConfChangeType,
   ConfState,
   type Entry,
+  ErrDiskBehind,
   ErrNoLeader,
   ErrRequestTooManyRequests,
   ErrStopped,
@@ -18,9 +19,10 @@ import {
   Snapshot,
 } from "#proto";
 import type { LogPosition, RawNode } from "#raft";
+import type { SnapshotInstaller } from "./append-queue.js";
 import { completeConfState, readConfState, writeConfState } from "./applied.js";
 import { type AppliedLog, ApplyLoop } from "./apply-loop.js";
-import { Committer } from "./committer.js";
+import { Committer, type CommitterLog } from "./committer.js";
 import { type DriverHost, RaftDriver } from "./driver.js";
 import { ImageReceiver, prepareImage } from "./images.js";
 import { LeaderLog } from "./leader-log.js";
@@ -43,7 +45,7 @@ const NO_OBSERVER: ReplicaObserver = {
   onTurnEnd: () => {},
 };
 
-export class Replica implements DriverHost, AppliedLog, CutLog {
+export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   readonly localId: MemberId;
   readonly statistics: ReplicaStatistics;
   /** Of the database file. */
@@ -54,6 +56,10 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
   readonly proposals: Proposals;
   readonly snapshots: LogSnapshots;
   readonly driver: RaftDriver;
+  readonly installer: SnapshotInstaller = {
+    announce: (snapshot, hardState) => this.snapshots.announce(snapshot, hardState),
+    install: (snapshot) => this.installSnapshot(snapshot),
+  };
   private readonly applying: ApplyLoop;
   private readonly images: ImageReceiver;
   private readonly succession: Succession;
@@ -85,7 +91,7 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     this.statistics = statistics;
     this.useConfState(readConfState(backend));
     this.quota = new Quota(config.quotaBackendBytes, backend);
-    this.committer = new Committer(backend, this.quota, statistics.backendCommit, environment);
+    this.committer = new Committer(backend, this, this.quota, statistics.backendCommit, environment);
     const storage = loadLog(origin, this.committer.appliedIndex, this.confState, state);
     const spilled = new SpilledLog(storage, origin.disk, origin.snapshotter.spillPath, logger);
     this.node = createNode(origin, spilled, this.committer.appliedIndex, environment);
@@ -137,7 +143,7 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
    */
   async settle(): Promise<boolean> {
     // An image that is being installed replaces the database first and the state in memory after that.
-    await this.driver.settle();
+    await this.driver.appends.settle();
     await this.snapshots.settle();
     await this.images.settle();
     if (this.abandoned) return false;
@@ -156,6 +162,15 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     return this.committer.spaceProblem;
   }
 
+  /** Resolves once the WAL has the committed entries up to `index`. Undefined if it has them already. */
+  whenDurable(index: number): Promise<void> | undefined {
+    return this.driver.appends.whenDurable(index);
+  }
+
+  onCommitted(): void {
+    this.driver.schedule();
+  }
+
   // Writes.
 
   /**
@@ -171,6 +186,7 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     caller: Uint8Array = EMPTY_BYTES,
     onlyAsLeader = false,
   ): void {
+    if (this.isOverrun) return waiter.onFailed(ErrDiskBehind);
     const refusal = this.proposals.propose(operation, body, waiter, caller, onlyAsLeader);
     if (refusal === undefined) this.driver.schedule();
     else waiter.onFailed(refusal);
@@ -203,6 +219,7 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
   read(waiter: ReadWaiter): void {
     if (this.isStopped) return waiter.onFailed(ErrStopped);
     if (this.isCutOff) return waiter.onFailed(ErrNoLeader);
+    if (this.isOverrun) return waiter.onFailed(ErrDiskBehind);
     if (this.readableNow) return waiter.onReady(this.environment.clock.now());
     if (this.reads.waiting >= READS_MAX) return waiter.onFailed(ErrRequestTooManyRequests);
     this.reads.add(waiter, this.environment.clock.now());
@@ -274,6 +291,11 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     return this.node.isCutOff;
   }
 
+  /** The disk is so far behind that this member no longer follows the leader (disk-backlog.ts). */
+  get isOverrun(): boolean {
+    return this.driver.backlog.isOverrun;
+  }
+
   get isLeader(): boolean {
     return !this.isStopped && this.node.isLeader;
   }
@@ -309,11 +331,12 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
   applyCommitted(entries: readonly Entry[]): void {
     if (this.applying.apply(entries)) this.observer.onApplied();
     if (this.reads.confirmedCount > 0) this.reads.onApplied(this.committer.appliedIndex);
+    this.driver.backlog.onApplied(this.committer.appliedIndex);
     this.committer.onApplied();
     this.snapshots.onApplied(entries);
   }
 
-  async installSnapshot(snapshot: Snapshot): Promise<void> {
+  private async installSnapshot(snapshot: Snapshot): Promise<void> {
     this.committer.hold();
     this.statistics.isInstalling = true;
     // In the same turn: requests are answered meanwhile, and the old state would look for its records in the new content.
@@ -328,6 +351,7 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     this.observer.onApplied();
     this.environment.audit?.onInstalled(snapshot.index);
     this.reads.onApplied(snapshot.index);
+    this.driver.backlog.onApplied(snapshot.index);
   }
 
   sendSnapshot(message: RaftMessage): void {
@@ -378,6 +402,7 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
     this.succession.onTick(nowMs);
     if (this.isCutOff) this.refuseWaiting();
     this.proposals.expire();
+    if (this.isOverrun) this.reads.failAll(ErrDiskBehind);
     this.reads.expire(nowMs);
     if (this.reads.waitingForAnswer) this.driver.schedule();
     this.observer.onTick(nowMs);
@@ -385,7 +410,7 @@ export class Replica implements DriverHost, AppliedLog, CutLog {
 
   setConfState(confState: ConfState): void {
     // The change may end the link to a member, or this member.
-    this.driver.notices.release();
+    this.driver.flush();
     const { leader } = this.node;
     // The others hear a removed leader no more.
     if (isVoter(this.confState, leader) && !isVoter(confState, leader)) this.onGone(leader);

@@ -3,9 +3,11 @@
 //   cluster N          members 1 to N, of which the first one leads
 //   propose 2 red      a client of member 2 asks for this
 //   read 2             a client of member 2 wants to read what is there now
-//   turn 1             the next turn of member 1's event loop
-//   deliver 1          the messages that wait for member 1, and the turn that follows | lose 1   they are lost
+//   turn 1             member 1 does all that it can without a message from another one
+//   deliver 1          the messages that wait for member 1, and the turns that follow | lose 1   they are lost
+//   transfer 1 2       member 1 hands leadership to member 2
 //   settle             all turns and messages, until nothing is left
+//   hang 1             the disk of member 1 finishes no more writes | thaw 1   it finishes them
 //   kill 1             the process of member 1 ends, and the others notice
 
 import { EMPTY_BYTES, utf8, utf8Text } from "#base";
@@ -46,6 +48,8 @@ class SteppedClock extends ManualClock {
 class Member {
   readonly clock = new SteppedClock();
   readonly replica: Replica;
+  /** The writes that wait for a hung disk; undefined while the disk works. */
+  private hung: (() => void)[] | undefined;
 
   constructor(
     private readonly id: number,
@@ -56,17 +60,14 @@ class Member {
     const backend = Object.assign(new TestBackend(), {
       pendingWrites: 0,
       pendingBytes: 0,
+      uncommittedBytes: 0,
       beforeCommit: () => {},
     });
     const origin = {
       clusterId: 1n,
       localId: BigInt(id),
       backend,
-      wal: {
-        canSaveSync: true,
-        hasRoomFor: () => true,
-        saveSync: (state: HardState | undefined, entries: readonly Entry[]) => this.write(state, entries),
-      },
+      wal: { save: (_state: HardState | undefined, entries: readonly Entry[]) => this.write(entries) },
       peers: ids.map((one) => ({ id: one, context: EMPTY_BYTES })),
       snapshotter: {},
       statistics: new ReplicaStatistics(this.clock),
@@ -107,9 +108,28 @@ class Member {
     this.replica.read(waiter);
   }
 
-  private write(state: HardState | undefined, entries: readonly Entry[]): void {
-    if (entries.length > 0) this.say(`writes ${entries.map(textOf).join(", ")}, and syncs`);
-    else this.say(`notes term ${state?.term}, and entry ${state?.commit} as committed`);
+  hang(): void {
+    this.hung = [];
+  }
+
+  thaw(): void {
+    for (const finish of this.hung ?? []) finish();
+    this.hung = undefined;
+  }
+
+  /** Runs turns until nothing is left to do. @returns whether there was anything */
+  async run(): Promise<boolean> {
+    for (let turns = 0; ; turns++) {
+      await new Promise(setImmediate);
+      if (!this.clock.turn()) return turns > 0;
+    }
+  }
+
+  private async write(entries: readonly Entry[]): Promise<void> {
+    const text = entries.map(textOf).join(", ");
+    if (text !== "") this.say(`starts to write ${text}`);
+    await new Promise<void>((finish) => (this.hung === undefined ? finish() : this.hung.push(finish)));
+    if (text !== "") this.say(`has fsynced up to entry ${entries.at(-1)?.index}`);
   }
 
   private send(message: RaftMessage): void {
@@ -118,6 +138,7 @@ class Member {
       ...(type === MessageType.App || type === MessageType.Prop ? entries.map(textOf) : []),
       ...(commit > 0 ? [`committed up to ${commit}`] : []),
       ...(type === MessageType.AppResp ? [`${reject ? "not " : ""}written up to ${index}`] : []),
+      ...(type === MessageType.HeartbeatResp ? [`received up to ${index}`] : []),
     ];
     this.say(`sends ${MESSAGE_TYPE_NAMES[type]} to ${to}${facts.length > 0 ? `: ${facts.join(", ")}` : ""}`);
     this.cluster.messages.push(message);
@@ -143,19 +164,23 @@ class Cluster {
   private killed: Member | undefined;
 
   private readonly commands = {
-    cluster: ([size]: string[]) => {
+    cluster: async ([size]: string[]) => {
       this.members = Array.from({ length: Number(size) }, (_, i) => new Member(i + 1, this, Number(size)));
-      this.settle();
+      await this.settle();
       this.member("1").replica.driver.report((node) => node.campaign());
-      this.settle();
+      await this.settle();
       this.lines = [];
     },
     propose: ([id, text]: string[]) => this.member(id).propose(text),
     read: ([id]: string[]) => this.member(id).read(),
-    turn: ([id]: string[]) => void this.member(id).clock.turn(),
+    turn: ([id]: string[]) => this.member(id).run(),
+    hang: ([id]: string[]) => this.member(id).hang(),
+    thaw: ([id]: string[]) => this.member(id).thaw(),
+    transfer: ([from, to]: string[]) =>
+      this.member(from).replica.driver.report((node) => node.transferLeader(BigInt(to))),
     deliver: ([id]: string[]) => {
       for (const message of this.take(id)) this.member(id).replica.driver.receive(message);
-      this.member(id).clock.turn();
+      return this.member(id).run();
     },
     lose: ([id]: string[]) => void this.take(id),
     settle: () => this.settle(),
@@ -169,9 +194,9 @@ class Cluster {
     },
   };
 
-  run(line: string): string {
-    const print = (args: string[], name: keyof Cluster["commands"]): string => {
-      this.commands[name](args);
+  run(line: string): Promise<string> {
+    const print = async (args: string[], name: keyof Cluster["commands"]): Promise<string> => {
+      await this.commands[name](args);
       return this.lines.splice(0).join("\n");
     };
     const names = Object.keys(this.commands) as (keyof Cluster["commands"])[];
@@ -189,15 +214,14 @@ class Cluster {
     return taken;
   }
 
-  private settle(): void {
+  private async settle(): Promise<void> {
     for (let isBusy = true; isBusy; ) {
       isBusy = false;
       for (const [i, member] of this.members.entries()) {
-        const { clock, replica } = member;
         const messages = this.take(String(i + 1));
         if (member === this.killed) continue;
-        for (const message of messages) replica.driver.receive(message);
-        isBusy = clock.turn() || messages.length > 0 || isBusy;
+        for (const message of messages) member.replica.driver.receive(message);
+        isBusy = (await member.run()) || messages.length > 0 || isBusy;
       }
     }
   }

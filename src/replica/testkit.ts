@@ -10,12 +10,12 @@ import {
   ParsedRequest,
   parseRequest,
   type RaftMessage,
-  type Snapshot,
   wrapRequest,
 } from "#proto";
 import { MemoryLogStorage, RawNode } from "#raft";
 import { ManualClock } from "#testing";
-import { type DriverHost, type LogWriter, RaftDriver } from "./driver.js";
+import type { LogWriter } from "./append-queue.js";
+import { type DriverHost, RaftDriver } from "./driver.js";
 import { Proposals } from "./proposals.js";
 import { LinearizableReads } from "./reads.js";
 import { ReplicaStatistics } from "./statistics.js";
@@ -37,31 +37,23 @@ export function environmentOf(
   };
 }
 
-/** A log whose saves end when the test says so. */
+/** A WAL whose writes are durable at once, unless it is hung. */
 export class HeldLog implements LogWriter {
-  readonly canSaveSync = true;
-  readonly hasRoomFor = (): boolean => true;
-  /** Entries of each save on the calling thread. */
-  readonly savedHere: number[] = [];
-  /** Entries of each save on a thread. */
-  readonly savedBeside: number[] = [];
-  private end: (() => void) | undefined;
-
-  saveSync(_state: unknown, entries: readonly Entry[]): void {
-    this.savedHere.push(entries.length);
-  }
+  /** While true, writes stay pending until `endSave`. */
+  isHung = false;
+  /** The number of entries of each write that had any. */
+  readonly saved: number[] = [];
+  private readonly pending: (() => void)[] = [];
 
   save(_state: unknown, entries: readonly Entry[]): Promise<void> {
-    this.savedBeside.push(entries.length);
-    return new Promise((resolve) => {
-      this.end = resolve;
-    });
+    if (entries.length > 0) this.saved.push(entries.length);
+    return this.isHung ? new Promise((resolve) => this.pending.push(resolve)) : Promise.resolve();
   }
 
-  /** The save under way is durable, and the driver has been told. */
-  async endSave(): Promise<void> {
-    this.end?.();
-    await Promise.resolve();
+  /** Makes the oldest `count` pending writes durable, and lets the driver react. */
+  endSave(count = Number.POSITIVE_INFINITY): Promise<void> {
+    for (const resolve of this.pending.splice(0, count)) resolve();
+    return turn();
   }
 }
 
@@ -83,13 +75,14 @@ export class PlayedReplica implements DriverHost {
   /** What the log says of messages that raft did not take. */
   readonly refusals: unknown[] = [];
 
-  readonly committer = { appliedIndex: 0, keepsUp: true };
+  readonly committer = { appliedIndex: 0, keepsUp: true, bytes: 0, pendingMs: 0 };
   readonly reads = new LinearizableReads(this.clock, 7000, new SeededRandom(1));
   readonly links = {
     send: (messages: readonly RaftMessage[]): void => void this.sent.push(...messages),
     reaches: () => true,
   };
-  readonly snapshots: DriverHost["snapshots"] = {
+  readonly installer: DriverHost["installer"] = {
+    install: () => Promise.reject(new Error("no snapshots here")),
     announce: () => Promise.reject(new Error("no snapshots here")),
   };
   readonly statistics = new ReplicaStatistics(this.clock);
@@ -103,7 +96,13 @@ export class PlayedReplica implements DriverHost {
       { failure, logger: { ...SILENT, warn: (_, fields) => this.refusals.push(fields) } },
     );
     this.storage.setConfState(new ConfState(voters));
-    this.node = new RawNode({ id: 1n, storage: this.storage, random: new SeededRandom(1) });
+    this.node = new RawNode({
+      id: 1n,
+      storage: this.storage,
+      random: new SeededRandom(1),
+      asyncStorageWrites: true,
+      runAheadOfStorage: true,
+    });
     this.proposals = new Proposals(this.node, this.statistics, environment);
     this.driver = new RaftDriver(this.node, this.storage, log, this, environment);
   }
@@ -128,6 +127,8 @@ export class PlayedReplica implements DriverHost {
 
   applyCommitted(entries: readonly Entry[]): void {
     const request = new ParsedRequest();
+    this.committer.appliedIndex = entries[entries.length - 1].index;
+    this.driver.backlog.onApplied(this.committer.appliedIndex);
     for (const { data, term } of entries) {
       if (data.length === 0) {
         this.proposals.onTermBegun(term);
@@ -137,10 +138,6 @@ export class PlayedReplica implements DriverHost {
       this.applied.push(utf8Text(data.subarray(request.start, request.end)));
       this.proposals.take(request)?.onApplied({ error: undefined } as never);
     }
-  }
-
-  installSnapshot(_snapshot: Snapshot): Promise<void> {
-    return Promise.reject(new Error("no snapshots here"));
   }
 
   sendSnapshot(): void {}
@@ -155,5 +152,7 @@ export function requestOf(text: string): Uint8Array {
   return wrapRequest(0x4002, 1, EMPTY_BYTES, Operation.Put.field, body, 0, body.length);
 }
 
-/** The turn that was asked for has run. */
-export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+/** Lets the scheduled turn run, and those that follow from writes that are durable at once. */
+export async function turn(): Promise<void> {
+  for (let i = 0; i < 5; i++) await new Promise(setImmediate);
+}

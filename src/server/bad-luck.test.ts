@@ -19,63 +19,60 @@ async function putUntilRefused(life: Life, acknowledged: string[], name: string)
   throw new Error("nothing was ever refused");
 }
 
-describe.each([{ onMainThread: true }, { onMainThread: false }])(
-  "a disk that fails, log written on the main thread: $onMainThread",
-  ({ onMainThread }) => {
-    test.each([
-      ["datasync", "EIO"],
-      ["write", "EIO"],
-      ["write", "ENOSPC"],
-    ])(
-      "a %s of the log that fails with %s ends the member, and loses nothing acknowledged",
-      async (kind, code) => {
-        const disk = new FaultyDisk();
-        const life = await Life.begin(disk, { onMainThread });
-        const acknowledged: string[] = [];
-        for (let i = 0; i < 20; i++) {
-          expect(await life.put(`k${i}`)).toBeUndefined();
-          acknowledged.push(`k${i}`);
-        }
-        disk.plan = (operation) =>
-          operation.kind === kind && operation.path.endsWith(".wal") ? { fail: code } : {};
-        const began = performance.now();
-        const refused = await putUntilRefused(life, acknowledged, "late");
-        expect(performance.now() - began).toBeLessThan(1000);
-        expect(refused.message).toBe("etcdserver: server stopped");
-        expect(acknowledged).toHaveLength(20);
-        expect(life.fatal).toHaveLength(1);
-        expect(String(life.fatal[0])).toMatch(new RegExp(`wal: write failed: .*\\.wal.*${code}`));
-        // It stays refused, and the disk's recovery changes nothing.
-        disk.plan = () => ({});
-        expect((await life.put("later"))?.message).toBe("etcdserver: server stopped");
-        await life.server.stop();
-
-        const again = await Life.begin(disk.crash(new SeededRandom(7)), { onMainThread });
-        for (const key of acknowledged) expect(again.has(key)).toBe(true);
-        expect(again.has("later")).toBe(false);
-        expect(await again.put("goes on")).toBeUndefined();
-        await again.server.stop();
-      },
-    );
-
-    test("a commit of the database that fails ends the member; the log has everything", async () => {
+describe("a disk that fails", () => {
+  test.each([
+    ["datasync", "EIO"],
+    ["write", "EIO"],
+    ["write", "ENOSPC"],
+  ])(
+    "a %s of the log that fails with %s ends the member, and loses nothing acknowledged",
+    async (kind, code) => {
       const disk = new FaultyDisk();
-      const life = await Life.begin(disk, { onMainThread });
+      const life = await Life.begin(disk);
       const acknowledged: string[] = [];
-      expect(await life.put("before")).toBeUndefined();
-      disk.plan = (operation) => (operation.path.endsWith("/db") ? { fail: "EIO" } : {});
-      for (let i = 0; i < 5; i++) if ((await life.put(`k${i}`)) === undefined) acknowledged.push(`k${i}`);
-      await until(() => life.fatal.length > 0, "the commit fails");
-      expect(String(life.fatal[0])).toContain("EIO");
-      expect((await life.put("after"))?.message).toBe("etcdserver: server stopped");
+      for (let i = 0; i < 20; i++) {
+        expect(await life.put(`k${i}`)).toBeUndefined();
+        acknowledged.push(`k${i}`);
+      }
+      disk.plan = (operation) =>
+        operation.kind === kind && operation.path.endsWith(".wal") ? { fail: code } : {};
+      const began = performance.now();
+      const refused = await putUntilRefused(life, acknowledged, "late");
+      expect(performance.now() - began).toBeLessThan(1000);
+      expect(refused.message).toBe("etcdserver: server stopped");
+      expect(acknowledged).toHaveLength(20);
+      expect(life.fatal).toHaveLength(1);
+      expect(String(life.fatal[0])).toMatch(new RegExp(`wal: write failed: .*\\.wal.*${code}`));
+      // It stays refused, and the disk's recovery changes nothing.
       disk.plan = () => ({});
+      expect((await life.put("later"))?.message).toBe("etcdserver: server stopped");
       await life.server.stop();
-      const again = await Life.begin(disk.crash(new SeededRandom(3)), { onMainThread });
-      for (const key of ["before", ...acknowledged]) expect(again.has(key)).toBe(true);
+
+      const again = await Life.begin(disk.crash(new SeededRandom(7)));
+      for (const key of acknowledged) expect(again.has(key)).toBe(true);
+      expect(again.has("later")).toBe(false);
+      expect(await again.put("goes on")).toBeUndefined();
       await again.server.stop();
-    });
-  },
-);
+    },
+  );
+
+  test("a commit of the database that fails ends the member; the log has everything", async () => {
+    const disk = new FaultyDisk();
+    const life = await Life.begin(disk);
+    const acknowledged: string[] = [];
+    expect(await life.put("before")).toBeUndefined();
+    disk.plan = (operation) => (operation.path.endsWith("/db") ? { fail: "EIO" } : {});
+    for (let i = 0; i < 5; i++) if ((await life.put(`k${i}`)) === undefined) acknowledged.push(`k${i}`);
+    await until(() => life.fatal.length > 0, "the commit fails");
+    expect(String(life.fatal[0])).toContain("EIO");
+    expect((await life.put("after"))?.message).toBe("etcdserver: server stopped");
+    disk.plan = () => ({});
+    await life.server.stop();
+    const again = await Life.begin(disk.crash(new SeededRandom(3)));
+    for (const key of ["before", ...acknowledged]) expect(again.has(key)).toBe(true);
+    await again.server.stop();
+  });
+});
 
 test("half of a transaction, applied when the disk refused a read, is not committed by a view", async () => {
   const disk = new FaultyDisk();

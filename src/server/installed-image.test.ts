@@ -64,7 +64,7 @@ test("a read while the image takes the place of the database finds the old state
       return original(...args);
     };
   }
-  await behind.server.replica.installSnapshot(new Snapshot(appliedIndex, term));
+  await behind.server.replica.installer.install(new Snapshot(appliedIndex, term));
   expect([...found]).toEqual(["true"]);
   expect(behind.server.state.store.currentRevision).toBe(store.currentRevision);
   await Promise.all([ahead.server.stop(), behind.server.stop()]);

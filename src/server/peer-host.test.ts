@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { utf8, WireWriter } from "#base";
+import { defaultConfig } from "#config";
 import type { PeerHost } from "#peer";
 import { Entry, EntryType, Operation, wrapRequest } from "#proto";
 import { MemoryLogStorage } from "#raft";
@@ -30,7 +31,7 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
     term: 2,
     last,
     committed: { index: 1, term: 2 },
-    status: () => ({ isLearner, members: [] }),
+    status: () => ({ isLearner, members: [], configuration: { voters: new Set() } }),
   };
   const replica = { appliedIndex: 1, node, driver: { storage } } as unknown as Replica;
   const state = { members: { member: () => undefined } } as unknown as State;
@@ -40,7 +41,7 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
     replica,
     unused,
     { cluster: unused, lease: unused },
-    { clock: unused, failure: unused },
+    { clock: unused, config: defaultConfig(), failure: unused },
   );
 }
 

@@ -19,7 +19,7 @@ export function createPeerHost(
   replica: Replica,
   duties: Pick<Duties, "hashKv" | "votingRight">,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
-  { clock, failure }: Pick<Environment, "clock" | "failure">,
+  { clock, config, failure }: Pick<Environment, "clock" | "config" | "failure">,
 ): PeerHost {
   const { members } = state;
   return {
@@ -49,7 +49,8 @@ export function createPeerHost(
     standingOf: (id) => {
       const member = members.member(id);
       const isPublished = (member?.clientUrls.length ?? 0) > 0 || isPublishing(id, replica);
-      return standingOf(id, replica.node, member !== undefined, isPublished);
+      const standing = standingOf(id, replica.node, member !== undefined, isPublished);
+      return { ...standing, leaderPriority: config.leaderPriority ?? 0 };
     },
     promote: (id) => cluster.reconfigure.promote(id),
     renewLease: (id) => lease.renewals.renew(id),

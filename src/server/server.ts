@@ -114,6 +114,7 @@ export class Server {
 
   onTick(nowMs: number): void {
     this.state.watch.tick(nowMs);
+    this.services.health.setOverrun(this.replica.isOverrun);
     this.duties.all.onTick(nowMs);
     this.onTurnEnd();
   }

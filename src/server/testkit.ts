@@ -31,7 +31,6 @@ const NO_PEERS: PeerLinks = {
 };
 
 export interface LifeOptions {
-  readonly onMainThread?: boolean;
   readonly segmentBytes?: number;
   readonly keptHeadsBytes?: number;
   readonly config?: Partial<EtcdConfig>;
@@ -58,7 +57,6 @@ export class Life {
       failure,
       bounds: {
         walSegmentBytes: options.segmentBytes ?? 1 << 20,
-        mainThreadSync: options.onMainThread ?? true,
         keptHeadsBytes: options.keptHeadsBytes,
       },
     };

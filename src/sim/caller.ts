@@ -1,7 +1,7 @@
 // Calls of clients through the network to a member's services and back. Requests and replies are delayed and lost. A member
 // that stops breaks the connections of its callers. A client that gives up never learns whether its call had an effect.
 
-import { ErrNoLeader, StatusCode } from "#proto";
+import { ErrDiskBehind, ErrNoLeader, StatusCode } from "#proto";
 import { METHODS, pathOf, type Services } from "#server";
 import { type Answer, SimStream, SimUnaryCall, scribble } from "./calls.js";
 import { EventKind, type SimEvent } from "./event-queue.js";
@@ -196,7 +196,12 @@ export const REFUSED = "connection refused";
 
 export function errorOutcome(code: number, message: string): Outcome {
   // Clients may repeat elsewhere what was refused for want of a leader.
-  return { kind: "error", code, message, isDefinite: REFUSALS.has(code) || message === ErrNoLeader.message };
+  return {
+    kind: "error",
+    code,
+    message,
+    isDefinite: REFUSALS.has(code) || message === ErrNoLeader.message || message === ErrDiskBehind.message,
+  };
 }
 
 /** The RPC method of each operation. */

@@ -5,6 +5,7 @@ import type { SeededRandom } from "#base";
 import { EntryType } from "#proto";
 import type { RaftDriver } from "#replica";
 import { AimedFaults } from "./aimed-faults.js";
+import { STARTUP_MS } from "./check/latency.js";
 import type { SimCluster } from "./cluster.js";
 import { DiskLosses } from "./disk-losses.js";
 import { EventKind } from "./event-queue.js";
@@ -17,6 +18,8 @@ import type { World } from "./world.js";
 
 const HOUR_MS = 3_600_000;
 const STARVE_MS_MAX = 12_000;
+/** Time in which a disk that is well again writes its backlog. */
+const GRAY_RECOVERY_MS = 2000;
 const DATABASE_DIRECTORY = "/data/member/snap";
 
 export class Faults {
@@ -29,6 +32,8 @@ export class Faults {
   private readonly schedule: SeededRandom;
   private number = 0;
   private isStopped = false;
+  /** No further disk becomes gray before this time. */
+  private grayUntil = STARTUP_MS;
 
   constructor(
     private readonly world: World,
@@ -110,6 +115,10 @@ export class Faults {
       case "failing disk":
       case "full disk":
         return this.injectDiskFault(host, kind);
+      case "hung disk":
+        return this.hangDisk(host);
+      case "one gray disk":
+        return this.grayDisk(host);
       case "transfer":
         this.operator.transferLeader();
         return "";
@@ -171,6 +180,29 @@ export class Faults {
   }
 
   // -- disks -----------------------------------------------------------------------------------------------------------
+
+  private hangDisk(host: Host): string {
+    const ms = Math.min(300 + around(this.random, pick(this.random, [500, 3000, 10_000])), this.msLeft);
+    host.disk.hungUntil = Math.max(host.disk.hungUntil, this.world.now + ms);
+    return `m${host.place} for ${Math.round(ms)} ms`;
+  }
+
+  /** Lets a disk hang or slows it down, the leader's half of the time, but only while all other disks are well. */
+  private grayDisk(other: Host): string | undefined {
+    const { now } = this.world;
+    if (now < this.grayUntil) return undefined;
+    const host = (this.random.below(2) === 0 ? this.cluster.leader : undefined) ?? other;
+    const { disk } = host;
+    const ms = Math.min(1000 + this.random.below(12_000), this.msLeft);
+    this.grayUntil = now + ms + GRAY_RECOVERY_MS;
+    if (this.random.below(2) === 0) {
+      disk.hungUntil = now + ms;
+      return `m${host.place} hangs for ${Math.round(ms)} ms`;
+    }
+    disk.slowSyncMs = 400;
+    disk.slowUntil = now + ms;
+    return `m${host.place} is slow for ${Math.round(ms)} ms`;
+  }
 
   private injectDiskFault(host: Host, kind: "slow disk" | "failing disk" | "full disk"): string {
     const { disk } = host;

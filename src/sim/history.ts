@@ -437,6 +437,8 @@ export interface HistorySettings {
   /** Members of the first configuration. */
   readonly members: number;
   readonly electionTimeoutMs: number;
+  /** Every ordinary call must get its response within this time. 0: no limit. */
+  readonly latencyMaxMs: number;
   readonly heartbeatIntervalMs: number;
   /** The shortest TTL that this configuration grants, in seconds. */
   readonly leaseTtlMin: number;

@@ -122,7 +122,7 @@ export class Host {
       failure,
       bounds: {
         walSegmentBytes: plan.walSegmentBytes,
-        mainThreadSync: plan.mainThreadSync,
+        diskBacklogBytes: plan.diskBacklogBytes,
         watchQueueResponses: plan.watchQueueResponses,
         watchFragmentBytes: plan.watchFragmentBytes,
         leaseCheckpointIntervalMs: plan.leaseCheckpointIntervalMs,

@@ -23,6 +23,7 @@ export const FAULT_KINDS = [
   "slow net",
   "cut images",
   "slow disk",
+  "hung disk",
   "failing disk",
   "full disk",
   "wall clock",
@@ -38,6 +39,7 @@ export const FAULT_KINDS = [
   "late image",
   "lost disk",
   "old disk",
+  "one gray disk",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
@@ -65,7 +67,7 @@ const NEEDS_PEERS: ReadonlySet<FaultKind> = new Set([
 ]);
 
 /** Kinds that only a profile draws: their promise holds while no other member fails at the same time. */
-const ALONE: ReadonlySet<FaultKind> = new Set(["lost disk", "old disk"]);
+const ALONE: ReadonlySet<FaultKind> = new Set(["lost disk", "old disk", "one gray disk"]);
 
 export interface Plan {
   readonly seed: number;
@@ -88,7 +90,8 @@ export interface Plan {
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
   readonly walSegmentBytes: number;
-  readonly mainThreadSync: boolean;
+  /** Bytes that a member may hold in memory for a disk that is behind. */
+  readonly diskBacklogBytes: number;
   readonly leaseCheckpoints: boolean;
   readonly leaseCheckpointIntervalMs: number;
   readonly watchQueueResponses: number;
@@ -125,6 +128,8 @@ export interface Plan {
   readonly minorityStaysDown: boolean;
   /** In the liveness phase the leader restarts repeatedly, and one member receives no messages. */
   readonly turnsDeaf: boolean;
+  /** Every ordinary call must get its response within this time (check/latency.ts). 0: no limit. */
+  readonly latencyMaxMs: number;
   /** Numbers of faults, clients and watch clients that a shrunk run leaves out. */
   readonly skipFaults: readonly number[];
   readonly skipClients: readonly number[];
@@ -173,7 +178,7 @@ export function drawPlan(seed: number, size = 1): Plan {
     backendBatchIntervalMs: pick(random, [20, 0, 100, 500]),
     backendBatchLimit: pick(random, [10, 1000, 10_000]),
     walSegmentBytes: pick(random, [8, 32, 128]) * 1024,
-    mainThreadSync: random.below(2) === 0,
+    diskBacklogBytes: pick(random, [64, 256, 128 * 1024]) * 1024,
     leaseCheckpoints: random.below(3) === 0,
     leaseCheckpointIntervalMs: pick(random, [1000, 3000, 300_000]),
     watchQueueResponses: pick(random, [8, 16, 64, 16_384]),
@@ -203,6 +208,7 @@ export function drawPlan(seed: number, size = 1): Plan {
     faultEveryMs: pick(random, [1000, 2500, 5000, 10_000]),
     minorityStaysDown: members > 1 && random.below(6) === 0,
     turnsDeaf: false,
+    latencyMaxMs: 0,
     skipFaults: [],
     skipClients: [],
     skipWatchClients: [],

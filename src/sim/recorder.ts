@@ -49,6 +49,7 @@ export class Recorder {
       seed: plan.seed,
       members: plan.members,
       electionTimeoutMs: plan.electionTimeoutMs,
+      latencyMaxMs: plan.latencyMaxMs,
       heartbeatIntervalMs: plan.heartbeatIntervalMs,
       leaseTtlMin,
       watchProgressIntervalMs: plan.watchProgressIntervalMs,

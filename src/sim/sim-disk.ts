@@ -1,7 +1,8 @@
 // The disk of a machine: a FaultyDisk whose operations take virtual time, and which fails or cuts the power on request. The
 // pages outlive the process. Each life gets a new FaultyDisk over them, so that an earlier life cannot write to them.
 
-import type { SeededRandom } from "#base";
+import type { AsyncFile, Disk, SeededRandom } from "#base";
+import { DirectFile } from "#storage";
 import { type DiskOperation, type DiskPlan, FaultyDisk } from "./disk/faulty-disk.js";
 import { EventKind } from "./event-queue.js";
 import type { Life } from "./life.js";
@@ -30,6 +31,8 @@ export class SimDisk {
   slowSyncMs = 0;
   /** No sync is delayed beyond this time, at which all faults end. */
   slowUntil = 0;
+  /** No operation that changes the disk completes before this time, as on a frozen file system. */
+  hungUntil = 0;
   fault: DiskFault | undefined;
   operations = 0;
 
@@ -41,11 +44,14 @@ export class SimDisk {
   ) {}
 
   /** Opens the disk for a new life. */
-  open(life: Life): FaultyDisk {
+  open(life: Life): Disk {
     const { pages } = this;
     pages.wallTime = () => life.clock.wallTime();
     pages.plan = (operation) => this.plan(operation, life);
-    return pages;
+    // The production WAL writer, so that its rewritten blocks and its padding meet power losses too.
+    const openDirect = async (path: string): Promise<AsyncFile> =>
+      new DirectFile(await pages.open(path, "r+"), await pages.open(path, "r+"));
+    return Object.assign(pages, { openDirect });
   }
 
   /** Ends a killed process. What it wrote stays in the page cache. */
@@ -67,7 +73,8 @@ export class SimDisk {
     this.operations++;
     if (life.isOver) return {};
     const fail = this.strike(operation, life);
-    const took = this.duration(operation);
+    const hungMs = changesDisk(operation) ? Math.max(0, this.hungUntil - this.world.now) : 0;
+    const took = hungMs + this.duration(operation);
     if (operation.isSync) {
       life.busyUntil = Math.max(life.busyUntil, this.world.now) + took;
       return fail === undefined ? {} : { fail };

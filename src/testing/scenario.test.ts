@@ -22,20 +22,22 @@ a b
 nothing
 `;
 
-test("a scenario that says what happens is its own replay", () => {
-  expect(replay(SCENARIO, SESSION)).toBe(SCENARIO);
+test("a scenario that says what happens is its own replay", async () => {
+  expect(await replay(SCENARIO, SESSION)).toBe(SCENARIO);
 });
 
-test("output that is missing, wrong or left over is replaced", () => {
+test("output that is missing, wrong or left over is replaced", async () => {
   const wrong = SCENARIO.replace("a b\n2 below", "b a").replace("nothing", "nothing\n----\nsomething");
-  expect(replay(wrong, SESSION)).toBe(SCENARIO);
+  expect(await replay(wrong, SESSION)).toBe(SCENARIO);
 });
 
-test("a module may have a word for silence; comments are not silence", () => {
-  expect(replay("# A comment.\n\nnothing\n", SESSION, "ok")).toBe("# A comment.\n\nnothing\n----\nok\n");
+test("a module may have a word for silence; comments are not silence", async () => {
+  expect(await replay("# A comment.\n\nnothing\n", SESSION, "ok")).toBe(
+    "# A comment.\n\nnothing\n----\nok\n",
+  );
 });
 
-test("an unknown command ends the scenario", () => {
+test("an unknown command ends the scenario", async () => {
   for (const line of ["shout a", "constructor"])
-    expect(() => replay(line, SESSION)).toThrow(`unknown command: ${line}`);
+    await expect(replay(line, SESSION)).rejects.toThrow(`unknown command: ${line}`);
 });

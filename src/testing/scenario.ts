@@ -12,11 +12,13 @@ import { expect, test } from "vitest";
 /** What a scenario talks to. */
 export interface ScenarioSession {
   /** Executes a command. @param below the indented lines under it @returns its output, "" for none */
-  run(line: string, below: string[]): string;
+  run(line: string, below: string[]): string | Promise<string>;
 }
 
 /** The commands of a session by name. */
-export type CommandTable = Readonly<Record<string, (args: string[], below: string[]) => string>>;
+export type CommandTable<Output = string> = Readonly<
+  Record<string, (args: string[], below: string[]) => Output>
+>;
 
 const SEPARATOR = "----";
 
@@ -25,10 +27,10 @@ const SEPARATOR = "----";
 export function testScenarios(directory: string, begin: () => ScenarioSession, silence = ""): void {
   for (const name of readdirSync(directory).sort()) {
     if (!name.endsWith(".txt")) continue;
-    test(name, () => {
+    test(name, async () => {
       const path = join(directory, name);
       const text = readFileSync(path, "utf8");
-      const replayed = replay(text, begin(), silence);
+      const replayed = await replay(text, begin(), silence);
       if (process.env["REWRITE"] === "1") writeFileSync(path, replayed);
       else expect(replayed).toBe(text);
     });
@@ -36,19 +38,29 @@ export function testScenarios(directory: string, begin: () => ScenarioSession, s
 }
 
 /** The scenario with the output that really came. */
-export function replay(text: string, session: ScenarioSession, silence = ""): string {
-  const blocks = text.trimEnd().split(/\n{2,}/);
-  return `${blocks.map((block) => replayBlock(block.split("\n"), session, silence)).join("\n\n")}\n`;
+export async function replay(text: string, session: ScenarioSession, silence = ""): Promise<string> {
+  const blocks: string[] = [];
+  for (const block of text.trimEnd().split(/\n{2,}/))
+    blocks.push(await replayBlock(block.split("\n"), session, silence));
+  return `${blocks.join("\n\n")}\n`;
 }
 
 /** Runs the command that a line names with the words that follow it. Throws for a name that the table does not have. */
-export function runCommand(commands: CommandTable, line: string, below: string[] = []): string {
+export function runCommand<Output>(
+  commands: CommandTable<Output>,
+  line: string,
+  below: string[] = [],
+): Output {
   const [name, ...args] = line.trim().split(/\s+/);
   if (!Object.hasOwn(commands, name)) throw new Error(`unknown command: ${line}`);
   return commands[name](args, below);
 }
 
-function replayBlock(lines: readonly string[], session: ScenarioSession, silence: string): string {
+async function replayBlock(
+  lines: readonly string[],
+  session: ScenarioSession,
+  silence: string,
+): Promise<string> {
   const end = lines.indexOf(SEPARATOR);
   const input = end < 0 ? lines : lines.slice(0, end);
   const output: string[] = [];
@@ -59,7 +71,7 @@ function replayBlock(lines: readonly string[], session: ScenarioSession, silence
     while (at < input.length && input[at].startsWith(" ")) below.push(input[at++]);
     if (line.startsWith("#")) continue;
     commands++;
-    const printed = session.run(line, below).trimEnd();
+    const printed = (await session.run(line, below)).trimEnd();
     if (printed !== "") output.push(printed);
   }
   if (output.length === 0 && silence !== "" && commands > 0) output.push(silence);

@@ -259,6 +259,7 @@ function historyOf(plan: Plan): History {
     seed: plan.seed,
     members: plan.members,
     electionTimeoutMs: 1000,
+    latencyMaxMs: 0,
     heartbeatIntervalMs: 100,
     leaseTtlMin: 2,
     watchProgressIntervalMs: 600_000,

@@ -205,8 +205,7 @@ async function writeAnew(
     const batch = entries.slice(at, at + 3);
     const last = batch[batch.length - 1];
     const next = new HardState(last.term, last.term === state.term ? state.vote : 0n, last.index);
-    if (wal.canSaveSync) wal.saveSync(next, batch);
-    else await wal.save(next, batch);
+    await wal.save(next, batch);
     for (const snapshot of snapshots) {
       if (snapshot.index > at && snapshot.index <= last.index) await wal.saveSnapshot(snapshot);
     }

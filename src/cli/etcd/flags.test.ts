@@ -17,6 +17,7 @@ const OWN = [
     "discard-v2-keys",
     "enable-console",
     "force-new-cluster-beside-others",
+    "leader-priority",
   ],
 ];
 /** Flags that set no field: the first five are read by name, the others have no effect. */

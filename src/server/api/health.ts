@@ -1,5 +1,5 @@
-// grpc.health.v1: the whole server is one service, named "". Its status is SERVING, except while the server stops and, with the
-// feature gate StopGRPCServiceOnDefrag, during a defragmentation.
+// grpc.health.v1: the whole server is one service, named "". Its status is SERVING, except while the server stops,
+// while its disk is too far behind, and, with the feature gate StopGRPCServiceOnDefrag, during a defragmentation.
 
 import type { Logger } from "#base";
 import { ErrStopped, healthpb, messageBytes, StatusCode } from "#proto";
@@ -7,13 +7,27 @@ import type { CallObserver } from "#rpc";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall } from "./call.js";
 
 export class HealthService {
+  private isEnabled = false;
+  private isOverrun = false;
   private serving = false;
   /** Open calls of `watch`, with the service that each asks about. */
   private readonly watchers = new Map<StreamCall, string>();
 
   constructor(private readonly logger: Logger) {}
 
-  setServing(serving: boolean): void {
+  setServing(isEnabled: boolean): void {
+    this.isEnabled = isEnabled;
+    this.update();
+  }
+
+  /** @param isOverrun as `Replica.isOverrun` */
+  setOverrun(isOverrun: boolean): void {
+    this.isOverrun = isOverrun;
+    this.update();
+  }
+
+  private update(): void {
+    const serving = this.isEnabled && !this.isOverrun;
     if (serving === this.serving) return;
     this.serving = serving;
     const status = serving ? "SERVING" : "NOT_SERVING";

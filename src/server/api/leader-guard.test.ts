@@ -7,12 +7,12 @@ const ELECTION_MS = 1000;
 
 describe("LeaderGuard", () => {
   let clock: ManualClock;
-  let leadership: { hasLeader: boolean };
+  let leadership: { hasLeader: boolean; isOverrun: boolean };
   let guard: LeaderGuard;
 
   beforeEach(() => {
     clock = new ManualClock();
-    leadership = { hasLeader: true };
+    leadership = { hasLeader: true, isOverrun: false };
     guard = new LeaderGuard(leadership, clock, ELECTION_MS);
   });
 

@@ -22,7 +22,7 @@ export class LeaderGuard {
 
   /** @param electionTimeoutMs the pause between two looks */
   constructor(
-    private readonly replica: Pick<Replica, "hasLeader">,
+    private readonly replica: Pick<Replica, "hasLeader" | "isOverrun">,
     private readonly clock: Clock,
     electionTimeoutMs: number,
   ) {
@@ -48,7 +48,8 @@ export class LeaderGuard {
   private look(): void {
     this.isWatching = false;
     if (this.streams.size === 0) return;
-    this.leaderless = this.replica.hasLeader ? 0 : this.leaderless + 1;
+    // An overrun member receives no more entries, so its watchers would wait in vain too.
+    this.leaderless = this.replica.hasLeader && !this.replica.isOverrun ? 0 : this.leaderless + 1;
     if (this.leaderless < LEADERLESS_MAX) return this.watch();
     for (const stream of [...this.streams]) stream.end(ErrNoLeader);
   }

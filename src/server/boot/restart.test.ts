@@ -51,7 +51,7 @@ describe.each([
     const file = await target.open(snapshotter.databasePath(appliedIndex), "w+");
     await file.write(0, await image.read(0, await image.size()));
     await Promise.all([image.close(), file.close()]);
-    await behind.server.replica.installSnapshot(new Snapshot(appliedIndex, term, new ConfState([localId])));
+    await behind.server.replica.installer.install(new Snapshot(appliedIndex, term, new ConfState([localId])));
     expect(behind.server.replica.isOnlyVoter).toBe(true);
     await behind.server.stop();
   });

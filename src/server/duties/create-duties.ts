@@ -17,8 +17,10 @@ import { together } from "./duties.js";
 import { followMembers } from "./follow-members.js";
 import { KeepHeads } from "./keep-heads.js";
 import { NoSpace } from "./no-space.js";
+import { PlaceLeader } from "./place-leader.js";
 import { Readiness } from "./readiness.js";
 import { stopWhenRemoved } from "./removal.js";
+import { reportStalls } from "./report-stalls.js";
 import { RevokeLeases } from "./revoke-leases.js";
 import { TransferLeadership } from "./transfer-leadership.js";
 import { VotingRight } from "./voting-right.js";
@@ -58,6 +60,8 @@ export function createDuties(
     new KeepHeads(keptHeads, backend),
     noSpace,
     transferLeadership,
+    new PlaceLeader(members, replica, transferLeadership, ask, environment),
+    reportStalls(replica, environment.logger),
     corruptionCheck,
     readiness,
     leader,

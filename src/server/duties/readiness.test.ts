@@ -20,6 +20,7 @@ async function start(clusterVersion: string, otherVersion: string | undefined) {
     localId: 1n,
     hasLeader: true,
     origin: {},
+    whenDurable: () => undefined,
     read: (waiter: ReadWaiter) => waiter.onReady(0),
     propose: ({ field }: LogOperation, _body: Uint8Array, waiter: Waiter) => {
       proposed.push(field);

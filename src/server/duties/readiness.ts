@@ -58,6 +58,9 @@ export class Readiness implements Duty {
     // A read that is asked for before that would fail, and count as one that did.
     if (!replica.hasLeader) await new Promise<void>((resolve) => (this.onLeader = resolve));
     await this.untilDone(() => confirmed(replica));
+    // A member that has published must find a leader's entries in its WAL after a crash, or it counts as one that
+    // has lost its disk (voting/DESIGN.md).
+    await replica.whenDurable(replica.appliedIndex);
     await this.corruptionCheck.checkAtStart();
     // With other voters the entry is proposed in any case: when it is applied here, the leader's log and this one agree, so the cluster has
     // confirmed this member's data.

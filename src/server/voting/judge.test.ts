@@ -146,6 +146,20 @@ const CASES: readonly Case[] = [
     decision: "votes for logs with 5/20",
   },
   {
+    title: "The only one that responds is a learner",
+    own: { members: [...IDS, 4n] },
+    answers: { 4: answer(20) },
+    after: 20,
+    decision: "waits",
+  },
+  {
+    title: "That learner has replaced the others since",
+    own: { members: [...IDS, 4n] },
+    answers: { 4: { ...answer(20), isVoter: true } },
+    after: 20,
+    decision: "votes for logs with 5/20",
+  },
+  {
     title: "The only voter, with learners",
     own: ONLY_VOTER,
     answers: { 2: answer(10), 3: answer(8) },

@@ -166,9 +166,11 @@ function isEnough(own: Evidence, answers: Answers, timeouts: number): boolean {
   // A sole voter needs no other vote, but it waits for its learners, which could reveal that it has lost
   // data.
   if (isOnlyVoter) return isLate || members.every((id) => id === self || answers.has(id));
-  // Unknown members have replaced the others, either while this member was down or before it received any
-  // entries.
-  const isReplaced = [...answers.keys()].some((id) => !members.includes(id));
+  // Other voters have replaced those that this member knows, either while it was down or its disk hung, or
+  // before it received any entries. It does not know them at all, or only as learners.
+  const isReplaced = [...answers].some(
+    ([id, { isVoter }]) => !members.includes(id) || (isVoter === true && !voters.flat().includes(id)),
+  );
   if (isReplaced && timeouts >= PROOF_TIMEOUTS) return true;
   const isBlank = lastAtStart.term <= BIRTH_TERM;
   const isClusterNew = [...answers.values()].every(({ commitTerm }) => commitTerm <= BIRTH_TERM);

@@ -10,7 +10,7 @@ import type { RawNode } from "#raft";
  * @param isPublished true if an entry in this member's log, applied or not, publishes the URLs of `id`
  */
 export function standingOf(id: MemberId, node: RawNode, isMember: boolean, isPublished: boolean): Standing {
-  const { isLearner, members } = node.status();
+  const { id: self, configuration, isLearner, members } = node.status();
   // A learner may have uncommitted entries that no voter has. If the peer required them, no voter could be
   // elected.
   const { index: last, term: lastTerm } = isLearner ? node.committed : node.last;
@@ -19,7 +19,15 @@ export function standingOf(id: MemberId, node: RawNode, isMember: boolean, isPub
   // still be replaced.
   const match = members.find((member) => member.id === id)?.match ?? 0;
   return {
-    ...{ term: node.term, last, lastTerm, commit, commitTerm, acknowledged: Math.min(match, commit) },
-    ...{ isPublished, isUnstarted: isMember && !isPublished, hasLeader: node.leader !== NO_MEMBER },
+    term: node.term,
+    last,
+    lastTerm,
+    commit,
+    commitTerm,
+    acknowledged: Math.min(match, commit),
+    isPublished,
+    isUnstarted: isMember && !isPublished,
+    hasLeader: node.leader !== NO_MEMBER,
+    isVoter: configuration.voters.has(self),
   };
 }

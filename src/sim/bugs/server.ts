@@ -2,7 +2,7 @@
 
 import type { PlantedBug } from "./bug.js";
 
-const DRIVER = "replica/driver.js";
+const APPEND_QUEUE = "replica/append-queue.js";
 const COMMITTER = "replica/committer.js";
 
 export const SERVER_BUGS: readonly PlantedBug[] = [
@@ -11,19 +11,40 @@ export const SERVER_BUGS: readonly PlantedBug[] = [
     breaks: "the driver acknowledges and applies while the log is still being written",
     patches: [
       {
-        file: DRIVER,
-        find: "const mayBlock = !ready.mustSync || this.syncPolicy.isQuick;",
+        file: APPEND_QUEUE,
+        find: "write.durable = saving.then(() => this.finish(write));",
         replace:
-          "this.log.save(ready.hardState, ready.entries).catch((error) => this.fail(error));" +
-          " return this.finish(ready, false);",
+          "saving.catch((error) => this.fail(error));" +
+          " write.durable = (snapshot === undefined ? Promise.resolve() : saving).then(() => this.finish(write));",
       },
     ],
+  },
+  {
+    name: "databaseAheadOfWal",
+    breaks: "the database commits the effects of entries that the WAL does not have yet",
+    patches: [{ file: COMMITTER, find: "return log.whenDurable(this.appliedIndex);", replace: "" }],
+  },
+  {
+    name: "receiptCountsAsDurable",
+    breaks: "the leader counts entries that a follower has only received toward the quorum",
+    patches: [
+      {
+        file: "raft/receipts.js",
+        find: "member.received = Math.max(member.received, index);",
+        replace: "member.acknowledge(index);",
+      },
+    ],
+  },
+  {
+    name: "applyWaitsForOwnDisk",
+    breaks: "a member applies an entry only when its own WAL has it, so its clients wait for its disk",
+    patches: [{ file: "replica/origin.js", find: "runAheadOfStorage: true,", replace: "" }],
   },
   {
     name: "appliedIndexOutsideTransaction",
     breaks: "the applied index is committed after the effects up to it, in a transaction of its own",
     patches: [
-      { file: COMMITTER, find: "this.backend.beforeCommit = () => this.markAppliedIndex();", replace: "" },
+      { file: COMMITTER, find: "this.markAppliedIndex();", replace: "" },
       {
         file: COMMITTER,
         find: "const began = this.environment.clock.now();",

@@ -4,6 +4,7 @@ import type { History } from "../history.js";
 import { agreement } from "./agreement.js";
 import type { Checker, Violation } from "./checker.js";
 import { durability } from "./durability.js";
+import { latency } from "./latency.js";
 import { lease } from "./lease.js";
 import { linearizability } from "./linearizability.js";
 import { liveness } from "./liveness.js";
@@ -19,6 +20,7 @@ export const CHECKERS: readonly Checker[] = [
   watch,
   lease,
   liveness,
+  latency,
   resources,
 ];
 

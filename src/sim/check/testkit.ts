@@ -44,6 +44,7 @@ const SETTINGS: HistorySettings = {
   seed: 0,
   members: PLACES.length,
   electionTimeoutMs: 1000,
+  latencyMaxMs: 0,
   heartbeatIntervalMs: 100,
   leaseTtlMin: LEASE_TTL_MIN,
   watchProgressIntervalMs: 1000,

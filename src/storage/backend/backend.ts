@@ -32,15 +32,18 @@ export interface StorageBackend extends Backend {
   /**
    * Called at the start of every commit, those of a view and of a defragmentation included, before the
    * transaction is closed: what it writes belongs to it. The owner writes here what must never be committed apart from
-   * the rest.
+   * the rest. If it returns a promise, the transaction is written only after that has resolved, and fails if it
+   * rejects.
    */
-  beforeCommit: () => void;
+  beforeCommit: () => Promise<void> | undefined;
   /** An open file of `saveHeads`, from which `walkRevisions` takes what it has without the values of keys. The rest comes from the database. */
   keptHeads: DiskFile | undefined;
   /** Operations since the last call of `commit`. */
   readonly pendingWrites: number;
   /** The memory that they take, in bytes. */
   readonly pendingBytes: number;
+  /** As `pendingBytes`, plus the operations of commits that have not finished. */
+  readonly uncommittedBytes: number;
   /**
    * Makes everything written before the call durable in one atomic transaction, off the main thread. Writes made
    * meanwhile belong to a later one. Rejects with a DiskError when the disk refused (what was pending stays pending and

@@ -41,7 +41,7 @@ export interface BboltBackendOptions extends TreeOptions {
 }
 
 export class BboltBackend implements StorageBackend {
-  beforeCommit: () => void = () => {};
+  beforeCommit: () => Promise<void> | undefined = () => undefined;
   keptHeads: DiskFile | undefined;
   /** Starts with the first commit. */
   private committer: TreeCommitter | undefined;
@@ -79,6 +79,10 @@ export class BboltBackend implements StorageBackend {
 
   get pendingBytes(): number {
     return this.pending.active.bytes;
+  }
+
+  get uncommittedBytes(): number {
+    return this.pending.active.bytes + this.pending.sealedBytes;
   }
 
   appendRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
@@ -157,10 +161,10 @@ export class BboltBackend implements StorageBackend {
 
   commit(): Promise<void> {
     if (this.broken !== undefined) return Promise.reject(this.broken);
-    this.beforeCommit();
+    const allowed = this.beforeCommit();
     const total = this.pending.seal();
     if (this.pending.sealed(total).length === 0) return Promise.resolve();
-    return this.transactions.run(() => this.writeSealed(total));
+    return this.transactions.run(() => this.writeSealed(total, allowed));
   }
 
   sizeOnDisk(): number {
@@ -177,11 +181,11 @@ export class BboltBackend implements StorageBackend {
 
   async openView(isBrief?: boolean): Promise<BackendView> {
     if (this.broken !== undefined) throw this.broken;
-    this.beforeCommit();
+    const allowed = this.beforeCommit();
     // Exactly what is written by now: later writes wait for a commit behind the view.
     const total = this.pending.seal();
     return this.transactions.run(async () => {
-      await this.writeSealed(total);
+      await this.writeSealed(total, allowed);
       return this.tree.openView(isBrief);
     });
   }
@@ -277,7 +281,8 @@ export class BboltBackend implements StorageBackend {
   }
 
   /** Writes the sealed batches, up to the given one, in one transaction. What fails stays sealed and goes with the next commit. */
-  private async writeSealed(total: number): Promise<void> {
+  private async writeSealed(total: number, allowed: Promise<void> | undefined): Promise<void> {
+    await allowed;
     const sealed = this.pending.sealed(total);
     if (sealed.length === 0) return;
     const changes = sealed.flatMap((batch) => batch.changes());

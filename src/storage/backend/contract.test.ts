@@ -267,7 +267,7 @@ describe.each([
     const subject = subjectOf();
     const backend = await subject.open();
     let applied = 0;
-    backend.beforeCommit = () => backend.put("meta", bytesOf("applied"), bytesOf(String(applied)));
+    backend.beforeCommit = () => void backend.put("meta", bytesOf("applied"), bytesOf(String(applied)));
     const markOf = async (view: BackendView): Promise<string> => {
       const start = `meta ${hexOf(bytesOf("applied"))} `;
       const line = (await recordsOf(view)).find((record) => record.startsWith(start));

@@ -12,6 +12,8 @@ const SCRIPT =
   'while read -r bytes && IFS= read -r path; do fallocate -l "$bytes" "$path" && printf y || printf n; done';
 /** The shell ends after this long without a file. */
 const IDLE_MS = 600_000;
+/** A `fallocate` that takes longer is given up, and the caller writes zeros instead. */
+const TIMEOUT_MS = 5000;
 
 let shell: Shell | undefined;
 
@@ -54,7 +56,8 @@ class Shell {
     this.idle.refresh();
     this.output?.ref();
     this.input?.write(lines);
-    return new Promise((resolve) => this.waiting.push(resolve));
+    const timeout = setTimeout(() => this.end(), TIMEOUT_MS).unref();
+    return new Promise<boolean>((resolve) => this.waiting.push(resolve)).finally(() => clearTimeout(timeout));
   }
 
   private end(): void {

@@ -2,7 +2,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { DiskError, type DiskFile, SeededRandom } from "#base";
+import { type AsyncFile, DiskError, SeededRandom } from "#base";
 import { DirectFile } from "./direct-file.js";
 import { NodeDisk } from "./node-disk.js";
 import { NodeFile } from "./node-file.js";
@@ -27,10 +27,6 @@ class Strict extends NodeFile {
   }
 
   override async write(position: number, bytes: Uint8Array): Promise<void> {
-    this.writeSync(position, bytes);
-  }
-
-  override writeSync(position: number, bytes: Uint8Array): void {
     expect([position % 4096, bytes.length % 4096, bytes.byteOffset]).toEqual([0, 0, 0]);
     if (this.writes++ === this.refused) throw new DiskError(this.code, "write", this.path);
     this.lengths.push(bytes.length);
@@ -39,11 +35,11 @@ class Strict extends NodeFile {
 }
 
 function openStrict(path: string, refused = -1, code = "EINVAL"): DirectFile {
-  return new DirectFile(path, fs.openSync(path, "r+"), new Strict(path, refused, code));
+  return new DirectFile(new NodeFile(path, fs.openSync(path, "r+")), new Strict(path, refused, code));
 }
 
-/** Appends to a file that has some bytes, in both ways, and compares. */
-async function appendAndCompare(name: string, open: (path: string) => DiskFile | Promise<DiskFile>) {
+/** Appends to a file that has some bytes, and compares. */
+async function appendAndCompare(name: string, open: (path: string) => AsyncFile | Promise<AsyncFile>) {
   const path = join(directory, name);
   const random = new SeededRandom(1);
   let end = 5000;
@@ -56,8 +52,7 @@ async function appendAndCompare(name: string, open: (path: string) => DiskFile |
     }
     const length = i === 30 ? 5 << 20 : LENGTHS[random.below(LENGTHS.length)];
     const bytes = SOURCE.subarray(end, end + length);
-    if (random.below(2) === 0) file.writeSync(end, bytes);
-    else await file.write(end, bytes);
+    await file.write(end, bytes);
     end += length;
   }
   await file.datasync();
@@ -88,20 +83,20 @@ test("short writes take zeros along now and then, until they are long on average
   fs.writeFileSync(path, "");
   fs.truncateSync(path, size);
   const direct = new Strict(path, -1, "");
-  const file = new DirectFile(path, fs.openSync(path, "r+"), direct);
+  const file = new DirectFile(new NodeFile(path, fs.openSync(path, "r+")), direct);
   let end = 0;
   /** @returns how many of the writes were longer than their blocks */
-  const append = (count: number, length: number): number => {
-    for (let i = 0; i < count; i++, end += length) file.writeSync(end, SOURCE.subarray(end, end + length));
+  const append = async (count: number, length: number): Promise<number> => {
+    for (let i = 0; i < count; i++, end += length) await file.write(end, SOURCE.subarray(end, end + length));
     return direct.lengths.splice(0).filter((written) => written >= length + 2 * 4096).length;
   };
-  expect(append(10, 1000)).toBe(0);
-  expect(append(990, 1000)).toBe(4);
+  expect(await append(10, 1000)).toBe(0);
+  expect(await append(990, 1000)).toBe(4);
   // The average takes some writes to follow.
-  expect(append(30, 15_000)).toBe(1);
-  expect(append(70, 15_000)).toBe(0);
+  expect(await append(30, 15_000)).toBe(1);
+  expect(await append(70, 15_000)).toBe(0);
   // The second one gets what is left of the file.
-  expect(append(500, 1000)).toBe(2);
+  expect(await append(500, 1000)).toBe(2);
   await file.close();
   const found = fs.readFileSync(path);
   expect(found.subarray(0, end).equals(SOURCE.subarray(0, end))).toBe(true);
@@ -113,7 +108,7 @@ test("any other failure is that of the write", async () => {
   const path = join(directory, "failing");
   fs.writeFileSync(path, "");
   const [first, second] = [openStrict(path, 0, "EIO"), openStrict(path, 0, "ENOSPC")];
-  expect(() => first.writeSync(0, SOURCE)).toThrow("EIO");
+  await expect(first.write(0, SOURCE)).rejects.toThrow("EIO");
   await expect(second.write(0, SOURCE)).rejects.toMatchObject({ code: "ENOSPC" });
   await Promise.all([first.close(), second.close()]);
 });

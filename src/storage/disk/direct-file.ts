@@ -1,127 +1,130 @@
-// A file whose writes go straight to the disk (O_DIRECT). A log is synced after each write and read only at a start, so the system's cache gives it
-// nothing: it takes memory from the database, and to fill it and write it back takes longer than the write itself.
+// A WAL segment whose writes bypass the page cache (O_DIRECT). The WAL is fsynced after each write and read only
+// at startup, so caching it gains nothing: it takes memory from the database, and filling the cache and writing
+// it back takes longer than the direct write.
 //
-// Such a write has to be whole blocks, from memory that begins at a page. So it begins with what its first block has already, which is kept from the
-// write before, and ends in zeros. The disk gets the same blocks as from the cache.
+// A direct write must consist of whole blocks, in page-aligned memory. Each write therefore starts with the bytes
+// that its first block already holds, which are kept from the previous write, and is padded with zeros. The disk
+// receives the same blocks as it would from the page cache.
 //
-// A sync into space that was never written changes metadata too, so a short write takes half as long again. While writes are short, one
-// of them now and then goes on with zeros, into which the next ones go. Long writes would gain little, and the disk would write everything twice.
+// An fsync of space that was never written also changes metadata, which makes a short write 50 % slower. While
+// writes are short, one of them now and then appends extra zeros for the following ones to overwrite. Long writes
+// would gain little from that, and the disk would write everything twice.
 
-import { assert, copyInto, DiskError } from "#base";
+import { type AsyncFile, assert, copyInto, DiskError } from "#base";
 import { mappedMemory } from "./mapped-memory.js";
-import { NodeFile } from "./node-file.js";
 
 /** O_DIRECT takes whole blocks of this size. */
 export const BLOCK_BYTES = 4096;
-/** Written at a time. Memory that short writes never touch costs nothing. */
+/** The most that is written at a time. Memory that short writes never touch costs nothing. */
 const MEMORY_BYTES = 4 << 20;
-/** Writes are short below this average, in which the newest one has this weight. */
+/** Writes count as short while their moving average is below this size. The newest write has the weight GAIN. */
 const SHORT_BYTES = 8 * 1024;
 const GAIN = 1 / 32;
-/** The write that takes them along is about a millisecond late. */
+/** Appending these zeros delays one write by about a millisecond. */
 const ZEROS_AHEAD_BYTES = 256 * 1024;
 
 assert(
   SHORT_BYTES / GAIN + ZEROS_AHEAD_BYTES < MEMORY_BYTES / 2,
-  "a write that gets zeros has room for them",
+  "a short write and its zeros fit the buffer",
 );
 
-/** Of a file that was closed, for the next one: fresh memory costs a page fault for each block. */
+/** The buffer of a closed file, kept for the next one: fresh memory costs a page fault for each block. */
 let spare: Uint8Array | undefined;
 
-export class DirectFile extends NodeFile {
-  /** False once the file system has refused a write, as one with larger blocks does. */
+export class DirectFile implements AsyncFile {
+  /** False once the file system has rejected a direct write, as one with larger blocks does. */
   isDirect = true;
+  readonly path: string;
   private memory: Uint8Array | undefined;
-  /** Where the last write ended. The memory begins with the bytes before that in its block. */
-  private end = 0;
-  /** Where the last zeros end that were written ahead. */
+  /** The position whose block, up to that position, is at the start of `memory`; undefined if none is. */
+  private keptEnd: number | undefined;
+  /** Where the zeros end that were last written ahead. */
   private zerosEnd = 0;
-  /** At first above the limit: the few writes of a start get no zeros. */
+  /** Starts above the limit, so that the few writes of a startup get no zeros. */
   private averageBytes = 2 * SHORT_BYTES;
 
-  /** @param direct the same file, opened with O_DIRECT */
+  /** @param buffered the file, opened in the ordinary way @param direct the same file, opened with O_DIRECT */
   constructor(
-    path: string,
-    fd: number,
-    private readonly direct: NodeFile,
+    private readonly buffered: AsyncFile,
+    private readonly direct: Pick<AsyncFile, "write" | "close">,
   ) {
-    super(path, fd);
+    this.path = buffered.path;
   }
 
-  override async write(position: number, bytes: Uint8Array): Promise<void> {
-    for (let done = 0; done < bytes.length; done = this.end - position) {
-      if (!this.isDirect) return super.write(position + done, bytes.subarray(done));
-      const at = position + done;
-      const blocks = this.blocksOf(at, bytes, done);
-      await this.direct
-        .write(at - (at % BLOCK_BYTES), blocks)
-        .catch((error: unknown) => this.onRefused(error, at));
-      this.keepLastBlock(blocks, at);
+  /** Appends at `position`. What the file holds after the new bytes may be replaced by zeros. */
+  async write(position: number, bytes: Uint8Array): Promise<void> {
+    let done = 0;
+    try {
+      while (done < bytes.length && this.isDirect)
+        done += await this.writeBlocks(position + done, bytes.subarray(done));
+    } catch (error) {
+      if (!(error instanceof DiskError && error.code === "EINVAL")) throw error;
+      this.isDirect = false;
     }
+    if (done < bytes.length) await this.buffered.write(position + done, bytes.subarray(done));
   }
 
-  override writeSync(position: number, bytes: Uint8Array): void {
-    for (let done = 0; done < bytes.length; done = this.end - position) {
-      if (!this.isDirect) return super.writeSync(position + done, bytes.subarray(done));
-      const at = position + done;
-      const blocks = this.blocksOf(at, bytes, done);
-      try {
-        this.direct.writeSync(at - (at % BLOCK_BYTES), blocks);
-      } catch (error) {
-        this.onRefused(error, at);
-      }
-      this.keepLastBlock(blocks, at);
-    }
+  read(position: number, length: number, memory?: Uint8Array): Promise<Uint8Array> {
+    return this.buffered.read(position, length, memory);
   }
 
-  override truncate(size: number): Promise<void> {
-    this.end = 0;
-    return super.truncate(size);
+  readSync(position: number, target: Uint8Array, at: number, length: number): number {
+    return this.buffered.readSync(position, target, at, length);
   }
 
-  override async close(): Promise<void> {
+  datasync(): Promise<void> {
+    return this.buffered.datasync();
+  }
+
+  sync(): Promise<void> {
+    return this.buffered.sync();
+  }
+
+  size(): Promise<number> {
+    return this.buffered.size();
+  }
+
+  truncate(size: number): Promise<void> {
+    this.keptEnd = undefined;
+    return this.buffered.truncate(size);
+  }
+
+  async close(): Promise<void> {
     spare = this.memory ?? spare;
     this.memory = undefined;
-    await this.direct.close().finally(() => super.close());
+    await this.direct.close().finally(() => this.buffered.close());
   }
 
-  /** The blocks that put as many of the bytes from `start` on at `position` as the memory holds. Moves `end` behind those. */
-  private blocksOf(position: number, bytes: Uint8Array, start: number): Uint8Array {
+  /** Writes as many of the bytes as the buffer holds, and returns their number. */
+  private async writeBlocks(position: number, bytes: Uint8Array): Promise<number> {
     this.memory ??= takeMemory();
     const { memory } = this;
     const before = position % BLOCK_BYTES;
-    if (position !== this.end) memory.fill(0, this.readSync(position - before, memory, 0, before), before);
-    const count = Math.min(bytes.length - start, MEMORY_BYTES - before);
-    const whole = Math.ceil((before + count) / BLOCK_BYTES) * BLOCK_BYTES;
-    const length = whole + this.zerosAhead(position - before + whole, count);
-    copyInto(memory, before, bytes, start, start + count);
+    const start = position - before;
+    if (before > 0 && position !== this.keptEnd)
+      memory.fill(0, (await this.buffered.read(start, before, memory)).length, before);
+    this.keptEnd = undefined;
+
+    const count = Math.min(bytes.length, MEMORY_BYTES - before);
+    let length = Math.ceil((before + count) / BLOCK_BYTES) * BLOCK_BYTES;
+    this.averageBytes += (count - this.averageBytes) * GAIN;
+    if (start + length > this.zerosEnd && this.averageBytes < SHORT_BYTES)
+      length += await this.zerosAfter(start + length);
+    copyInto(memory, before, bytes, 0, count);
     memory.fill(0, before + count, length);
-    this.end = position + count;
-    return new Uint8Array(memory.buffer, 0, length);
+    await this.direct.write(start, new Uint8Array(memory.buffer, 0, length));
+
+    const lastBlock = Math.floor((before + count) / BLOCK_BYTES) * BLOCK_BYTES;
+    if (lastBlock > 0) memory.copyWithin(0, lastBlock, lastBlock + BLOCK_BYTES);
+    this.keptEnd = position + count;
+    return count;
   }
 
-  /** How many zeros go behind a write of `count` bytes whose last block ends at `end`. They never make the file longer. */
-  private zerosAhead(end: number, count: number): number {
-    this.averageBytes += (count - this.averageBytes) * GAIN;
-    if (end <= this.zerosEnd || this.averageBytes >= SHORT_BYTES) return 0;
-    const size = this.sizeSync();
+  /** Returns how many zeros to append to a write whose last block ends at `end`. They never extend the file. */
+  private async zerosAfter(end: number): Promise<number> {
+    const size = await this.size();
     this.zerosEnd = Math.max(end, Math.min(end + ZEROS_AHEAD_BYTES, size - (size % BLOCK_BYTES)));
     return this.zerosEnd - end;
-  }
-
-  /** Moves the block in which the write from `position` has ended to the front. */
-  private keepLastBlock(blocks: Uint8Array, position: number): void {
-    const last = (Math.floor(this.end / BLOCK_BYTES) - Math.floor(position / BLOCK_BYTES)) * BLOCK_BYTES;
-    if (last > 0) blocks.copyWithin(0, last, last + BLOCK_BYTES);
-  }
-
-  /** Has the write at `position` repeated through the cache if the file system takes no direct ones. Throws any other error. */
-  private onRefused(error: unknown, position: number): void {
-    this.end = 0;
-    if (!(error instanceof DiskError && error.code === "EINVAL")) throw error;
-    this.isDirect = false;
-    this.end = position;
   }
 }
 

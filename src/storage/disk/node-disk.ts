@@ -7,7 +7,15 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
-import { type Disk, type DiskFile, type DiskLock, errorCode, type FileStat, type OpenMode } from "#base";
+import {
+  type AsyncFile,
+  type Disk,
+  type DiskFile,
+  type DiskLock,
+  errorCode,
+  type FileStat,
+  type OpenMode,
+} from "#base";
 import { allocate } from "./allocate.js";
 import { lockDatabase } from "./database-lock.js";
 import { DirectFile } from "./direct-file.js";
@@ -21,6 +29,7 @@ const DIRECTORY_PERMISSIONS = 0o700;
 const open = promisify(fs.open);
 const fsync = promisify(fs.fsync);
 const close = promisify(fs.close);
+const mkdir = promisify(fs.mkdir);
 const readdir = promisify(fs.readdir);
 const statfs = promisify(fs.statfs);
 const stat = promisify(fs.stat);
@@ -34,12 +43,15 @@ export class NodeDisk implements Disk {
   }
 
   /** An ordinary file where the system, or the file system, has no O_DIRECT. */
-  async openDirect(path: string): Promise<DiskFile> {
+  async openDirect(path: string): Promise<AsyncFile> {
     const { O_DIRECT, O_WRONLY } = fs.constants;
     const fd = await settle("open", path, open(path, "r+"));
     if (O_DIRECT === undefined) return new NodeFile(path, fd);
     try {
-      return new DirectFile(path, fd, new NodeFile(path, await open(path, O_WRONLY | O_DIRECT)));
+      return new DirectFile(
+        new NodeFile(path, fd),
+        new NodeFile(path, await open(path, O_WRONLY | O_DIRECT)),
+      );
     } catch (error) {
       if (errorCode(error) === "EINVAL") return new NodeFile(path, fd);
       await settle("close", path, close(fd));
@@ -48,7 +60,14 @@ export class NodeDisk implements Disk {
   }
 
   async makeDirectory(path: string, permissions = DIRECTORY_PERMISSIONS): Promise<void> {
-    makeDirectorySync(path, permissions);
+    try {
+      await mkdir(path, permissions);
+    } catch (error) {
+      const parent = missingParent(path, error);
+      if (parent === undefined) return;
+      await this.makeDirectory(parent, permissions);
+      await this.makeDirectory(path, permissions);
+    }
   }
 
   async list(path: string): Promise<string[]> {
@@ -123,13 +142,23 @@ export function makeDirectorySync(path: string, permissions: number): void {
   try {
     fs.mkdirSync(path, permissions);
   } catch (error) {
-    if (isDirectory(path)) return;
-    const parent = dirname(path);
-    const hasParent = errorCode(error) !== "ENOENT" || parent === path || isDirectory(parent);
-    if (hasParent) throw diskError(error, "mkdir", path);
+    const parent = missingParent(path, error);
+    if (parent === undefined) return;
     makeDirectorySync(parent, permissions);
     makeDirectorySync(path, permissions);
   }
+}
+
+/**
+ * Interprets a failed mkdir. Returns the parent that must be created first, or undefined if the directory exists.
+ * @throws DiskError for any other cause
+ */
+function missingParent(path: string, error: unknown): string | undefined {
+  if (isDirectory(path)) return undefined;
+  const parent = dirname(path);
+  if (errorCode(error) !== "ENOENT" || parent === path || isDirectory(parent))
+    throw diskError(error, "mkdir", path);
+  return parent;
 }
 
 function isDirectory(path: string): boolean {

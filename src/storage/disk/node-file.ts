@@ -85,14 +85,6 @@ export class NodeFile implements DiskFile {
     return settle("sync", this.path, fsync(this.fd));
   }
 
-  protected sizeSync(): number {
-    try {
-      return fs.fstatSync(this.fd).size;
-    } catch (error) {
-      throw diskError(error, "stat", this.path);
-    }
-  }
-
   truncate(size: number): Promise<void> {
     return settle("truncate", this.path, ftruncate(this.fd, size));
   }

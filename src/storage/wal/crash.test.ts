@@ -110,8 +110,7 @@ async function live(disk: FaultyDisk, ledger: Ledger, random: Random): Promise<v
     ledger.written.push(...entries);
     ledger.state = next;
     const count = ledger.written.length;
-    if (wal.canSaveSync && random.below(2) === 0) wal.saveSync(next, entries);
-    else await wal.save(next, entries);
+    await wal.save(next, entries);
     ledger.acknowledged = count;
     if (entries.length > 0 || term > state.term) ledger.durableState = next;
     if (random.below(6) === 0 && commit > 0) {
@@ -197,9 +196,7 @@ test("a failed sync poisons the log: every later call fails and nothing is synce
   disk.plan = () => ({});
   const before = disk.operations;
   await expect(wal.save(undefined, [entry(3)])).rejects.toThrow("EIO");
-  expect(() => wal.saveSync(undefined, [entry(3)])).toThrow(Panic);
   await expect(wal.saveSnapshot(new WalSnapshot(1, 1))).rejects.toThrow(Panic);
-  expect(wal.canSaveSync).toBe(false);
   expect(disk.operations).toBe(before);
   expect(failures.length).toBe(1);
   await wal.close();
@@ -223,11 +220,7 @@ test("a segment whose name may not be durable is made so before it is used", asy
   }
 });
 
-test.each([
-  [10, false],
-  [30, false],
-  [30, true],
-])("%i lost megabytes are written again before anybody is told", async (megabytes, isSync) => {
+test.each([10, 30])("%i lost megabytes are written again before anybody is told", async (megabytes) => {
   const disk = await newDisk();
   const options = { segmentBytes: 40 << 20 };
   const wal = await Wal.create(disk, DIRECTORY, METADATA, options);
@@ -235,8 +228,7 @@ test.each([
   await wal.save(new HardState(1, VOTER, 0), [entry(1, 1, 8 << 20)]);
   disk.plan = ({ kind }) => (kind === "datasync" ? { fail: "EIO" } : {});
   const batch = Array.from({ length: megabytes }, (_, i) => entry(2 + i, 1, 1 << 20));
-  if (isSync) expect(() => wal.saveSync(undefined, batch)).toThrow("EIO");
-  else await expect(wal.save(undefined, batch)).rejects.toThrow("EIO");
+  await expect(wal.save(undefined, batch)).rejects.toThrow("EIO");
   await wal.close();
   // The next process sees the bytes that the medium does not have.
   const same = disk.kill();

@@ -5,7 +5,7 @@
 // Failing to prepare one is not yet a failure of the log, whose current segment has its space: `problem` tells the
 // member to stop taking writes while there is still room. `take` then tries once more with an empty file.
 
-import { type Disk, DiskError, type DiskFile } from "#base";
+import { type AsyncFile, type Disk, DiskError } from "#base";
 import { createFilled } from "./segment-file.js";
 
 /** What must stay free beside a new segment, as a part of one: the database grows while the segment is being filled. */
@@ -25,7 +25,7 @@ export class NextSegment {
   problem: unknown;
   private round = 0;
   private isBusy = false;
-  private preparing: Promise<DiskFile | undefined> | undefined;
+  private preparing: Promise<AsyncFile | undefined> | undefined;
 
   constructor(
     private readonly disk: Disk,
@@ -40,7 +40,7 @@ export class NextSegment {
   }
 
   /** Hands over the file (its path still ends in .tmp), waiting for it if need be. */
-  async take(): Promise<DiskFile> {
+  async take(): Promise<AsyncFile> {
     this.prepare();
     const file = await this.preparing;
     this.preparing = undefined;
@@ -65,7 +65,7 @@ export class NextSegment {
     await this.disk.remove(file.path);
   }
 
-  private async create(needsReserve: boolean): Promise<DiskFile | undefined> {
+  private async create(needsReserve: boolean): Promise<AsyncFile | undefined> {
     this.isBusy = true;
     try {
       const free = await this.disk.freeBytes(this.directory);

@@ -1,7 +1,7 @@
 // Reads a whole log, segment by segment, mostly into a Replay. Three uses of that: to look for the snapshots that a member may start
 // from, to verify a log without touching it, and (in wal.ts) to open it for writing.
 
-import type { Disk, DiskFile } from "#base";
+import type { AsyncFile, Disk } from "#base";
 import type { HardState } from "#proto";
 import { listSegments, type SegmentName, segmentsFrom } from "./names.js";
 import { WalSnapshot } from "./record.js";
@@ -111,7 +111,7 @@ const STATE_BYTES_MAX = 64;
  * @param state the last good one
  */
 export async function endOfTornWrite(
-  file: DiskFile,
+  file: AsyncFile,
   { offset, fileBytes }: ScanEnd,
   state: HardState,
 ): Promise<number> {
@@ -138,7 +138,7 @@ export function snapshotNotFound(directory: string, snapshot: WalSnapshot): WalE
 }
 
 /** The first byte past the last one in `[from, end)` that is not zero, or `from` when all are zero. */
-function endOfData(file: DiskFile, from: number, end: number): number {
+function endOfData(file: AsyncFile, from: number, end: number): number {
   let last = from;
   // The tail of a new segment is 64 MB of zeros. Pieces that fit a processor's cache, without a change of threads for each, keep a start short.
   const memory = new Uint8Array(Math.min(TAIL_CHUNK_BYTES, end - from));

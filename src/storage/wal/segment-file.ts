@@ -1,12 +1,12 @@
 // Making and mending the files of segments. A new segment has its space before it takes records. Where the disk cannot give that
 // without a write, it is filled with real zeros.
 
-import { type Disk, DiskError, type DiskFile, type Logger } from "#base";
+import { type AsyncFile, type Disk, DiskError, type Logger } from "#base";
 import type { HardState } from "#proto";
 import { endOfTornWrite, type ScanEnd, ZEROS } from "./scan.js";
 
 /** Opens a segment to append to it. @param sync each write is synced, so that nothing is gained by the system's cache */
-export function openSegment(disk: Disk, path: string, sync: boolean): Promise<DiskFile> {
+export function openSegment(disk: Disk, path: string, sync: boolean): Promise<AsyncFile> {
   return (sync ? disk.openDirect?.(path) : undefined) ?? disk.open(path, "r+");
 }
 
@@ -20,7 +20,7 @@ export async function createFilled(
   bytes: number,
   sync: boolean,
   mayAllocate = false,
-): Promise<DiskFile> {
+): Promise<AsyncFile> {
   await (await disk.open(path, "w+")).close();
   const file = await openSegment(disk, path, sync);
   try {
@@ -40,7 +40,7 @@ const PIECE_BYTES = 64 * 1024;
 /** Between two syncs: small enough that a sync of the log next door does not have to wait long for its turn. */
 const SYNC_EVERY_BYTES = 4 * ZEROS.length;
 
-async function fillZeros(file: DiskFile, from: number, to: number, sync: boolean): Promise<void> {
+async function fillZeros(file: AsyncFile, from: number, to: number, sync: boolean): Promise<void> {
   const piece = file.isDirect === true ? ZEROS.length : PIECE_BYTES;
   for (let at = from; at < to; at += piece) {
     await file.write(at, ZEROS.subarray(0, Math.min(piece, to - at)));
@@ -61,7 +61,7 @@ export const REWRITE_BYTES = 20 << 20;
  */
 export async function mendTail(
   disk: Disk,
-  file: DiskFile,
+  file: AsyncFile,
   end: ScanEnd,
   state: HardState,
   fullAt: number,
@@ -120,7 +120,7 @@ export async function removeSegment(disk: Disk, directory: string, name: string)
 /** Returns the path of the copy. Nothing depends on it, and a full disk tears logs: without room for it the member starts all the same. */
 async function keepCopy(
   disk: Disk,
-  file: DiskFile,
+  file: AsyncFile,
   bytes: number,
   logger: Logger,
 ): Promise<string | undefined> {
@@ -137,7 +137,7 @@ async function keepCopy(
   }
 }
 
-async function copyTo(disk: Disk, path: string, file: DiskFile, bytes: number): Promise<void> {
+async function copyTo(disk: Disk, path: string, file: AsyncFile, bytes: number): Promise<void> {
   const copy = await disk.open(path, "w+");
   try {
     for (let at = 0; at < bytes; at += ZEROS.length)

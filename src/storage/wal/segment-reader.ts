@@ -12,7 +12,7 @@
 // A length field lies within one sector, so it is never torn itself; when it contradicts the head of its own record, one
 // of the two was damaged later. (etcd cuts the log in that case.)
 
-import { crc32c, type DiskFile } from "#base";
+import { type AsyncFile, crc32c } from "#base";
 import {
   FRAME_HEADER_BYTES,
   parseRecordHead,
@@ -53,7 +53,7 @@ export class SegmentReader {
 
   /** @param crc running sum at the end of the segment before */
   constructor(
-    private readonly file: DiskFile,
+    private readonly file: AsyncFile,
     private readonly fileBytes: number,
     /** Running sum behind the last good record. */
     public crc: number,

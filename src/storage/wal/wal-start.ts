@@ -2,9 +2,9 @@
 // through and the last one mended.
 
 import {
+  type AsyncFile,
   type Clock,
   type Disk,
-  type DiskFile,
   type Histogram,
   type Logger,
   type Panic,
@@ -54,7 +54,7 @@ export interface WalStart {
   /** Segments that may hold something needed, oldest first. */
   readonly segments: SegmentName[];
   /** The last segment, open for writing, and where its next record goes. */
-  readonly file: DiskFile;
+  readonly file: AsyncFile;
   readonly offset: number;
   /** How long the last segment may get. */
   readonly fullAt: number;

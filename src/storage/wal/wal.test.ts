@@ -65,8 +65,7 @@ test("what was saved, in both ways, comes back across segments", async () => {
   for (let i = 1; i <= 200; i++) {
     const batch = [entry(i, 1, (i * 13) % 300)];
     saved.push(...batch);
-    if (i % 3 === 0 && wal.canSaveSync) wal.saveSync(state(1, i - 1), batch);
-    else await wal.save(state(1, i - 1), batch);
+    await wal.save(state(1, i - 1), batch);
   }
   await wal.close();
   expect((await segments(disk)).length).toBeGreaterThan(5);
@@ -121,7 +120,7 @@ describe("syncs", () => {
     expect((await reopen(disk)).entries.length).toBe(40);
   });
 
-  test("are timed", async () => {
+  test("are timed as a whole, whether the write or the fsync is slow", async () => {
     const disk = new FaultyDisk();
     const syncTimes = new Histogram([1]);
     const lines: string[] = [];
@@ -138,11 +137,13 @@ describe("syncs", () => {
         error: () => {},
       },
     });
+    let slow = "datasync";
     disk.plan = ({ kind }) => {
-      if (kind === "datasync") clock += 1500;
+      if (kind === slow) clock += 1500;
       return {};
     };
-    wal.saveSync(state(1, 0), [entry(1)]);
+    await wal.save(state(1, 0), [entry(1)]);
+    slow = "write";
     await wal.save(undefined, [entry(2)]);
     expect([syncTimes.count, syncTimes.sum]).toEqual([2, 3]);
     expect(lines).toEqual(["slow fdatasync", "slow fdatasync"]);
@@ -174,20 +175,16 @@ describe("segments", () => {
     expect((await disk.list(DIRECTORY)).filter((name) => name.endsWith(".tmp"))).toEqual([]);
   });
 
-  test("the save that fills a segment does not wait for the change; saveSync does", async () => {
+  test("the save that fills a segment does not wait for the switch to the next one", async () => {
     const { disk, wal } = await newWal();
     const waiting: (() => void)[] = [];
     await wal.save(state(1, 0), [entry(1)]);
     disk.plan = ({ kind }) => (kind === "rename" ? { delay: (complete) => waiting.push(complete) } : {});
     await wal.save(undefined, [entry(2, 1, 5000)]);
     while (waiting.length === 0) await Promise.resolve();
-    expect(wal.canSaveSync).toBe(false);
-    expect(() => wal.saveSync(undefined, [entry(3)])).toThrow("while the log is busy");
     const next = wal.save(undefined, [entry(3)]);
     waiting[0]();
     await next;
-    await Promise.resolve();
-    expect(wal.canSaveSync).toBe(true);
     await wal.close();
     expect(indexes((await reopen(disk)).entries)).toEqual([1, 2, 3]);
   });
@@ -248,8 +245,7 @@ describe("segments", () => {
     let index = 0;
     for (let size = 0; size < 3000; size += 37) {
       const entries = [entry(++index, 1, size), entry(++index, 1, 0)];
-      if (size % 2 === 0 && wal.canSaveSync && wal.hasRoomFor(entries)) wal.saveSync(state(1, 0), entries);
-      else await wal.save(state(1, 0), entries);
+      await wal.save(state(1, 0), entries);
       // Those that wait together are one write, as far as they fit.
       await Promise.all([1, 2, 3].map(() => wal.save(state(1, 0), [entry(++index, 1, size)])));
     }
@@ -422,12 +418,11 @@ test("a log whose committed end is gone is refused, not taken for a shorter one"
   await expect(reopen(disk)).rejects.toThrow("committed up to 7 but ends at 2");
 });
 
-test("entries that do not follow the log are not written", async () => {
+test.each([[[3]], [[2, 4]]])("entries %j, which do not follow the log, are not written", async (wrong) => {
   const { disk, wal } = await newWal();
   await wal.save(state(1, 0), [entry(1)]);
-  expect(() => wal.saveSync(undefined, [entry(3)])).toThrow("a gap in the log");
-  expect(() => wal.saveSync(undefined, [entry(2), entry(4)])).toThrow("a gap in the log");
-  await expect(wal.save(undefined, [entry(2), entry(4)])).rejects.toThrow("a gap in the log");
+  const entries = wrong.map((index) => entry(index));
+  await expect(wal.save(undefined, entries)).rejects.toThrow("a gap in the log");
   await wal.close();
   expect(indexes((await reopen(disk)).entries)).toEqual([1]);
 });

@@ -1,29 +1,27 @@
-// The write-ahead log: what a member must not forget, in etcd's own files (docs/formats/wal.md).
+// The write-ahead log (WAL), in etcd's own file format (docs/formats/wal.md). It holds what a member must not
+// forget: entries, term and vote. No write blocks the event loop.
 //
 // Invariants:
-// - A `save` that must be durable has returned (or its promise is fulfilled) only after its bytes were synced.
-// - Bytes reach the file in the order of the calls; the sum in each record chains to the one before.
-// - After a failed write or sync the content of the disk is unknown, so the log is poisoned: every later call throws, and
-//   the member has to stop and read back what there really is. A sync is never tried again.
-// - The log holds either the old set of segments or that plus one whole new segment, at any crash.
+// - A `save` that must be durable resolves only after its bytes were fsynced.
+// - Bytes reach the file in the order of the calls, and the checksum of each record continues the previous one.
+// - After a failed write or fsync the content of the disk is unknown, so the WAL is poisoned: every later call
+//   fails, and the member has to stop and read back what is really there. An fsync is never retried.
+// - After any crash the WAL has either the old set of segments, or that set plus one whole new segment.
 //
-// Saves queue; one writer takes all that wait, encodes them into one buffer, writes once and syncs once. The state goes
-// behind the entries of the whole write, also when it did not change: unsynced-write.ts relies on it. `saveSync` does
-// the same on the calling thread, for a disk so quick that going through the thread pool would cost more; it is
-// there only while nothing is under way (`canSaveSync`). Where the log goes through the page cache, a short write fills
-// that on the calling thread, and only its sync gets another. The change to the next segment happens before the save that
-// would not fit the current one.
+// Saves are queued. One writer takes all that wait, encodes them into one buffer, writes once and fsyncs once.
+// The hard state follows the entries of the whole write, even if it has not changed: unsynced-write.ts relies on
+// that. The switch to the next segment happens before the save that would not fit the current one.
 //
-// A state that differs in nothing but the commit index needs no sync (raft finds the commit index again), so it is not
-// even written by itself: the next record takes it along, or `close`.
+// A hard state that differs only in its commit index needs no fsync, because Raft learns the commit index
+// again. It is not even written by itself, but with the next record or by `close`.
 //
-// Locks on the segments, as etcd takes them, are left out: the data directory has one (datadir.ts).
+// etcd locks each segment. This WAL does not, because the data directory has a lock (datadir.ts).
 
 import {
+  type AsyncFile,
   type Clock,
   type Disk,
   DiskError,
-  type DiskFile,
   errorText,
   type Histogram,
   type Logger,
@@ -48,8 +46,6 @@ import {
 
 /** A sync that takes longer is logged. */
 const SLOW_SYNC_MS = 1000;
-/** Copying more than this into the page cache takes longer than a change of threads. */
-const WRITE_HERE_BYTES_MAX = 256 * 1024;
 
 /** How full a segment is when the next one is prepared. That starts a program or writes 64 MB of zeros, so a member that has just started, whose
  *  first writes are waited for, does not do it. */
@@ -85,7 +81,7 @@ export class Wal {
 
   /** Segments that may hold something needed, oldest first; the last one is being written. */
   private readonly held: SegmentName[];
-  private file: DiskFile;
+  private file: AsyncFile;
   /** Where the next byte goes in the last segment. */
   private offset: number;
   /** Where the last segment ends: the first one is shorter than `segmentBytes`. */
@@ -101,6 +97,8 @@ export class Wal {
   private purging: Promise<unknown> | undefined;
   private failure: Panic | undefined;
   private isClosed = false;
+  /** True until it has been logged that writes go through the page cache after all. */
+  private expectsDirect: boolean;
 
   private constructor(
     private readonly disk: Disk,
@@ -118,6 +116,7 @@ export class Wal {
     this.lastIndex = start.lastIndex;
     this.segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
     this.unsafeNoFsync = options.unsafeNoFsync ?? false;
+    this.expectsDirect = disk.openDirect !== undefined && !this.unsafeNoFsync;
     this.logger = options.logger ?? SILENT;
     this.clock = options.clock ?? performance;
     this.syncTimes = options.syncTimes;
@@ -168,16 +167,6 @@ export class Wal {
     if (!this.isClosed) this.next.retry(needsReserve);
   }
 
-  /** Whether `saveSync` may be called now. */
-  get canSaveSync(): boolean {
-    return !this.isWorking && this.failure === undefined && !this.isClosed;
-  }
-
-  /** Whether these entries fit the space that the last segment has. If not, `save` changes over to the next one; `saveSync` cannot. */
-  hasRoomFor(entries: readonly Entry[]): boolean {
-    return this.offset + bytesAtMost(entries) <= this.fullAt;
-  }
-
   /**
    * Appends the entries and the state. Fulfilled when they are durable, as far as they must be. Neither the array nor the
    * entries may change before that.
@@ -197,33 +186,6 @@ export class Wal {
    */
   saveSnapshot(snapshot: WalSnapshot, state?: HardState): Promise<void> {
     return this.save(state, NO_ENTRIES, snapshot);
-  }
-
-  /** As `save`, but done when it returns. Only while `canSaveSync`. Without `hasRoomFor` the segment grows. Throws Panic when the disk fails. */
-  saveSync(state: HardState | undefined, entries: readonly Entry[]): void {
-    this.checkUsable();
-    if (this.isWorking) panic("saveSync while the log is busy", { directory: this.directory });
-    this.encoder.out.reset();
-    if (!this.encode(state, entries)) return;
-    this.encodeState();
-    try {
-      const start = this.clock.now();
-      const bytes = this.encoder.out.view();
-      for (let at = 0; at < bytes.length; at += REWRITE_BYTES) {
-        if (at > 0 && !this.unsafeNoFsync) this.file.datasyncSync();
-        this.file.writeSync(this.offset + at, bytes.subarray(at, at + REWRITE_BYTES));
-      }
-      this.writeTimes?.observe((this.clock.now() - start) / 1000);
-      if (!this.unsafeNoFsync) {
-        const written = this.clock.now();
-        this.file.datasyncSync();
-        this.observeSync(written);
-      }
-    } catch (error) {
-      throw this.poison(error);
-    }
-    this.advance();
-    if (this.offset >= this.fullAt) this.working = this.work();
   }
 
   /**
@@ -364,22 +326,25 @@ export class Wal {
     this.stateIsUnwritten = false;
   }
 
+  /** Writes and fsyncs what is encoded. With O_DIRECT a slow disk delays the write, so the fsync time includes it. */
   private async flush(): Promise<void> {
     const start = this.clock.now();
     const bytes = this.encoder.out.view();
-    if (bytes.length <= WRITE_HERE_BYTES_MAX && this.file.isDirect !== true)
-      this.file.writeSync(this.offset, bytes);
-    else await this.writeLong(bytes);
-    this.writeTimes?.observe((this.clock.now() - start) / 1000);
-    this.advance();
-    await this.sync();
-  }
-
-  private async writeLong(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length; at += REWRITE_BYTES) {
-      if (at > 0) await this.sync();
+      if (at > 0 && !this.unsafeNoFsync) await this.file.datasync();
       await this.file.write(this.offset + at, bytes.subarray(at, at + REWRITE_BYTES));
     }
+    this.writeTimes?.observe((this.clock.now() - start) / 1000);
+    if (this.expectsDirect && this.file.isDirect !== true) this.reportBuffered();
+    this.advance();
+    await this.sync(start);
+  }
+
+  private reportBuffered(): void {
+    this.expectsDirect = false;
+    this.logger.info("the file system does not support O_DIRECT; the WAL is written through the page cache", {
+      path: this.directory,
+    });
   }
 
   private advance(): void {
@@ -389,14 +354,10 @@ export class Wal {
     if (this.offset >= this.fullAt * PREPARE_NEXT_AT) this.next.prepare();
   }
 
-  private async sync(): Promise<void> {
+  /** @param start when the wait for the disk began */
+  private async sync(start: number): Promise<void> {
     if (this.unsafeNoFsync) return;
-    const start = this.clock.now();
     await this.file.datasync();
-    this.observeSync(start);
-  }
-
-  private observeSync(start: number): void {
     const took = this.clock.now() - start;
     if (took > SLOW_SYNC_MS) {
       this.logger.warn("slow fdatasync", { took: `${took}ms`, "expected-duration": `${SLOW_SYNC_MS}ms` });
@@ -415,8 +376,9 @@ export class Wal {
    * be seen, and the new one has its head before it gets its name.
    */
   private async cut(): Promise<void> {
+    const start = this.clock.now();
     await this.file.truncate(this.offset);
-    await this.sync();
+    await this.sync(start);
     const last = this.held[this.held.length - 1];
     const sequence = last.sequence + 1;
     const firstIndex = this.lastIndex + 1;

@@ -1,0 +1,153 @@
+// Raft's "append thread": it writes entries, hard state and received snapshots in the order in which Raft
+// issued them, while Raft and the clients go on. The WAL merges the writes that queue up behind a slow fsync.
+//
+// Each write carries the messages that promise its durability, such as acknowledgements and votes. They are
+// released only after that write and all earlier ones are on disk (Raft paper, Figure 2).
+//
+// Entries may be applied before they are durable here. `whenDurable` lets the database wait for the WAL, so
+// that the files on disk always form a valid data directory.
+
+import { type Clock, Ring } from "#base";
+import { type Entry, HardState, type RaftMessage, type Snapshot } from "#proto";
+import type { MemoryLogStorage } from "#raft";
+import { QUEUED_ITEM_BYTES } from "./limits.js";
+
+/** The WAL as the queue needs it. Writes become durable in the order of the calls. */
+export interface LogWriter {
+  save(hardState: HardState | undefined, entries: readonly Entry[]): Promise<void>;
+}
+
+/** The two steps by which a snapshot from the leader replaces the log and the state. */
+export interface SnapshotInstaller {
+  /** Records the snapshot durably in the WAL, together with the hard state that makes the record valid. */
+  announce(snapshot: Snapshot, hardState: HardState | undefined): Promise<void>;
+  /** Replaces the database and the state in memory. */
+  install(snapshot: Snapshot): Promise<void>;
+}
+
+export interface AppendListener {
+  /** A write is durable, and these messages may be delivered. */
+  onDurable(responses: readonly RaftMessage[]): void;
+  /** A write has failed. No later write is reported as durable. */
+  onFailed(error: unknown): void;
+}
+
+class Write {
+  readonly hardState: HardState | undefined;
+  readonly bytes: number;
+  /** Set when the write is started. Settles after `AppendListener.onDurable`. */
+  durable: Promise<void> | undefined = undefined;
+
+  /** @param message a StorageAppend message */
+  constructor(
+    readonly message: RaftMessage,
+    readonly queuedAtMs: number,
+  ) {
+    const { term, vote, commit, entries } = message;
+    this.hardState = term === 0 ? undefined : new HardState(term, vote, commit);
+    this.bytes = QUEUED_ITEM_BYTES * (1 + entries.length);
+    for (const { data } of entries) this.bytes += data.length;
+  }
+}
+
+export class AppendQueue {
+  /** An estimate of the memory that the unfinished writes hold. */
+  bytes = 0;
+  /** Writes that have been started and are not durable yet, oldest first. A failed write stays here. */
+  private started: Write[] = [];
+  /** Writes that wait for the installation of a snapshot, or that are one and wait for their turn. */
+  private readonly waiting = new Ring<Write>();
+  private isInstalling = false;
+  private stopped = false;
+
+  /** @param storage receives what has become durable */
+  constructor(
+    private readonly storage: MemoryLogStorage,
+    private readonly wal: LogWriter,
+    private readonly snapshots: SnapshotInstaller,
+    private readonly listener: AppendListener,
+    private readonly clock: Pick<Clock, "now">,
+  ) {}
+
+  /** How long the oldest unfinished WAL write has waited; 0 if there is none, and while a snapshot is installed. */
+  get pendingMs(): number {
+    if (this.started.length === 0 || this.isInstalling) return 0;
+    return this.clock.now() - this.started[0].queuedAtMs;
+  }
+
+  /** Takes a StorageAppend message from Raft. */
+  add(message: RaftMessage): void {
+    const write = new Write(message, this.clock.now());
+    this.bytes += write.bytes;
+    this.waiting.push(write);
+    this.startWaiting();
+  }
+
+  /**
+   * Resolves once the committed entries up to `index` are durable in the WAL, and rejects if they never will be.
+   * Returns undefined if they are durable already.
+   */
+  whenDurable(index: number): Promise<void> | undefined {
+    // The last index of the storage does not tell: a pending write may replace entries of an earlier term.
+    const hasEntryUpTo = ({ message: { entries } }: Write): boolean =>
+      entries.length > 0 && entries[0].index <= index;
+    return this.started.findLast(hasEntryUpTo)?.durable;
+  }
+
+  /** Starts no further writes. Those in flight still finish. */
+  stop(): void {
+    this.stopped = true;
+  }
+
+  /** After `stop`: waits for the writes in flight. Their errors go to the listener. */
+  async settle(): Promise<void> {
+    await Promise.allSettled(this.started.map(({ durable }) => durable));
+  }
+
+  private startWaiting(): void {
+    while (!this.stopped && !this.isInstalling) {
+      const write = this.waiting.peek();
+      if (write === undefined) return;
+      const { snapshot, entries } = write.message;
+      // An installation takes several writes, which must not interleave with others.
+      if (snapshot !== undefined && this.started.length > 0) return;
+      this.waiting.shift();
+      this.started.push(write);
+      const saving =
+        snapshot === undefined ? this.wal.save(write.hardState, entries) : this.install(snapshot, write);
+      write.durable = saving.then(() => this.finish(write));
+      write.durable.catch((error: unknown) => this.fail(error));
+    }
+  }
+
+  private async install(snapshot: Snapshot, { hardState, message }: Write): Promise<void> {
+    this.isInstalling = true;
+    // The snapshot is in the WAL before the database is replaced, so that a restart finds either the old state
+    // or an installation that it can finish. Entries after the snapshot may be committed already, but the WAL
+    // must not say so before it has them.
+    await this.snapshots.announce(snapshot, committedUpTo(hardState, snapshot.index));
+    if (message.entries.length > 0) await this.wal.save(hardState, message.entries);
+    await this.snapshots.install(snapshot);
+    this.storage.applySnapshot(snapshot);
+    this.isInstalling = false;
+  }
+
+  private finish(write: Write): void {
+    const { hardState, message } = write;
+    this.started.shift();
+    this.bytes -= write.bytes;
+    if (hardState !== undefined) this.storage.setHardState(hardState);
+    this.storage.append(message.entries);
+    this.listener.onDurable(message.responses);
+    this.startWaiting();
+  }
+
+  private fail(error: unknown): void {
+    this.stopped = true;
+    this.listener.onFailed(error);
+  }
+}
+
+function committedUpTo(state: HardState | undefined, index: number): HardState | undefined {
+  return state === undefined || state.commit <= index ? state : new HardState(state.term, state.vote, index);
+}

@@ -1,0 +1,80 @@
+// Bounds how far a member may run ahead of its disk. The backlog is what it holds in memory only because the
+// disk has not taken it yet: queued WAL writes, and applied changes that are not committed to the database.
+//
+//   - A follower whose backlog is full drops the leader's appends, as if the network had lost them, until half
+//     of the backlog is written. Once that makes it miss a commit it is "overrun": it can no longer serve its
+//     clients, and sends them to other members until it has caught up.
+//   - A leader stops taking proposals at half of the bound, so that equally slow followers are never overrun.
+//     Long before that, it lets proposals wait for its database, which keeps commits short under a flood of
+//     writes. It does not wait for a disk that has stalled while the others go on.
+
+import type { Logger } from "#base";
+import type { RaftMessage } from "#proto";
+import { DATABASE_STALL_MS, WAL_STALL_MS } from "./limits.js";
+
+/** A queue in front of the disk. */
+export interface PendingWrites {
+  readonly bytes: number;
+  /** How long the oldest unfinished write has waited; 0 if there is none. */
+  readonly pendingMs: number;
+}
+
+export class DiskBacklog {
+  private isDropping = false;
+  /** The highest commit index in the appends that were dropped, until this member has reached it. */
+  private missedCommit = 0;
+
+  constructor(
+    private readonly wal: PendingWrites,
+    private readonly database: PendingWrites & { readonly keepsUp: boolean },
+    private readonly log: { readonly commitIndex: number; readonly durableIndex: number },
+    private readonly bytesMax: number,
+    private readonly logger: Logger,
+  ) {}
+
+  get bytes(): number {
+    return this.wal.bytes + this.database.bytes;
+  }
+
+  /** Whether this member has fallen behind the cluster because its backlog was full. */
+  get isOverrun(): boolean {
+    return this.missedCommit > 0;
+  }
+
+  /** Whether the backlog has reached the bound for a leader. */
+  get stopsLeader(): boolean {
+    return this.bytes >= this.bytesMax / 2;
+  }
+
+  /** Whether a leader may append new entries now. */
+  get admitsProposals(): boolean {
+    if (this.stopsLeader) return false;
+    return this.database.keepsUp || this.hasStalled;
+  }
+
+  /** Decides whether Raft gets an append from the leader. */
+  admitsAppend({ commit }: RaftMessage): boolean {
+    this.isDropping = this.bytes >= (this.isDropping ? this.bytesMax / 2 : this.bytesMax);
+    if (!this.isDropping) return true;
+    if (commit <= Math.max(this.log.commitIndex, this.missedCommit)) return false;
+    if (!this.isOverrun)
+      this.logger.warn("the disk is too far behind; this member is not ready until it has caught up", {
+        "backlog-bytes": this.bytes,
+      });
+    this.missedCommit = commit;
+    return false;
+  }
+
+  /** To be called after entries or a snapshot were applied. */
+  onApplied(appliedIndex: number): void {
+    if (!this.isOverrun || appliedIndex < this.missedCommit) return;
+    this.missedCommit = 0;
+    this.logger.info("the disk has caught up; this member is ready again");
+  }
+
+  private get hasStalled(): boolean {
+    const { wal, database, log } = this;
+    const quorumIsAhead = log.commitIndex > log.durableIndex;
+    return (quorumIsAhead && wal.pendingMs >= WAL_STALL_MS) || database.pendingMs >= DATABASE_STALL_MS;
+  }
+}
