@@ -31,16 +31,16 @@ const isRehearsal = process.env.ETCD_TS_REHEARSAL !== undefined;
  *  to V8's profiler. */
 const IGNORED = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGXCPU", "SIGXFSZ", "SIGIO", "SIGPWR"];
 
-/**
- * Compiled code is good for one set of V8's flags. A member changes these while it runs (`src/cli/etcd/memory.ts`), so they are put back whenever
- * something is compiled, unless the process was started with others.
- */
-const CHANGED_FLAGS = {
-  "expose-gc": "--no-expose-gc",
-  "heap-growing-percent": "--heap-growing-percent=0",
-  "retain-maps-for-n-gc": "--retain-maps-for-n-gc=2",
+/** The V8 flags of `etcd`. They are set once, before any of its code is loaded or a thread exists. */
+const MEMBER_FLAGS = {
+  // Lets an idle member return memory to the system (src/cli/etcd/memory.ts).
+  "expose-gc": "",
+  // V8 counts request buffers as heap growth. At its own pace, large writes cause a full collection every 12 MB.
+  "heap-growing-percent": "=300",
+  // By default V8 drops the shapes of short-lived objects after two full collections, and with them the
+  // optimized code that handles requests.
+  "retain-maps-for-n-gc": "=1000000",
 };
-let mayChangeFlags = false;
 let isThread = false;
 
 /** Of the process. */
@@ -50,8 +50,8 @@ let flags = process.execArgv;
 module.exports = function launch(program, flagsOfProcess) {
   flags = flagsOfProcess ?? flags;
   isThread = flagsOfProcess !== undefined;
-  mayChangeFlags = program === "etcd" || isThread;
   if (!isThread) becomeProgram(program);
+  if (program === "etcd") setMemberFlags();
   // A run that prints its version or help compiles too little to be remembered.
   if (isThread) setTimeout(keepCompiled, THREAD_KEEPS_AFTER_MS).unref();
   else if (!process.argv.some((arg) => /^--?(?:version|help|h)$/.test(arg)))
@@ -94,8 +94,6 @@ function requireFrom(id) {
   if (!SELDOM.test(id)) return requireNow(id);
   let module;
   const get = (_, name) => {
-    // Node's own modules come with compiled code too. A thread does without it: the member would not know that its flags are gone.
-    if (module === undefined && !isThread) useFlagsOfStart();
     // A certificate that is taken apart before node:tls has loaded leaves that without `createSecureContext`, in all versions of Node.
     if (name === "X509Certificate") require("node:tls");
     module ??= requireNow(id);
@@ -104,14 +102,21 @@ function requireFrom(id) {
   return new Proxy({}, { get });
 }
 
-function useFlagsOfStart() {
-  if (!mayChangeFlags) return;
-  for (const [name, flag] of Object.entries(CHANGED_FLAGS))
-    if (!flags.some((given) => given.includes(name))) require("node:v8").setFlagsFromString(flag);
+/** Leaves alone every flag that the operator gave, in any of the spellings that V8 accepts. */
+function setMemberFlags() {
+  const given = [...flags, ...(process.env.NODE_OPTIONS ?? "").split(/[\s"]+/)].map((flag) =>
+    flag.replaceAll("_", "-").replace(/^--?(?:no-?)?|=.*$/g, ""),
+  );
+  // Node's own modules come with a code cache that is valid only for the flags that Node started with.
+  for (const name of ["http", "os", "timers/promises", "tty", "worker_threads"]) require(`node:${name}`);
+  const { setFlagsFromString } = require("node:v8");
+  for (const [name, value] of Object.entries(MEMBER_FLAGS))
+    if (!given.includes(name)) setFlagsFromString(`--${name}${value}`);
 }
 
-function compile(source, filename, name) {
-  useFlagsOfStart();
+function compile(source, filename, content) {
+  // Members and tools have the same threads but different flags. A member's threads see the function `gc`.
+  const name = isThread && globalThis.gc !== undefined ? `${content}-member` : content;
   const cachedData = compiledBefore(name);
   const script = withSparkplug(() => new Script(source, { filename, cachedData }));
   if (cachedData === undefined || script.cachedDataRejected || isRehearsal) uncompiled.set(name, script);
@@ -166,7 +171,6 @@ function readOwn(path) {
 
 function keepCompiled() {
   if (uncompiled.size === 0) return;
-  useFlagsOfStart();
   // An executable that contains the package takes what is written to it, and has forgotten it the next time.
   const places = require("node:sea").isSea() ? folders().slice(1) : folders();
   for (const [name, script] of uncompiled) {

@@ -56,43 +56,45 @@ describe("a launched program", () => {
     expect(statSync(join(folder, file)).ino).toBe(ino);
   });
 
-  test("leaves code that the next start can use although the member has changed flags of V8", () => {
-    renameSync(join(root, "dist/bundle/greet.js"), join(root, "dist/bundle/etcd.js"));
+  /** Replaces the program by one named etcd. */
+  const becomeMember = (code: string): void => {
+    writeFileSync(join(root, "dist/bundle/etcd.js"), `// ${NAME}\n(function (_, require) { ${code} })`);
     writeFileSync(join(root, "bin/greet"), 'require("./launch.js")("etcd");');
-    const path = join(root, "dist/bundle/word.js");
-    const flag =
-      'require("node:v8").setFlagsFromString("--heap-growing-percent=50 --retain-maps-for-n-gc=9");';
-    writeFileSync(
-      path,
-      `// ${NAME.replace("0", "1")}\n(function (exports, require) { ${flag} exports.word = "hello"; })`,
-    );
-    run();
-    const folder = join(root, "dist/bundle/compiled");
-    const inodes = (): number[] => kept(folder).map((file) => statSync(join(folder, file)).ino);
-    const before = inodes();
-    expect(before).toHaveLength(2);
-    run();
-    expect(inodes()).toEqual(before);
+  };
+
+  test("as a member, sets only the V8 flags that the operator has not given", () => {
+    becomeMember("");
+    const spy = join(root, "spy.js");
+    writeFileSync(spy, 'require("node:v8").setFlagsFromString = console.log;');
+    const flagsSet = (flags: string[], NODE_OPTIONS = ""): string =>
+      execFileSync(process.execPath, ["-r", spy, ...flags, join(root, "bin/greet")], {
+        encoding: "utf8",
+        env: { XDG_CACHE_HOME: cache, NODE_OPTIONS },
+      }).replaceAll(/=\d+/g, "");
+    expect(flagsSet([])).toBe("--expose-gc\n--heap-growing-percent\n--retain-maps-for-n-gc\n");
+    expect(flagsSet(["--heap_growing_percent=20", "--no-expose-gc"])).toBe("--retain-maps-for-n-gc\n");
+    expect(flagsSet(["--retain-maps-for-n-gc=2"], "--expose-gc")).toBe("--heap-growing-percent\n");
   });
 
-  test("keeps the member's flags of V8 when a thread that has begun needs one of Node's modules", () => {
+  test("as a member, keeps its V8 flags when it starts a thread, and both reuse their code cache", () => {
     copyFileSync(resolve(import.meta.dirname, "../../bin/worker.js"), join(root, "bin/worker.js"));
-    const thread = `const { parentPort } = require("node:worker_threads");
-      parentPort.once("message", () => parentPort.postMessage(typeof require("node:zlib").gzip));
-      parentPort.postMessage("begun");`;
-    writeFileSync(join(root, "dist/bundle/thread.js"), `// ${NAME}\n(function (_, require) { ${thread} })`);
-    // The tag is made of the version of V8 and its flags.
-    const member = `const { cachedDataVersionTag, setFlagsFromString } = require("node:v8");
-      const worker = new (require("node:worker_threads").Worker)(__dirname + "/worker.js", { argv: ["thread"] });
-      worker.once("message", () => {
-        const first = cachedDataVersionTag();
-        setFlagsFromString("--heap-growing-percent=50");
-        const own = cachedDataVersionTag();
-        worker.once("message", (type) => console.log(type, own !== first, own === cachedDataVersionTag()));
-        worker.postMessage("go on");
-      });`;
-    writeFileSync(join(root, "bin/greet"), member);
-    expect(run()).toBe("function true true\n");
+    // The timer outlasts the one after which a thread writes its cache.
+    const thread = `// ${NAME.replace("0", "2")}\n(function () { setTimeout(() => {}, 2001); })`;
+    writeFileSync(join(root, "dist/bundle/thread.js"), thread);
+    // The tag is a hash of V8's version and flags.
+    becomeMember(`const { cachedDataVersionTag } = require("node:v8");
+      const first = cachedDataVersionTag();
+      const options = { argv: ["thread"] };
+      new (require("node:worker_threads").Worker)(${JSON.stringify(join(root, "bin/worker.js"))}, options)
+        .once("exit", () => console.log(first === cachedDataVersionTag()));`);
+    expect(run()).toBe("true\n");
+    const folder = join(root, "dist/bundle/compiled");
+    const [directory] = readdirSync(folder).map((name) => join(folder, name));
+    const inodes = (): number[] => readdirSync(directory).map((file) => statSync(join(directory, file)).ino);
+    expect(readdirSync(directory).sort()).toEqual([NAME, `${NAME.replace("0", "2")}-member`]);
+    const before = inodes();
+    run();
+    expect(inodes()).toEqual(before);
   });
 
   test("leaves it in the user's cache when the package cannot be written to", () => {

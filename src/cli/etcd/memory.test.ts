@@ -1,22 +1,22 @@
-// The collector can be called without a flag of the process, and small heaps may grow by more than large ones.
+import { expect, onTestFinished, test, vi } from "vitest";
+import { collectWhenIdle } from "./memory.js";
 
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { expect, test } from "vitest";
-import { collect, growthPercent } from "./memory.js";
-
-test("what nothing refers to is collected", async () => {
-  const reference = new WeakRef({ large: new Array(1000).fill(0) });
-  await nextTurn(); // until then the reference itself keeps it
-  collect();
-  expect(reference.deref()).toBeUndefined();
-});
-
-test.each([
-  [1e6, 600],
-  [20e6, 320],
-  [60e6, 107],
-  [100e6, 0],
-  [1e9, 0],
-])("a heap of %d bytes may grow by %d percent", (heapBytes, percent) => {
-  expect(growthPercent(heapBytes)).toBe(percent);
+test("a member collects once after each load, and never during one", () => {
+  vi.useFakeTimers({ toFake: ["setInterval"] });
+  const cpuUsage = vi.spyOn(process, "cpuUsage");
+  onTestFinished(() => {
+    cpuUsage.mockRestore();
+    vi.useRealTimers();
+  });
+  const collections: string[] = [];
+  const run = (seconds: number, cpuShare: number): string[] => {
+    cpuUsage.mockReturnValue({ user: cpuShare * 1e6, system: 0 });
+    vi.advanceTimersByTime(seconds * 1000);
+    return collections.splice(0);
+  };
+  collectWhenIdle((options) => collections.push(options?.type ?? "full"));
+  for (let load = 0; load < 2; load++) {
+    expect(run(30, 0.5)).toEqual([]);
+    expect(run(30, 0.01)).toEqual(["minor", "full"]);
+  }
 });

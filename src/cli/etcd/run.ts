@@ -5,7 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { errorStack } from "#base";
 import { Etcd, type EtcdConfig, logFiles, RemovedError, type ZapShapedLogger } from "#embed";
 import { SIGPIPE_CODE } from "../command/process.js";
-import { watchMemory } from "./memory.js";
+import { collectWhenIdle } from "./memory.js";
 import { notifyReady } from "./notify.js";
 
 /** Time for the rest of a start that a signal has ended. */
@@ -43,7 +43,7 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
   isStarted = true;
   process.prependListener("exit", logger.writeInBackground());
   notifyReady(process.env, logger);
-  watchMemory();
+  collectWhenIdle();
 
   function raise(signal: NodeJS.Signals): void {
     // Node ignores it.
