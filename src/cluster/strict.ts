@@ -47,7 +47,11 @@ function connectedCount(members: readonly Member[], view: Connectivity): number 
 }
 
 /** Returns an error if adding a member now would endanger the quorum. */
-export function addError(members: readonly Member[], isLearner: boolean, view: Connectivity) {
+export function addError(
+  members: readonly Member[],
+  isLearner: boolean,
+  view: Connectivity,
+): RpcError | undefined {
   const voters = votersOf(members);
   // A single-member cluster may always grow, because that is how a cluster is rebuilt from one member.
   if (voters.length <= 1) return undefined;
@@ -57,7 +61,11 @@ export function addError(members: readonly Member[], isLearner: boolean, view: C
 }
 
 /** Returns an error if removing the member now would endanger the quorum. */
-export function removeError(members: readonly Member[], id: MemberId, view: Connectivity) {
+export function removeError(
+  members: readonly Member[],
+  id: MemberId,
+  view: Connectivity,
+): RpcError | undefined {
   if (members.some((member) => member.id === id && member.isLearner)) return undefined;
   const voters = votersOf(members);
   const others = voters.filter((member) => member.id !== id);

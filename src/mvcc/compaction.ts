@@ -45,7 +45,7 @@ class Job {
      * True if the hash will cover every record since the previous compaction, which makes it comparable
      * across members.
      */
-    readonly hashIsWhole: boolean,
+    readonly isHashComplete: boolean,
     readonly keys: KeyCompaction,
   ) {}
 }
@@ -55,8 +55,8 @@ export class Compactor {
   finishedRevision = -1;
   private jobs: Job[] = [];
   private left = 0;
-  private readonly doomedMains: number[] = [];
-  private readonly doomedSubs: number[] = [];
+  private readonly mainsToDelete: number[] = [];
+  private readonly subsToDelete: number[] = [];
 
   constructor(
     private readonly state: StoreState,
@@ -99,16 +99,16 @@ export class Compactor {
     }
     this.left = budget;
     this.state.backend.scanRevisions(job.nextMain, job.nextSub, this.visit);
-    this.deleteDoomed();
+    this.deleteCollected();
     if (this.left === 0) return CompactionProgress.More;
     this.finish(job);
     return CompactionProgress.Finished;
   }
 
-  private schedule(revision: number, hashIsWhole: boolean): void {
+  private schedule(revision: number, isHashComplete: boolean): void {
     const { state } = this;
     const keys = new KeyCompaction(state.index, revision);
-    this.jobs.push(new Job(revision, state.compactedRevision, hashIsWhole, keys));
+    this.jobs.push(new Job(revision, state.compactedRevision, isHashComplete, keys));
     state.compactedRevision = revision;
     writeMark(state.backend, SCHEDULED_COMPACTION, revision);
   }
@@ -117,7 +117,7 @@ export class Compactor {
     this.jobs.shift();
     this.finishedRevision = job.revision;
     writeMark(this.state.backend, FINISHED_COMPACTION, job.revision);
-    if (!job.hashIsWhole) return;
+    if (!job.isHashComplete) return;
     this.hashes.add({
       hash: job.hasher.sum,
       revision: job.revision,
@@ -137,19 +137,19 @@ export class Compactor {
     const neededByWatch = tombstone && main === job.revision;
     if (!readable && !neededByWatch) {
       this.state.logSpace -= this.state.backend.spaceOf(value.length);
-      this.doomedMains.push(main);
-      this.doomedSubs.push(sub);
+      this.mainsToDelete.push(main);
+      this.subsToDelete.push(sub);
     }
     return true;
   };
 
-  private deleteDoomed(): void {
-    for (let i = 0; i < this.doomedMains.length; i++) {
-      this.state.backend.deleteRevision(this.doomedMains[i], this.doomedSubs[i]);
+  private deleteCollected(): void {
+    for (let i = 0; i < this.mainsToDelete.length; i++) {
+      this.state.backend.deleteRevision(this.mainsToDelete[i], this.subsToDelete[i]);
     }
-    this.state.counters.compactedRevisions += this.doomedMains.length;
-    this.doomedMains.length = 0;
-    this.doomedSubs.length = 0;
+    this.state.counters.compactedRevisions += this.mainsToDelete.length;
+    this.mainsToDelete.length = 0;
+    this.subsToDelete.length = 0;
   }
 }
 

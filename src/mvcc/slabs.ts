@@ -103,17 +103,17 @@ export class Slabs {
     if (units > CLASSED_UNITS_MAX) return this.releaseAlone(ref, units);
     const sizeClass = classOf(units);
     this.bytesUsed -= classUnits(sizeClass) * 8;
-    this.shelve(ref, sizeClass);
+    this.addToFreeList(ref, sizeClass);
   }
 
-  private shelve(ref: number, sizeClass: number): void {
+  private addToFreeList(ref: number, sizeClass: number): void {
     this.slabOf(ref).u32[offsetOf(ref) * 2] = this.free[sizeClass];
     this.free[sizeClass] = ref;
   }
 
   private carve(units: number): number {
     if (this.next + units > this.slabs[this.current].units) {
-      this.shelveRest();
+      this.freeRemainder();
       const small = SMALL_SLABS_UNITS[this.slabs.length] ?? 0;
       this.current = this.addSlab(small < units ? SLAB_UNITS : small);
       this.next = 0;
@@ -125,12 +125,12 @@ export class Slabs {
   }
 
   /** Splits the unused remainder of the current slab into blocks and puts them on the free lists. */
-  private shelveRest(): void {
+  private freeRemainder(): void {
     let rest = this.slabs[this.current].units - this.next;
     while (rest > 0) {
       let sizeClass = classOf(Math.min(rest, CLASSED_UNITS_MAX));
       if (classUnits(sizeClass) > rest) sizeClass--;
-      this.shelve(((this.current << UNIT_BITS) + this.next) >>> 0, sizeClass);
+      this.addToFreeList(((this.current << UNIT_BITS) + this.next) >>> 0, sizeClass);
       this.next += classUnits(sizeClass);
       this.bytesReserved += classUnits(sizeClass) * 8;
       rest -= classUnits(sizeClass);

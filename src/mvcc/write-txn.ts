@@ -52,7 +52,7 @@ export class WriteTxn {
   private events: StoreEvent[] = [];
   private readonly records = new RecordWriter();
   private readonly cursor: KeyCursor;
-  private doomed = new Uint32Array(16);
+  private toDelete = new Uint32Array(16);
 
   constructor(
     private readonly state: StoreState,
@@ -139,14 +139,14 @@ export class WriteTxn {
    * @returns the number of keys deleted
    */
   deleteRange(req: DeleteRangeRequest, out: WireWriter | undefined): number {
-    const count = this.findDoomed(req);
+    const count = this.collectToDelete(req);
     this.state.counters.deletes++;
     if (out !== undefined && count > 0) {
       out.field(TAG_DELETED, count);
       for (let i = 0; req.prevKv && i < count && this.room(out) >= 0; i++)
-        out.bytesField(TAG_DELETE_PREV_KVS, this.newestRecord(this.doomed[i]));
+        out.bytesField(TAG_DELETE_PREV_KVS, this.newestRecord(this.toDelete[i]));
     }
-    for (let i = 0; i < count; i++) this.delete(this.doomed[i]);
+    for (let i = 0; i < count; i++) this.delete(this.toDelete[i]);
     return count;
   }
 
@@ -168,24 +168,24 @@ export class WriteTxn {
     return true;
   }
 
-  /** Collects the refs of the live keys of a range in `doomed`. */
-  private findDoomed(req: DeleteRangeRequest): number {
+  /** Collects the refs of the live keys of a range in `toDelete`. */
+  private collectToDelete(req: DeleteRangeRequest): number {
     const { index } = this.state;
     if (req.rangeEnd.length === 0) {
-      this.doomed[0] = index.find(req.key);
-      return index.isLive(this.doomed[0]) ? 1 : 0;
+      this.toDelete[0] = index.find(req.key);
+      return index.isLive(this.toDelete[0]) ? 1 : 0;
     }
     const { cursor } = this;
     cursor.index = index;
     cursor.seek(req.key, endOf(req.key, req.rangeEnd), this.main, false);
     let count = 0;
     while (cursor.next()) {
-      if (count === this.doomed.length) {
+      if (count === this.toDelete.length) {
         const bigger = new Uint32Array(count * 2);
-        bigger.set(this.doomed);
-        this.doomed = bigger;
+        bigger.set(this.toDelete);
+        this.toDelete = bigger;
       }
-      this.doomed[count++] = cursor.ref;
+      this.toDelete[count++] = cursor.ref;
     }
     return count;
   }

@@ -154,7 +154,12 @@ function standingIn(body: Uint8Array): Standing | undefined {
   if (!isNumber(term) || !isNumber(last) || !isNumber(lastTerm)) return undefined;
   if (!isNumber(commit) || !isNumber(commitTerm) || !isNumber(acknowledged)) return undefined;
   return {
-    ...{ term, last, lastTerm, commit, commitTerm, acknowledged },
+    term,
+    last,
+    lastTerm,
+    commit,
+    commitTerm,
+    acknowledged,
     isPublished: fields.isPublished === true,
     isUnstarted: fields.isUnstarted === true,
     hasLeader: fields.hasLeader === true,

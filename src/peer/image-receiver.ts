@@ -18,14 +18,18 @@ export interface ReceivedImage {
 export async function readImage(request: IncomingMessage): Promise<ReceivedImage> {
   const source: AsyncIterator<Uint8Array> = request[Symbol.asyncIterator]();
   const input = new FrameInput();
-  await take(input, source, 8);
+  await readExactly(input, source, 8);
   const size = input.uint64(IMAGE_HEAD_BYTES_MAX, "message length");
-  await take(input, source, size);
+  await readExactly(input, source, size);
   const message = decodeMessage(input.bytes, input.start, input.start + size);
   return { message, chunks: restOf(input, source) };
 }
 
-async function take(input: FrameInput, source: AsyncIterator<Uint8Array>, count: number): Promise<void> {
+async function readExactly(
+  input: FrameInput,
+  source: AsyncIterator<Uint8Array>,
+  count: number,
+): Promise<void> {
   while (!input.take(count)) {
     const next = await source.next();
     if (next.done === true) throw new WireError("unexpected EOF");

@@ -144,7 +144,7 @@ export class Peer {
     else this.messages = writer;
     socket.once("close", () => this.onWriterClosed(writer));
     this.statistics.openStreams++;
-    for (const reader of this.readers) reader.hasten();
+    for (const reader of this.readers) reader.resetBackoff();
   }
 
   /** Closes all connections to the member. */
@@ -194,7 +194,7 @@ export class Peer {
     if (this.isClosed) return;
     const refusal = refusalOf(message, this.parts.identity.id);
     if (refusal === undefined) this.parts.host.receive(message);
-    else this.complain(message, refusal);
+    else this.reportRejected(message, refusal);
   }
 
   /** Called when the peer reports that this member has been removed from the cluster. */
@@ -203,7 +203,7 @@ export class Peer {
   }
 
   /** Counts and logs a rejected message. */
-  complain({ type }: RaftMessage, reason: string): void {
+  reportRejected({ type }: RaftMessage, reason: string): void {
     this.statistics.receivedFailures++;
     this.parts.refusals.warn("refused a raft message", () => ({
       "remote-peer-id": this.idText,

@@ -45,8 +45,8 @@ export class RaftEndpoints {
     if (LOCAL_MESSAGES.has(message.type)) return NO_CONTENT;
     const reason = this.screen(message);
     if (reason !== undefined) {
-      this.complain(sender, message, reason);
-      return textReply(500, "error processing raft message", CUT);
+      this.reportRejected(sender, message, reason);
+      return textReply(500, "error processing raft message", CLOSE_CONNECTION);
     }
     this.parts.host.receive(message);
     return NO_CONTENT;
@@ -58,11 +58,11 @@ export class RaftEndpoints {
     if (refusal !== undefined) return refusal;
     const sender = this.senderOf(request);
     if (this.imagesInFlight >= IMAGES_RECEIVED_MAX) {
-      return textReply(500, "failed to save KV snapshot (too many at a time)", CUT);
+      return textReply(500, "failed to save KV snapshot (too many at a time)", CLOSE_CONNECTION);
     }
     this.imagesInFlight++;
     try {
-      return await this.takeImage(request, sender);
+      return await this.receiveImage(request, sender);
     } finally {
       this.imagesInFlight--;
     }
@@ -105,7 +105,7 @@ export class RaftEndpoints {
       "remote-peer-cluster-id": textOf(request.headers["x-etcd-cluster-id"]),
       "remote-peer-server-version": textOf(request.headers["x-server-version"]),
     });
-    return textReply(412, reason, CUT);
+    return textReply(412, reason, CLOSE_CONNECTION);
   }
 
   /** Records the sender's ID and URLs from the headers, if present, so that responses can reach it. */
@@ -123,24 +123,24 @@ export class RaftEndpoints {
     return refusalOf(message, this.parts.identity.id);
   }
 
-  private complain(sender: Peer | undefined, message: RaftMessage, reason: string): void {
-    if (sender !== undefined) return sender.complain(message, reason);
+  private reportRejected(sender: Peer | undefined, message: RaftMessage, reason: string): void {
+    if (sender !== undefined) return sender.reportRejected(message, reason);
     this.parts.refusals.warn("refused a raft message", () => ({ from: message.from.toString(16), reason }));
   }
 
-  private async takeImage(request: IncomingMessage, sender: Peer | undefined): Promise<Reply> {
+  private async receiveImage(request: IncomingMessage, sender: Peer | undefined): Promise<Reply> {
     let image: ReceivedImage;
     limitSilence(request);
     try {
       image = await readImage(request);
     } catch (error) {
-      return textReply(400, `failed to decode raft message (${reasonOf(error)})`, CUT);
+      return textReply(400, `failed to decode raft message (${reasonOf(error)})`, CLOSE_CONNECTION);
     }
     const { message } = image;
     if (message.type !== MessageType.Snap || message.snapshot === undefined)
-      return textReply(400, "wrong raft message type", CUT);
+      return textReply(400, "wrong raft message type", CLOSE_CONNECTION);
     if (message.to !== this.parts.identity.id || this.parts.host.isRemoved(message.from)) {
-      return textReply(500, "failed to process raft message (wrong sender or receiver)", CUT);
+      return textReply(500, "failed to process raft message (wrong sender or receiver)", CLOSE_CONNECTION);
     }
     return this.storeImage(image, message.from, sender);
   }
@@ -157,7 +157,7 @@ export class RaftEndpoints {
       if (error instanceof Panic) throw error;
       counters?.finish(false, 0);
       this.parts.logger.warn("failed to receive a database snapshot", { ...fields, error: reasonOf(error) });
-      return textReply(500, `failed to save KV snapshot (${reasonOf(error)})`, CUT);
+      return textReply(500, `failed to save KV snapshot (${reasonOf(error)})`, CLOSE_CONNECTION);
     }
     counters?.finish(true, (this.parts.clock.now() - began) / 1000);
     return NO_CONTENT;
@@ -188,4 +188,4 @@ function limitSilence(request: IncomingMessage): void {
 }
 
 /** Closes the connection after the response, so that the rest of the request body need not be read. */
-const CUT = { Connection: "close" } as const;
+const CLOSE_CONNECTION = { Connection: "close" } as const;

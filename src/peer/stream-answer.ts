@@ -37,10 +37,10 @@ export class StreamAnswer {
    */
   take(bytes: Uint8Array, end: number): number {
     let kept = 0;
-    let at = this.part === Part.Head ? this.takeHead(bytes, end) : 0;
+    let at = this.part === Part.Head ? this.parseHeader(bytes, end) : 0;
     while (at < end && this.part !== Part.End) {
       if (this.part !== Part.Chunk && this.part !== Part.Body) {
-        this.takeFraming(bytes[at++]);
+        this.parseFraming(bytes[at++]);
         continue;
       }
       const count = Math.min(this.left, end - at);
@@ -56,7 +56,7 @@ export class StreamAnswer {
   /**
    * Parses header bytes. Returns the offset at which the body starts, or `end` if the header is incomplete.
    */
-  private takeHead(bytes: Uint8Array, end: number): number {
+  private parseHeader(bytes: Uint8Array, end: number): number {
     const before = this.head.length;
     this.head += latin1Text(bytes.subarray(0, Math.min(end, ANSWER_HEAD_BYTES_MAX - before)));
     const length = this.head.indexOf("\r\n\r\n") + 4;
@@ -79,7 +79,7 @@ export class StreamAnswer {
   }
 
   /** Parses one byte of a chunk's size line, or of the CRLF after a chunk. */
-  private takeFraming(byte: number): void {
+  private parseFraming(byte: number): void {
     if (this.part === Part.Size) {
       const digit = hexDigit(byte);
       if (digit >= 0) this.left = Math.max(this.left, 0) * 16 + digit;

@@ -42,7 +42,7 @@ export class StreamReader {
   private heardMs = 0;
   /** The timer for the next dial or, while a stream is open, for its read timeout. */
   private timer: Timer | undefined;
-  private pauseMs = REDIAL_MS_MIN;
+  private backoffMs = REDIAL_MS_MIN;
 
   constructor(
     private readonly kind: StreamKind,
@@ -55,8 +55,8 @@ export class StreamReader {
   }
 
   /** Resets the backoff and redials soon, because there is evidence that the peer is up. */
-  hasten(): void {
-    this.pauseMs = REDIAL_MS_MIN;
+  resetBackoff(): void {
+    this.backoffMs = REDIAL_MS_MIN;
     if (this.socket !== undefined || this.isClosed) return;
     this.parts.clock.clearTimer(this.timer);
     this.dialLater();
@@ -70,7 +70,7 @@ export class StreamReader {
   /** Closes the current connection, if there is one, and redials. */
   reset(): void {
     if (this.socket !== undefined) this.onEnd(new Error("the member has other URLs"));
-    this.hasten();
+    this.resetBackoff();
   }
 
   /** Handles received bytes, which are valid only during the call. */
@@ -92,7 +92,7 @@ export class StreamReader {
 
   private onStatus(status: number): void {
     if (status === 200) {
-      this.pauseMs = REDIAL_MS_MIN;
+      this.backoffMs = REDIAL_MS_MIN;
       this.reader = this.kind.newReader(this.from, this.parts.identity.id);
       // A socket timeout would reset its timer on every read. `watchSilence` is cheaper.
       this.socket?.setTimeout(0);
@@ -174,8 +174,8 @@ export class StreamReader {
   }
 
   private dialLater(): void {
-    this.timer = this.parts.clock.setTimer(this.pauseMs, () => this.dial());
-    this.pauseMs = Math.min(REDIAL_MS_MAX, this.pauseMs * 2);
+    this.timer = this.parts.clock.setTimer(this.backoffMs, () => this.dial());
+    this.backoffMs = Math.min(REDIAL_MS_MAX, this.backoffMs * 2);
   }
 
   /** Returns the next message, if it is complete. Closes the stream if the input is malformed. */

@@ -54,9 +54,17 @@ export class TestHost implements PeerHost {
   }
 
   standingOf(id: MemberId): Standing {
-    const known = { isPublished: true, isUnstarted: false, hasLeader: true };
-    const log = { last: 140, lastTerm: 7, commit: 136, commitTerm: 6 };
-    return { term: 7, ...log, acknowledged: Number(id), ...known };
+    return {
+      term: 7,
+      last: 140,
+      lastTerm: 7,
+      commit: 136,
+      commitTerm: 6,
+      acknowledged: Number(id),
+      isPublished: true,
+      isUnstarted: false,
+      hasLeader: true,
+    };
   }
 
   onImageSent(to: MemberId, delivered: boolean): void {

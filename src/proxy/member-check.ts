@@ -6,11 +6,11 @@ import { EMPTY_BYTES, errorCode, errorText } from "#base";
 import { StatusCode } from "#proto";
 import { BACKGROUND_CLOCK, ClientConnection, dial, type RpcStatusError } from "#rpc";
 
-const QUESTION = "/grpc.health.v1.Health/Check";
+const HEALTH_CHECK_PATH = "/grpc.health.v1.Health/Check";
 const HAS_LEADER = [["hasleader", "true"]] as const;
-const PATIENCE_MS = 1500;
+const CHECK_TIMEOUT_MS = 1500;
 /** The status codes that mean that the member has no leader or is frozen. */
-const CANNOT: readonly StatusCode[] = [StatusCode.Unavailable, StatusCode.DeadlineExceeded];
+const UNHEALTHY_CODES: readonly StatusCode[] = [StatusCode.Unavailable, StatusCode.DeadlineExceeded];
 
 export class MemberCheck {
   private connection: ClientConnection | undefined;
@@ -18,7 +18,7 @@ export class MemberCheck {
    * True if the member requires TLS or a client certificate that we lack. Checks then stop, because each
    * would add a line to its log.
    */
-  private isReserved = false;
+  private rejectsChecks = false;
 
   constructor(
     private readonly address: { readonly host: string; readonly port: number },
@@ -29,13 +29,13 @@ export class MemberCheck {
   async canServe(): Promise<boolean | undefined> {
     const connection = await this.connect();
     if (!(connection instanceof ClientConnection)) return connection;
-    const question = connection.unary(QUESTION, EMPTY_BYTES, {
+    const response = connection.unary(HEALTH_CHECK_PATH, EMPTY_BYTES, {
       metadata: HAS_LEADER,
-      timeoutMs: PATIENCE_MS,
+      timeoutMs: CHECK_TIMEOUT_MS,
     });
-    return question.then(
+    return response.then(
       () => true,
-      ({ code }: RpcStatusError) => !connection.usable || !CANNOT.includes(code),
+      ({ code }: RpcStatusError) => !connection.usable || !UNHEALTHY_CODES.includes(code),
     );
   }
 
@@ -46,16 +46,21 @@ export class MemberCheck {
   /** Returns the connection, false if connecting timed out, or undefined if the member cannot be checked. */
   private async connect(): Promise<ClientConnection | false | undefined> {
     const { address, isTls } = this;
-    if (this.isReserved) return undefined;
+    if (this.rejectsChecks) return undefined;
     if (this.connection?.usable === true) return this.connection;
     const tls = isTls ? { rejectUnauthorized: false } : undefined;
     try {
-      this.connection = await dial({ address, tls, connectTimeoutMs: PATIENCE_MS, clock: BACKGROUND_CLOCK });
+      this.connection = await dial({
+        address,
+        tls,
+        connectTimeoutMs: CHECK_TIMEOUT_MS,
+        clock: BACKGROUND_CLOCK,
+      });
     } catch (error) {
       if (/timed out/.test(errorText(error))) return false;
       // A member that is down causes a system error such as ECONNREFUSED. Any other error means that it
       // rejected the handshake.
-      this.isReserved = !/^E[A-Z]+$/.test(errorCode((error as Error).cause) ?? "");
+      this.rejectsChecks = !/^E[A-Z]+$/.test(errorCode((error as Error).cause) ?? "");
       return undefined;
     }
     this.connection.moveToBackground();

@@ -55,7 +55,10 @@ export class Role extends Named {
     return this;
   }
 
-  async revoke(requests: IPermissionRequest | IPermissionRequest[], options?: GrpcCallOptions) {
+  async revoke(
+    requests: IPermissionRequest | IPermissionRequest[],
+    options?: GrpcCallOptions,
+  ): Promise<this> {
     for (const request of [requests].flat()) {
       const { start: key, end: range_end } = rangeOf(request);
       await this.client.roleRevokePermission({ role: this.name, key, range_end }, options);

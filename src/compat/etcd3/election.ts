@@ -14,15 +14,15 @@ import { WatchBuilder, type Watcher } from "./watch.js";
 const TTL_SECONDS = 60;
 
 /** A `Namespace`, such as the client itself, reduced to what an election needs. */
-type Space = Target & { readonly calls: Calls };
+type ElectionTarget = Target & { readonly calls: Calls };
 
 export class Election {
   static readonly prefix = "election";
-  private readonly target: Space;
+  private readonly target: ElectionTarget;
 
   /** @param ttl the number of seconds after which an unresponsive leader is replaced */
   constructor(
-    { calls, prefix }: Space,
+    { calls, prefix }: ElectionTarget,
     readonly name: string,
     private readonly ttl = TTL_SECONDS,
   ) {
@@ -75,7 +75,7 @@ export class Campaign extends Emitter<CampaignEvents> {
   private state: "running" | "elected" | "over" = "running";
 
   constructor(
-    private readonly target: Space,
+    private readonly target: ElectionTarget,
     private value: string | Buffer,
     ttl: number,
   ) {
@@ -190,7 +190,7 @@ export class ElectionObserver extends Emitter<ObserverEvents> {
    */
   private updated: Promise<unknown> = Promise.resolve();
 
-  constructor(private readonly target: Space) {
+  constructor(private readonly target: ElectionTarget) {
     super();
   }
 

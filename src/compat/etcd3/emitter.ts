@@ -4,7 +4,10 @@ import { EventEmitter } from "node:events";
 
 /** @typeParam Events maps each event name to the arguments of its listeners */
 export class Emitter<Events extends { [Name in keyof Events]: unknown[] }> extends EventEmitter {
-  override on<Name extends keyof Events & string>(event: Name, listener: (...args: Events[Name]) => void) {
+  override on<Name extends keyof Events & string>(
+    event: Name,
+    listener: (...args: Events[Name]) => void,
+  ): this {
     return super.on(event, listener as (...args: unknown[]) => void);
   }
 }

@@ -28,7 +28,7 @@ import { plainEvent, plainKeyValue, plainWatchResponse } from "./watch-messages.
  */
 const KEYS_MAX = 10_000;
 /** The interval at which a disconnected watcher checks whether its watch has been resumed. */
-const RETURN_MS = 50;
+const RECONNECT_POLL_MS = 50;
 
 /** For each operation, the filter that excludes the other one. */
 export const operationNames = { put: FilterType.Nodelete, delete: FilterType.Noput };
@@ -211,7 +211,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
         const isLost = error instanceof WatchCanceledError && error.compactRevision > 0;
         if (!isLost || this.reported === null || !this.knowsKeys) throw error;
         // After a restore to older data, revisions cannot show what has changed, so report every key.
-        from = (await this.compare(error.row === ErrFutureRev ? 0 : this.reported)) + 1;
+        from = (await this.resync(error.row === ErrFutureRev ? 0 : this.reported)) + 1;
       }
     }
   }
@@ -289,7 +289,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
    * Resynchronizes by emitting the changes since `revision`, as far as the current state reveals them.
    * Returns the revision of that state.
    */
-  private async compare(revision: number): Promise<number> {
+  private async resync(revision: number): Promise<number> {
     const { header, kvs } = await this.list({});
     const found = new Set(kvs.map((kv) => nameOf(Buffer.from(kv.key).subarray(this.prefixBytes))));
     const gone = [...this.present].filter(([name]) => !found.has(name)).map(([, { key }]) => key);
@@ -330,16 +330,16 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
     this.isConnected = false;
     this.reported ??= this.startRevision - 1;
     this.emit("disconnected", cause ?? new EtcdWatchStreamEnded());
-    void this.awaitReturn();
+    void this.awaitReconnect();
   }
 
   /**
    * Polls until the watch is resumed and then emits `connected`, because the server itself may send nothing
    * for minutes.
    */
-  private async awaitReturn(): Promise<void> {
+  private async awaitReconnect(): Promise<void> {
     while (!this.isConnected && !this.isOver) {
-      await pause(RETURN_MS);
+      await pause(RECONNECT_POLL_MS);
       if (this.watch?.isServed === true && this.header !== undefined)
         this.reportConnected({ header: this.header, created: true });
     }

@@ -108,7 +108,7 @@ export class KeyIndex {
     if (wasDead) newest.created = main;
     newest.version++; // A tombstone has version 0, so a recreated key starts at 1.
     entries.write(found, newest);
-    if (wasDead) this.noteLife(found, 1, main);
+    if (wasDead) this.adjustLiveCount(found, 1, main);
     if (lease !== NO_LEASE || entries.leaseSlot(found) !== 0) this.setLease(found, lease);
     return found;
   }
@@ -123,7 +123,7 @@ export class KeyIndex {
     newest.tombstone = true;
     newest.created = newest.version = 0;
     this.entries.write(ref, newest);
-    this.noteLife(ref, -1, main);
+    this.adjustLiveCount(ref, -1, main);
     if (this.entries.leaseSlot(ref) !== 0) this.setLease(ref, NO_LEASE);
   }
 
@@ -161,13 +161,13 @@ export class KeyIndex {
     record.version = tombstone ? 0 : version;
     entries.write(ref, record);
     if (lease !== NO_LEASE) entries.setLeaseSlot(ref, this.leases.acquire(lease));
-    if (arrivals.push(ref, hashBytes(bytes, start, end))) this.takeArrivals(arrivals);
+    if (arrivals.push(ref, hashBytes(bytes, start, end))) this.flushArrivals(arrivals);
   }
 
   endRestore(): void {
     const { arrivals } = this;
     if (arrivals === undefined) return;
-    this.takeArrivals(arrivals);
+    this.flushArrivals(arrivals);
     this.orderArrivals(arrivals);
     this.arrivals = undefined;
   }
@@ -274,10 +274,10 @@ export class KeyIndex {
     return ref;
   }
 
-  private takeArrivals(arrivals: KeyArrivals): void {
+  private flushArrivals(arrivals: KeyArrivals): void {
     const { refs, hashes, count } = arrivals;
     this.table.touch(hashes, count, arrivals.scratch);
-    for (let i = 0; i < count; i++) this.takeArrival(arrivals, refs[i], hashes[i]);
+    for (let i = 0; i < count; i++) this.addArrival(arrivals, refs[i], hashes[i]);
     arrivals.count = 0;
   }
 
@@ -285,7 +285,7 @@ export class KeyIndex {
    * Adds the record in block `ref`. If its key is new, the block becomes the key's entry. Otherwise the
    * record is merged into the existing entry.
    */
-  private takeArrival(arrivals: KeyArrivals, ref: number, hash: number): void {
+  private addArrival(arrivals: KeyArrivals, ref: number, hash: number): void {
     const { entries, table } = this;
     let found = table.findSame(ref, hash);
     if (found === UNSETTLED) {
@@ -309,7 +309,8 @@ export class KeyIndex {
     entries.read(ref, record);
     this.retire(found, record.main, record.sub);
     entries.write(found, record);
-    if (newest.tombstone !== record.tombstone) this.noteLife(found, record.tombstone ? -1 : 1, record.main);
+    if (newest.tombstone !== record.tombstone)
+      this.adjustLiveCount(found, record.tombstone ? -1 : 1, record.main);
     leases.release(entries.leaseSlot(found));
     entries.setLeaseSlot(found, entries.leaseSlot(ref));
     entries.destroy(ref);
@@ -333,13 +334,13 @@ export class KeyIndex {
     entries.setOlder(ref, this.history.push(entries.older(ref), newest));
   }
 
-  private noteLife(ref: number, change: number, main: number): void {
+  private adjustLiveCount(ref: number, change: number, main: number): void {
     this.liveKeys += change;
     // During a bulk load, the per-leaf counts are computed when the keys are sorted.
     if (this.arrivals?.keys !== undefined) return;
     if (!this.order.locate(this.entries.keyView(ref)))
       panic("a key is missing from the ordered keys", { main });
-    this.order.noteLife(this.order.leafAt, change, main);
+    this.order.adjustLiveCount(this.order.leafAt, change, main);
   }
 
   private setLease(ref: number, lease: LeaseId): void {

@@ -141,7 +141,7 @@ export class OrderedKeys {
       if (isFull) this.split(ref);
       this.insertInLeaf(ref);
     }
-    if (live) this.noteLife(this.leafAt, 1, main);
+    if (live) this.adjustLiveCount(this.leafAt, 1, main);
   }
 
   /** Bulk loads an empty tree. The keys' newest revisions must already be written. Sorts `refs` in place. */
@@ -154,7 +154,7 @@ export class OrderedKeys {
   }
 
   /** Records that a key in the leaf at `position` was created (+1) or deleted (-1) at revision `main`. */
-  noteLife(position: number, change: number, main: number): void {
+  adjustLiveCount(position: number, change: number, main: number): void {
     const leaf = this.directory.leafAt(position);
     this.liveOf[leaf] += change;
     this.changedOf[leaf] = main;

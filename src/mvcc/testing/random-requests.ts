@@ -122,7 +122,7 @@ export class RandomRequests {
   }
 
   /** Returns an operation of any kind, for use in a transaction. */
-  operation(depth: number) {
+  operation(depth: number): Exclude<rpcpb.RequestOp["request"], { case: undefined }> {
     const kind = this.random.below(depth === 0 ? 9 : 12);
     if (kind < 3) return { case: "requestRange", value: this.range(false) } as const;
     if (kind < 7) return { case: "requestPut", value: this.put() } as const;

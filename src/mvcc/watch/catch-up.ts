@@ -93,7 +93,7 @@ export class CatchUp {
    * removed from catch-up.
    */
   step(records: number, revision: number): readonly Watcher[] {
-    const stream = this.takeTurn();
+    const stream = this.nextStream();
     if (stream === undefined) return [];
     this.revision = revision;
     this.from = oldestCursor(stream);
@@ -108,7 +108,7 @@ export class CatchUp {
   }
 
   /** Returns the next stream that still has lagging watchers, and moves it to the back of the line. */
-  private takeTurn(): BaseStream | undefined {
+  private nextStream(): BaseStream | undefined {
     for (const stream of this.streams) {
       for (const watcher of stream.lagging) this.endIfCompacted(watcher);
       if (!stream.catchingUp) continue;

@@ -106,7 +106,10 @@ class Broadcast {
       rangeEnd,
       metadata,
       startRevision: this.nextRevision,
-      ...{ prevKv: true, progressNotify: true, createdNotify: true, fragment: true },
+      prevKv: true,
+      progressNotify: true,
+      createdNotify: true,
+      fragment: true,
     });
   }
 

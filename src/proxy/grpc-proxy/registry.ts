@@ -41,8 +41,8 @@ export class Registry {
   /** Registers `address`, and tracks the other proxies until `close` is called. */
   start(address: string, ttl: number): void {
     const { signal } = this.controller;
-    void this.repeat("failed to create a session", () => this.register(address, ttl));
-    void this.repeat("failed to establish endpoint watch", async () => {
+    void this.retry("failed to create a session", () => this.register(address, ttl));
+    void this.retry("failed to establish endpoint watch", async () => {
       this.proxies = await this.client.view(this.prefix, { codec: CODEC, signal });
     });
   }
@@ -52,7 +52,7 @@ export class Registry {
   }
 
   /** Retries `work` until it succeeds or the registry is closed. */
-  private async repeat(failure: string, work: () => Promise<void>): Promise<void> {
+  private async retry(failure: string, work: () => Promise<void>): Promise<void> {
     const { signal } = this.controller;
     while (!signal.aborted) {
       try {

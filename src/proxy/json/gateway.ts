@@ -39,8 +39,8 @@ const JSON_BYTES_PER_BYTE = 4;
  * Large responses are encoded in chunks of this many characters, which take a few milliseconds. One chunk is
  * encoded per event-loop iteration.
  */
-const PIECE_CHARS = 256 * 1024;
-const printing = new Lane(NODE_CLOCK, { tasks: Number.POSITIVE_INFINITY, budget: PIECE_CHARS });
+const CHUNK_CHARS = 256 * 1024;
+const printing = new Lane(NODE_CLOCK, { tasks: Number.POSITIVE_INFINITY, budget: CHUNK_CHARS });
 /**
  * The maximum unread request body that is drained to keep the connection usable. A client that sends more is
  * disconnected.
@@ -85,24 +85,24 @@ export class JsonGateway {
   }
 
   private async unary(method: DescMethod, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const terms = termsOf(request);
+    const options = callOptionsOf(request);
     const message = await this.oneMessage(method.input, request);
     const connection = await this.connectionOf(request.socket);
-    const reply = await connection.unary(pathOf(method), message, terms);
+    const reply = await connection.unary(pathOf(method), message, options);
     response.setHeader("Content-Type", "application/json");
     response.setHeader("Grpc-Metadata-Content-Type", "application/grpc");
     await send(response, new JsonPrinter(method.output, new WireReader(reply), reply.length));
   }
 
   private async stream(method: DescMethod, request: IncomingMessage, response: ServerResponse) {
-    const terms = termsOf(request);
+    const options = callOptionsOf(request);
     const messages =
       method.methodKind === "server_streaming"
         ? [await this.oneMessage(method.input, request)]
         : this.allMessages(method.input, request);
     const stream = new GatewayStream(method, response);
     const connection = await this.connectionOf(request.socket);
-    const call = await connection.stream(pathOf(method), stream, terms);
+    const call = await connection.stream(pathOf(method), stream, options);
     await stream.run(call, messages);
   }
 
@@ -145,14 +145,14 @@ export class JsonGateway {
 /** Sends a response of any length without blocking other requests. */
 async function send(response: ServerResponse, printer: JsonPrinter): Promise<void> {
   for (;;) {
-    const piece = printer.print(PIECE_CHARS);
+    const chunk = printer.print(CHUNK_CHARS);
     if (printer.isDone) {
       // Without a Content-Length, an HTTP/1.0 client cannot keep its connection alive.
-      if (!response.headersSent) response.setHeader("Content-Length", Buffer.byteLength(piece));
-      response.end(piece);
+      if (!response.headersSent) response.setHeader("Content-Length", Buffer.byteLength(chunk));
+      response.end(chunk);
       return;
     }
-    if (response.write(piece)) await nextTurn();
+    if (response.write(chunk)) await nextTurn();
     else await drained(response);
     if (response.destroyed) return;
   }
@@ -201,7 +201,7 @@ function commonNameOf(socket: Socket): string {
 /** Headers with this prefix become gRPC metadata, named by the rest of the header name. */
 const METADATA_PREFIX = "grpc-metadata-";
 
-interface CallTerms {
+interface GatewayCallOptions {
   readonly metadata: CallMetadata;
   readonly timeoutMs: number | undefined;
 }
@@ -210,7 +210,7 @@ interface CallTerms {
  * Extracts the metadata and timeout from the headers. Throws RpcStatusError for an invalid timeout or binary
  * value.
  */
-function termsOf({ headers }: IncomingMessage): CallTerms {
+function callOptionsOf({ headers }: IncomingMessage): GatewayCallOptions {
   const metadata: [string, string | Uint8Array][] = [];
   if (headers.authorization !== undefined) metadata.push(["authorization", headers.authorization]);
   for (const [header, value] of Object.entries(headers)) {

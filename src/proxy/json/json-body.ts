@@ -72,13 +72,13 @@ class ObjectEnd {
       else if (this.isInString) {
         if (byte === BACKSLASH) this.isEscaped = true;
         else if (byte === QUOTE) this.isInString = false;
-      } else if (this.take(byte)) return i + 1;
+      } else if (this.scanByte(byte)) return i + 1;
     }
     return undefined;
   }
 
   /** Processes a byte outside a string. Returns true if it closes the object. */
-  private take(byte: number): boolean {
+  private scanByte(byte: number): boolean {
     if (OPENING.has(byte)) this.depth++;
     else if (this.depth === 0 && !SPACE.has(byte))
       throw failure(StatusCode.InvalidArgument, "the body has something else than JSON objects");

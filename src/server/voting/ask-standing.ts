@@ -22,14 +22,14 @@ export async function askStanding(
   asking: Asking,
 ): Promise<Standing | undefined> {
   const answer = await ask.standing(peerUrls, asking.clusterId, asking.id);
-  return answer === "unsupported" ? standingBySigns(ask, peerUrls, asking, false) : answer;
+  return answer === "unsupported" ? inferStanding(ask, peerUrls, asking, false) : answer;
 }
 
 /**
  * Approximates the standing of a Go etcd member. `isCurrent` is true once that member is known to have
  * applied all committed entries.
  */
-async function standingBySigns(
+async function inferStanding(
   ask: Questions,
   peerUrls: readonly string[],
   asking: Asking,
@@ -44,9 +44,13 @@ async function standingBySigns(
   // response to the downgrade query shows that it has, so ask again after that.
   const mayBeOutdated = isUnstarted && !isNew && !isCurrent && asking.hadPublished;
   if (mayBeOutdated && (await ask.isDowngradeEnabled(peerUrls)).ok)
-    return standingBySigns(ask, peerUrls, asking, true);
+    return inferStanding(ask, peerUrls, asking, true);
   return {
-    ...{ term: 0, last: 0, lastTerm: 0, commit: 0, commitTerm: isNew ? BIRTH_TERM : BIRTH_TERM + 1 },
+    term: 0,
+    last: 0,
+    lastTerm: 0,
+    commit: 0,
+    commitTerm: isNew ? BIRTH_TERM : BIRTH_TERM + 1,
     acknowledged: 0,
     isPublished: own !== undefined && !isUnstarted,
     isUnstarted: isUnstarted && isCurrent,

@@ -106,7 +106,7 @@ function refusalOf(own: Evidence, answers: Answers, timeouts: number): Refusal |
     if (reason !== undefined)
       return { do: "refuse", reason, remedy: mayBeRestore ? "restore all, or replace it" : "replace it" };
   }
-  if (!own.hadPublished || !own.voters.some((half) => isOfOtherData(half, answers))) return undefined;
+  if (!own.hadPublished || !own.voters.some((half) => hasDifferentHistory(half, answers))) return undefined;
   const reason =
     "the other members have elected a leader without the data of this one: they were restored from a snapshot, or have lost their disks";
   return { do: "refuse", reason, remedy: "replace it, or force a new cluster" };
@@ -121,15 +121,15 @@ function lostAcknowledged({ id, last }: Evidence, { acknowledged }: Standing): s
 
 /**
  * A sole voter was the first to have every committed entry, so no peer can know of a later one.
- * @param isForgotten true for an unknown member that appears long after startup. It is probably a leftover
+ * @param isLeftover true for an unknown member that appears long after startup. It is probably a leftover
  *   process, and proves nothing.
  */
 function lostAsOnlyVoter(
   { id, lastAtStart }: Evidence,
   { commit, commitTerm }: Standing,
-  isForgotten: boolean,
+  isLeftover: boolean,
 ): string | undefined {
-  if (isForgotten || isUpToDate(lastAtStart, { index: commit, term: commitTerm })) return undefined;
+  if (isLeftover || isUpToDate(lastAtStart, { index: commit, term: commitTerm })) return undefined;
   return `another member knows that the log is committed up to entry ${commit}, but that of member ${hexId(id)} ended at ${lastAtStart.index}: ${LOST_DISK}`;
 }
 
@@ -149,7 +149,7 @@ function lostEverything({ id, last, wasRestored }: Evidence, { isPublished }: St
  * published. They then have a different history under the same cluster ID. Its entries may have the same
  * indexes and terms as this member's, so Raft could never tell the two logs apart.
  */
-function isOfOtherData(voters: readonly MemberId[], answers: Answers): boolean {
+function hasDifferentHistory(voters: readonly MemberId[], answers: Answers): boolean {
   const unaware = voters.filter((id) => {
     const answer = answers.get(id);
     return answer?.isUnstarted === true && answer.commitTerm > BIRTH_TERM;

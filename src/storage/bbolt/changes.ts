@@ -94,7 +94,7 @@ export class ChangeList {
       if (!isLast && this.valueLengths[order[i + 1]] === MOVED) order[i + 1] = order[i];
       else if (isLast) order[kept++] = order[i];
     }
-    this.take(order.subarray(0, kept));
+    this.reorder(order.subarray(0, kept));
     this.sorted = this.count;
   }
 
@@ -130,7 +130,7 @@ export class ChangeList {
     return this.compareTo(a, this.sourceOf(b), this.starts[b], this.keyLengths[b]);
   }
 
-  private take(order: Uint32Array): void {
+  private reorder(order: Uint32Array): void {
     const { partOf, starts, keyLengths, valueLengths } = this;
     this.partOf = order.map((at) => partOf[at]);
     this.starts = order.map((at) => starts[at]);

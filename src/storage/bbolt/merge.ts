@@ -132,7 +132,7 @@ export class Merge {
   private settle(level: number): boolean {
     for (let below = 0; below < level; below++) {
       const builder = this.builder(below);
-      if (builder.isScant) return false;
+      if (builder.isUnderfull) return false;
       builder.flush(false);
     }
     return true;

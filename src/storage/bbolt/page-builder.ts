@@ -67,7 +67,7 @@ export class PageBuilder {
   }
 
   /** True if elements are buffered, but they would fill less than half a page. */
-  get isScant(): boolean {
+  get isUnderfull(): boolean {
     return this.bytes > 0 && this.bytes < this.capacity / 2;
   }
 

@@ -221,14 +221,14 @@ export class PageTable {
     for (let part = 0; part < parts; part++) {
       if (part < layout.partPages.length && !this.dirtyParts.has(part)) continue;
       if (part < layout.partPages.length) this.hold(layout.partPages[part], 1);
-      partPages[part] = this.takeOwn(1);
+      partPages[part] = this.allocateForTable(1);
       const { bytes, view } = place(partPages[part], 1);
       this.writePart(part, view);
       partSums[part] = crc32(bytes);
     }
     if (layout.indexPages > 0) this.hold(layout.indexPage, layout.indexPages);
     const indexPages = indexPagesOf(parts, pageSize);
-    const indexPage = this.takeOwn(indexPages);
+    const indexPage = this.allocateForTable(indexPages);
     const { bytes, view } = place(indexPage, indexPages);
     for (let part = 0; part < parts; part++) {
       view.setUint32(PAGE_HEADER + part * INDEX_ENTRY, partPages[part], true);
@@ -286,7 +286,7 @@ export class PageTable {
     }
   }
 
-  private takeOwn(count: number): number {
+  private allocateForTable(count: number): number {
     const page = this.allocate(count);
     for (let i = 0; i < count; i++) this.set(page + i, TABLE);
     return page;

@@ -84,7 +84,7 @@ export class TreeWriter implements MergeFile {
     if (this.uncertain !== undefined) throw this.uncertain;
     const { table } = this;
     // Do not truncate while a view is open, because a snapshot of it includes the free pages at its end.
-    if (oldestView === undefined) await this.cut();
+    if (oldestView === undefined) await this.truncateTail();
     table.release(Math.min(oldestView ?? this.meta.transaction, this.meta.transaction), newestView);
     try {
       const root = this.build(changes, moves);
@@ -120,7 +120,7 @@ export class TreeWriter implements MergeFile {
 
   read(page: number): TreePage {
     const count = this.table.runAt(page);
-    const bytes = takeFrom(this.readMemory, count * this.pageSize);
+    const bytes = allocateIn(this.readMemory, count * this.pageSize);
     this.pages.read(page, count, bytes);
     this.pages.check(page, bytes, this.table.entries[page]);
     return { bytes, view: viewOf(bytes) };
@@ -145,7 +145,7 @@ export class TreeWriter implements MergeFile {
   }
 
   private place(page: number, count: number): { bytes: Uint8Array; view: DataView } {
-    const bytes = takeFrom(this.writeMemory, count * this.pageSize);
+    const bytes = allocateIn(this.writeMemory, count * this.pageSize);
     const last = this.writes.at(-1);
     // Coalesce pages that are adjacent both in the file and in memory into one write.
     const end = last === undefined ? -1 : last.bytes.byteOffset + last.bytes.length;
@@ -246,14 +246,14 @@ export class TreeWriter implements MergeFile {
   }
 
   /** Truncates the end of the file once neither meta page includes it. */
-  private async cut(): Promise<void> {
+  private async truncateTail(): Promise<void> {
     if (this.filePages <= this.neededPages) return;
     await this.file.truncate(this.neededPages * this.pageSize);
     this.filePages = this.neededPages;
   }
 }
 
-function takeFrom(memory: ScratchMemory, length: number): Uint8Array {
+function allocateIn(memory: ScratchMemory, length: number): Uint8Array {
   const start = memory.take(length);
   return new Uint8Array(memory.chunk.buffer, start, length);
 }
