@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { expect, test, vi } from "vitest";
-import { compare } from "#client";
+import { type Client, compare } from "#client";
 import { until } from "#testing";
 import { Etcd } from "./etcd.js";
 import { Listeners } from "./listeners.js";
@@ -180,9 +180,13 @@ test("members are controlled as before once the cluster has users", async () => 
   await auth.enable();
   const leader = await cluster.leader();
   await cluster.kill(leader);
-  expect(await cluster.leader()).not.toBe(leader);
+  const next = await cluster.leader();
+  expect(next).not.toBe(leader);
+  const rootAt = (i: number): Client =>
+    cluster.client({ endpoints: [cluster.endpoints[i]], username: "root", password: "p" });
+  await rootAt(next).kv.put("k", "written while a member was down");
   await cluster.restart(leader);
-  expect(await cluster.leader()).toBeGreaterThanOrEqual(0);
+  expect(await rootAt(leader).namespace("").get("k")).toBe("written while a member was down");
 });
 
 test("a server has a client without a network", async () => {

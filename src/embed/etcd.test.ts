@@ -175,11 +175,14 @@ describe("the embedding API", () => {
     const etcd = await start(configFor("a"));
     const client = new TestClient(`127.0.0.1:${etcd.clientPort()}`);
     open.push(client);
-    for (const service of ["", "other"])
-      await client.serverStream(healthpb.Health.method.watch, { service }).message();
-    const began = performance.now();
+    const watches = ["", "other"].map((service) =>
+      client.serverStream(healthpb.Health.method.watch, { service }),
+    );
+    for (const watch of watches) await watch.message();
     await etcd.stop();
-    expect(performance.now() - began).toBeLessThan(1000);
+    // A call that is still open at the end of the grace period loses its connection and gets no such status.
+    for (const watch of watches)
+      expect((await watch.all()).status.message).toBe("etcdserver: server stopped");
   });
 
   test("refuses a second member on the same data directory, and an address in use, and leaves nothing open", async () => {

@@ -1,5 +1,6 @@
 // Settings have their effect: one behaviour each, seen by a client of members in this process.
 
+import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
 import { afterEach, expect, test } from "vitest";
@@ -35,9 +36,16 @@ test("initialClusterToken: members of other clusters have other ids, whatever th
   expect(ids[0]).not.toBe(ids[1]);
 });
 
-test("maxConcurrentStreams: 0 sets no limit", async () => {
-  const { client } = await start({ maxConcurrentStreams: 0 });
-  await client.kv.put("k", "v", { timeoutMs: 5000 });
+test("maxConcurrentStreams is announced to clients, and 0 means the default", async () => {
+  const announced = async (config: Partial<EtcdConfig>): Promise<number> => {
+    const { etcd } = await start(config);
+    const session = connectHttp2(`http://127.0.0.1:${etcd.clientPort()}`);
+    open.push({ close: () => session.destroy() });
+    const [settings] = await once(session, "remoteSettings");
+    return settings.maxConcurrentStreams;
+  };
+  expect(await announced({ maxConcurrentStreams: 7 })).toBe(7);
+  expect(await announced({ maxConcurrentStreams: 0 })).toBe(await announced({}));
 });
 
 test("counts and sizes of 0 are the defaults, as on the command line", async () => {

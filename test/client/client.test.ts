@@ -1,6 +1,6 @@
 // The client library against the reference etcd, over its own transport and over an independent gRPC implementation.
 
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { utf8Text } from "#base";
 import { Client, compare, EtcdError, op, WatchCanceledError, type WatchResponse } from "#client";
 import { ErrCompacted, ErrFutureRev, ErrLeaseNotFound } from "#proto";
@@ -175,13 +175,23 @@ describe.skipIf(!have("reference")).each(TRANSPORTS)("client over $name", ({ con
       connector,
       onAttemptFailed: (attempt) => attempts.push(attempt.status),
     });
-    const started = performance.now();
     const error = await nowhere.kv.put("a", "b", { timeoutMs: 300 }).catch((e: unknown) => e);
     expect((error as EtcdError).text).toBe("context deadline exceeded");
     expect((error as EtcdError).message).toContain("connection refused");
-    expect(performance.now() - started).toBeLessThan(1500);
     expect(attempts[0]).toContain("latest balancer error: connection error");
-    nowhere.close();
+
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+    try {
+      const onError = vi.fn();
+      nowhere.kv.put("a", "b", { timeoutMs: 300 }).catch(onError);
+      await vi.advanceTimersByTimeAsync(200);
+      expect(onError).not.toHaveBeenCalled();
+      await vi.advanceTimersByTimeAsync(101);
+      expect(onError).toHaveBeenCalledWith(expect.objectContaining({ text: "context deadline exceeded" }));
+    } finally {
+      vi.useRealTimers();
+      nowhere.close();
+    }
   });
 
   test("goes to the endpoint that lives, and takes up watches after an outage", async () => {

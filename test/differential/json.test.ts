@@ -12,6 +12,8 @@ interface Step {
   readonly path: string;
   readonly body: string | undefined;
   readonly user: string | undefined;
+  /** For a response that never ends, the number of lines to read. */
+  readonly openLines: number | undefined;
 }
 
 interface Answer {
@@ -20,22 +22,20 @@ interface Answer {
   readonly lines: unknown[];
 }
 
-/** Responses of these paths may go on for ever, or never come. Others have an end, which is waited for. */
-const STREAMS = /\/(watch|keepalive|observe|lock|campaign)$/;
-/** A stream is taken to have said everything when it has been silent for so long; before its first line it has more time. */
-const SILENCE_MS = 400;
-const FIRST_LINE_MS = 2_500;
-/** A response that has to come has so long. */
-const PATIENCE_MS = 30_000;
+/** The time after which a missing response fails the test. */
+const RESPONSE_TIMEOUT_MS = 30_000;
+/** How long a request that should get no response at all (`open 0`) is left open. No event could end that wait. */
+const NO_RESPONSE_MS = 2_500;
 
 const steps: Step[] = readFileSync(new URL("json-requests.txt", import.meta.url), "utf8")
   .split("\n")
   .filter((line) => line !== "" && !line.startsWith("#"))
   .filter((line) => !line.startsWith("3.7: ") || referenceRelease() === "3.7")
   .map((line) => {
-    const [, user, method = "POST", path, body] =
-      /^(?:3\.7: )?(?:(\w+)> )?(?:([A-Z]+) )?(\S+)(?: (.*))?$/.exec(line) ?? [];
-    return { line, method, path, body: body?.replaceAll("⏎", "\n"), user };
+    const [, open, user, method = "POST", path, body] =
+      /^(?:3\.7: )?(?:open (\d+): )?(?:(\w+)> )?(?:([A-Z]+) )?(\S+)(?: (.*))?$/.exec(line) ?? [];
+    const openLines = open === undefined ? undefined : Number(open);
+    return { line, method, path, body: body?.replaceAll("⏎", "\n"), user, openLines };
   });
 
 class Side {
@@ -43,12 +43,11 @@ class Side {
 
   constructor(private readonly endpoint: string) {}
 
-  /** @param enough lines after which a response that goes on is complete */
-  async ask(step: Step, enough: number): Promise<Answer> {
-    const { method, path, body, user } = step;
+  async ask(step: Step): Promise<Answer> {
+    const { method, path, body, user, openLines } = step;
     const headers: Record<string, string> =
       user === undefined ? {} : { authorization: this.tokens.get(user) ?? "no token" };
-    const { status, type, text } = await this.send({ method, path, headers }, body, enough);
+    const { status, type, text } = await this.send({ method, path, headers }, body, openLines);
     const lines = text.split("\n").filter((line) => line !== "");
     const values = lines.map(parse);
     if (path === "/v3/auth/authenticate" && status === 200) {
@@ -60,7 +59,7 @@ class Side {
   private send(
     options: { method: string; path: string; headers: Record<string, string> },
     body: string | undefined,
-    enough: number,
+    openLines: number | undefined,
   ): Promise<{ status: number; type: string | undefined; text: string }> {
     const [host, port] = this.endpoint.split(":");
     return new Promise((resolve, reject) => {
@@ -70,17 +69,18 @@ class Side {
         resolve({ status, type, text });
         sent.destroy();
       };
-      const isOpen = STREAMS.test(options.path) && (enough === 0 || enough === Number.POSITIVE_INFINITY);
-      let timer = setTimeout(settle, isOpen ? FIRST_LINE_MS : PATIENCE_MS);
+      const fail = (): void => {
+        reject(new Error(`incomplete response from ${this.endpoint} to ${options.path} ${body}: ${text}`));
+        sent.destroy();
+      };
+      const timer =
+        openLines === 0 ? setTimeout(settle, NO_RESPONSE_MS) : setTimeout(fail, RESPONSE_TIMEOUT_MS);
       const sent = request({ ...options, host, port, agent: false }, (response) => {
         status = response.statusCode ?? 0;
         type = response.headers["content-type"];
         response.setEncoding("utf8").on("data", (chunk: string) => {
           text += chunk;
-          clearTimeout(timer);
-          timer = setTimeout(settle, isOpen ? SILENCE_MS : PATIENCE_MS);
-          const isStream = response.headers["transfer-encoding"] === "chunked";
-          if (isStream && text.split("\n").length > enough) settle();
+          if (openLines !== undefined && text.split("\n").length > openLines) settle();
         });
         response.on("end", settle);
       });
@@ -132,8 +132,7 @@ describe.runIf(have("reference"))("the JSON gateway", () => {
       const [left, right] = members.map((member) => new Side(member.endpoint));
       const differences: unknown[] = [];
       for (const step of steps) {
-        const expected = await left.ask(step, Number.POSITIVE_INFINITY);
-        const actual = await right.ask(step, expected.lines.length);
+        const [expected, actual] = await Promise.all([left.ask(step), right.ask(step)]);
         if (isUnreadable(expected) && isUnreadable(actual)) continue;
         if (text(actual) !== text(expected)) differences.push({ line: step.line, expected, actual });
       }

@@ -135,9 +135,9 @@ describe.skipIf(!have("mount"))("a full disk", () => {
     const { endpoint, flags } = await ownFlags(join(disk, "d"));
     const etcd = await run(flags).ready();
     const client = new Client({ endpoints: [endpoint], maxUnaryRetries: 1 });
-    const { refusal } = await fill(client);
+    const { acknowledged, refusal } = await fill(client);
     expect(refusal, etcd.stderr).toContain("etcdserver: mvcc: database space exceeded");
-    expect((await client.kv.get("k", { prefix: true, countOnly: true })).count).toBeGreaterThanOrEqual(0);
+    expect((await client.kv.get("k", { prefix: true, countOnly: true })).count).toBe(acknowledged);
     await client.kv.delete("k", { prefix: true });
     client.close();
     const line = etcd.lines.find((one) => one.level === "error");

@@ -1,7 +1,7 @@
 // The checkers of the members' state: agreement, durability, raft, liveness, resources.
 
 import { describe, expect, test } from "vitest";
-import type { CommittedEntry, FinalState, History } from "../history.js";
+import type { CommittedEntry, FinalState, History, OperationRecord } from "../history.js";
 import { agreement } from "./agreement.js";
 import { checkHistory } from "./all.js";
 import { durability } from "./durability.js";
@@ -43,20 +43,28 @@ describe("a good history", () => {
     expect(checkHistory(goodHistory())).toEqual([]);
   });
 
-  test("of 1000 calls, 20 watchers and 3 members is checked in a tenth of a second", () => {
-    const script = new Script();
-    for (let i = 0; i < 500; i++) {
-      script.put(`k${i % 20}`, `v${i}`);
-      script.read(rangeOp("k", { rangeEnd: "l" }));
-    }
-    const { steps } = { steps: script.model.revision };
-    for (let i = 0; i < 20; i++) script.stream().created(1, steps, script.now);
-    const history = script.finish();
-    for (const stream of history.watches) stream.responses.length = 0;
-    const began = performance.now();
-    expect(checkHistory(history)).toEqual([]);
-    // Alone it takes about 20 ms; the machine may be busy.
-    expect(performance.now() - began).toBeLessThan(500);
+  test("of twice as many calls takes about twice the work to check", () => {
+    /** Checks a history with 20 watchers, and counts how often the checkers read a field of a call. */
+    const fieldReads = (calls: number): number => {
+      const script = new Script();
+      for (let i = 0; i < calls / 2; i++) {
+        script.put(`k${i % 20}`, `v${i}`);
+        script.read(rangeOp("k", { rangeEnd: "l" }));
+      }
+      for (let i = 0; i < 20; i++) script.stream().created(1, script.model.revision, script.now);
+      const history = script.finish();
+      for (const stream of history.watches) stream.responses.length = 0;
+      let reads = 0;
+      const get = (call: OperationRecord, field: string | symbol): unknown => {
+        reads++;
+        return Reflect.get(call, field);
+      };
+      const operations = history.operations.map((call) => new Proxy(call, { get }));
+      expect(checkHistory({ ...history, operations })).toEqual([]);
+      return reads;
+    };
+    // A checker that compared every call with every other one would read four times as much.
+    expect(fieldReads(1000) / fieldReads(500)).toBeLessThan(2.5);
   });
 });
 
