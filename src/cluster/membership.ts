@@ -1,6 +1,7 @@
-// The membership: who belongs to the cluster, who was removed and may never come back under the same id, which version
-// the cluster has agreed on. All of it comes through the log and is stored in the backend in the same transaction as
-// the entry that changed it; there is one copy, so that it cannot disagree with itself. Buckets, as etcd has them:
+// The replicated membership state: the current members, the IDs of removed members (which can never be
+// reused), and the cluster version. All of it changes only through the Raft log, and is stored in the backend
+// in the same transaction as the applied index. There is no second persistent copy that could diverge. The
+// buckets are the same as etcd's:
 //
 //   members          hex id -> JSON of the member
 //   members_removed  hex id -> "removed"
@@ -25,7 +26,7 @@ import {
 
 export type ClusterBucket = "members" | "members_removed" | "cluster" | "meta";
 
-/** The part of the backend that the membership lives in. */
+/** The subset of the backend interface that this module uses. */
 export interface ClusterBackend {
   get(bucket: ClusterBucket, key: Uint8Array): Uint8Array | undefined;
   put(bucket: ClusterBucket, key: Uint8Array, value: Uint8Array): void;
@@ -37,10 +38,10 @@ const REMOVED = utf8("removed");
 const KEY_VERSION = utf8("clusterVersion");
 const KEY_DOWNGRADE = utf8("downgrade");
 const STORAGE_VERSION = utf8("storageVersion");
-/** From this cluster version on the backend says which schema it has, and keeps the checkpoints of leases. */
+/** From this cluster version on, the backend records its schema version and persists lease checkpoints. */
 const FIRST_STORAGE_VERSION = { major: 3, minor: 6, patch: 0 };
 
-/** Everything about the membership that a snapshot carries. */
+/** The membership information that a Raft snapshot carries. */
 export interface MembershipState {
   readonly members: readonly Member[];
   readonly removed: readonly MemberId[];
@@ -48,10 +49,13 @@ export interface MembershipState {
 }
 
 export class Membership {
-  /** The agreed version as X.Y.0; empty until it is decided. */
+  /** The cluster version as X.Y.0, or empty until it has been decided. */
   version = "";
   downgrade: Downgrade = NO_DOWNGRADE;
-  /** Grows with every change of the members, their URLs and names: cheap to compare after each batch of entries. */
+  /**
+   * Incremented whenever members, URLs or names may have changed, so that callers can cheaply check for
+   * changes after each batch of entries.
+   */
   changes = 0;
   /** Local knowledge, which is not replicated and has no effect on how entries are applied. */
   private hasSeenOldServer = false;
@@ -63,7 +67,7 @@ export class Membership {
     private readonly maxLearners = 1,
   ) {}
 
-  /** Reads everything from the backend, forgetting what was known. */
+  /** Discards the in-memory state and reloads it from the backend. */
   restore(): void {
     this.changes++;
     this.members.clear();
@@ -85,7 +89,7 @@ export class Membership {
     this.downgrade = downgrade === undefined ? NO_DOWNGRADE : parseDowngrade(utf8Text(downgrade));
   }
 
-  // What is there.
+  // Queries.
 
   member(id: MemberId): Member | undefined {
     return this.members.get(id);
@@ -95,7 +99,7 @@ export class Membership {
     return this.removed.has(id);
   }
 
-  /** All members by id, the order in which etcd lists them. */
+  /** Returns all members sorted by ID, the order in which etcd lists them. */
   list(): Member[] {
     return Array.from(this.members.values()).sort(byId);
   }
@@ -105,7 +109,9 @@ export class Membership {
     return { members: this.list(), removed, version: this.version };
   }
 
-  /** False until a leader has reached every member. Until then the version is empty or 3.0, whatever they run. */
+  /**
+   * False until a leader has reached every member. Until then the version is empty or 3.0, whatever they run.
+   */
   get isVersionDecided(): boolean {
     return this.version !== "" && this.version !== versionText(MIN_CLUSTER_VERSION);
   }
@@ -115,26 +121,31 @@ export class Membership {
     return this.isVersionDecided ? isBefore35(parseVersion(this.version)) : this.hasSeenOldServer;
   }
 
-  /** Records the versions that members have reported. They count only while the cluster version is undecided. */
+  /**
+   * Records the versions that members have reported. They count only while the cluster version is undecided.
+   */
   noteServerVersions(servers: readonly (Version | undefined)[]): void {
     this.hasSeenOldServer ||= servers.some(isBefore35);
   }
 
-  /** The schema of the backend as X.Y.0; empty before cluster version 3.6, which introduced it. */
+  /** The backend's schema version as X.Y.0. It is empty before cluster version 3.6, which introduced it. */
   get storageVersion(): string {
     return utf8Text(this.backend.get("meta", STORAGE_VERSION) ?? EMPTY_BYTES);
   }
 
-  /** Whether all members are new enough to store the checkpoints of leases. */
+  /** True if all members are recent enough to persist lease checkpoints. */
   get storesCheckpoints(): boolean {
     const version = parseVersion(this.version);
     return version !== undefined && compareVersions(version, FIRST_STORAGE_VERSION) >= 0;
   }
 
-  // What the log brings.
+  // Changes that are applied from the Raft log.
 
-  /** Applies a committed change. An invalid one changes nothing, and raft must be told that it is a change of node 0.
-   *  @returns what the member is now; undefined if it was removed */
+  /**
+   * Applies a committed configuration change. An invalid one has no effect, and the caller must pass it to
+   * Raft with node ID 0.
+   * @returns an error, or the member after the change, which is undefined if it was removed
+   */
   apply(change: ConfChange): Outcome<Member | undefined> {
     this.changes++;
     const outcome = judge(change, this.members, this.removed, this.maxLearners);
@@ -144,7 +155,10 @@ export class Membership {
     return outcome;
   }
 
-  /** What a member publishes of itself. @returns false for one that is not (or no longer) a member */
+  /**
+   * Stores the name and client URLs that a member has published. Returns false if the ID is not a current
+   * member.
+   */
   publish(id: MemberId, name: string, clientUrls: readonly string[]): boolean {
     const member = this.members.get(id);
     if (member === undefined) return false;
@@ -153,7 +167,7 @@ export class Membership {
     return true;
   }
 
-  /** @param text X.Y.Z; anything else changes nothing */
+  /** Sets the cluster version. A string that is not of the form X.Y.Z is ignored. */
   setVersion(text: string): void {
     const version = parseVersion(text);
     if (version === undefined) return;
@@ -170,7 +184,10 @@ export class Membership {
     this.backend.put("cluster", KEY_DOWNGRADE, utf8(goJson({ "target-version": target, enabled })));
   }
 
-  /** Short deterministic text: a line per member by id, then the removed ids. */
+  /**
+   * Returns a short, deterministic description: one line per member, sorted by ID, followed by the removed
+   * IDs.
+   */
   describe(): string {
     let text = `version=${this.version || "undecided"}${this.downgrade.enabled ? ` downgrade=${this.downgrade.target}` : ""}`;
     for (const member of this.list()) {

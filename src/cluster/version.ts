@@ -1,6 +1,7 @@
-// Versions: what a server speaks (3.7.4), and what the cluster has agreed on (3.7.0, the patch is always 0). The leader
-// raises the cluster's version to the least minor that all members speak; it goes down only in a downgrade that was
-// ordered, one minor at a time.
+// The rules for the cluster version, which determine how upgrades and downgrades proceed. Each server has its
+// own version, such as 3.7.4. The cluster version, such as 3.7.0, always has patch level 0. The leader raises
+// it to the lowest minor version among the members. It is lowered only by an explicit downgrade, one minor
+// version at a time.
 
 import {
   ErrClusterVersionUnavailable,
@@ -16,15 +17,17 @@ export interface Version {
   readonly patch: number;
 }
 
-/** The version that a cluster starts from while it does not know its members. */
+/** The initial cluster version, used while the version of some member is unknown. */
 export const MIN_CLUSTER_VERSION: Version = { major: 3, minor: 0, patch: 0 };
 
-/** Whether a known version is older than 3.5, which replaced the v2 requests in the log with v3 operations. */
+/**
+ * Whether a known version is older than 3.5, which replaced the v2 requests in the log with v3 operations.
+ */
 export function isBefore35(version: Version | undefined): boolean {
   return version !== undefined && compareVersions(version, { major: 3, minor: 5, patch: 0 }) < 0;
 }
 
-/** Reads X.Y.Z; a pre-release or build suffix is allowed and ignored. */
+/** Parses X.Y.Z. A pre-release or build suffix is allowed and ignored. */
 export function parseVersion(text: string): Version | undefined {
   const match = /^(\d{1,9})\.(\d{1,9})\.(\d{1,9})(?:-[0-9A-Za-z.-]+)?(?:\+[0-9A-Za-z.-]+)?$/.exec(text);
   if (match === null) return undefined;
@@ -35,19 +38,19 @@ export function versionText({ major, minor, patch }: Version): string {
   return `${major}.${minor}.${patch}`;
 }
 
-/** The cluster version that a server version stands for. */
+/** Returns the cluster version that corresponds to a server version. */
 export function minorOf({ major, minor }: Version): Version {
   return { major, minor, patch: 0 };
 }
 
-/** Negative, zero or positive as `a` is before, at or after `b`. */
+/** Returns a negative number, zero or a positive number if `a` is older than, equal to or newer than `b`. */
 export function compareVersions(a: Version, b: Version): number {
   return a.major - b.major || a.minor - b.minor || a.patch - b.patch;
 }
 
 export interface Downgrade {
   readonly enabled: boolean;
-  /** X.Y.0; empty when not enabled. */
+  /** The target version as X.Y.0, or empty if no downgrade is enabled. */
   readonly target: string;
 }
 
@@ -58,8 +61,10 @@ function isOneBelow(from: Version, to: Version): boolean {
   return to.major === from.major && to.minor === from.minor - 1;
 }
 
-/** What the leader should set the cluster's version to; undefined leaves it.
- *  @param servers the server version of every member, undefined for one that did not answer */
+/**
+ * Returns the cluster version that the leader should set, or undefined to leave it unchanged.
+ * @param servers each member's server version, or undefined for a member that did not respond
+ */
 export function nextClusterVersion(
   current: Version | undefined,
   servers: readonly (Version | undefined)[],
@@ -71,7 +76,8 @@ export function nextClusterVersion(
   if (downgrade.enabled) {
     const target = parseVersion(downgrade.target);
     if (target === undefined || !isOneBelow(current, target)) return undefined;
-    // At once, before any member is older: an older server does not start in a cluster above its own version.
+    // Lower it before any member is downgraded, because an older server cannot start in a cluster with a
+    // higher version.
     return compareVersions(minorOf(least), target) === 0 || isOneBelow(least, target) ? target : undefined;
   }
   return least.major === current.major && compareVersions(current, least) < 0 ? least : undefined;
@@ -82,14 +88,17 @@ function leastVersion(servers: readonly (Version | undefined)[]): Version | unde
   return known.length < servers.length ? undefined : known.map(minorOf).sort(compareVersions)[0];
 }
 
-/** Whether a running downgrade has arrived: every member speaks the target. */
+/** Returns true if a downgrade is in progress and every member now runs the target version. */
 export function isDowngradeDone(downgrade: Downgrade, servers: readonly (Version | undefined)[]): boolean {
   const target = parseVersion(downgrade.target);
   if (!downgrade.enabled || target === undefined) return false;
   return servers.every((server) => server !== undefined && compareVersions(minorOf(server), target) === 0);
 }
 
-/** Checks the target of a downgrade request: X.Y or X.Y.Z, one minor below the cluster's version. */
+/**
+ * Validates the target of a downgrade request. It must be X.Y or X.Y.Z, exactly one minor version below the
+ * cluster version.
+ */
 export function downgradeTarget(
   text: string,
   current: Version | undefined,
@@ -105,9 +114,9 @@ export function downgradeTarget(
 }
 
 /**
- * Whether a server may join a cluster.
- * @param clusters the cluster versions that its members have told; at least one must have
- * @param isDowngrading the cluster is on its way to the version below its own
+ * Returns true if a server with the given version may join a cluster.
+ * @param clusters the cluster versions that the existing members reported. There must be at least one.
+ * @param isDowngrading true if the cluster is being downgraded to the previous minor version
  */
 export function mayJoin(server: Version, clusters: readonly Version[], isDowngrading: boolean): boolean {
   const own = minorOf(server);

@@ -58,7 +58,9 @@ export interface Standing {
   readonly isUnstarted: boolean;
   /** True if the responder has a leader or is the leader. */
   readonly hasLeader: boolean;
-  /** True if the responder knows itself to be a voter. Earlier releases send neither this field nor the next. */
+  /**
+   * True if the responder knows itself to be a voter. Earlier releases send neither this field nor the next.
+   */
   readonly isVoter?: boolean;
   /** The responder's `--leader-priority`. */
   readonly leaderPriority?: number;

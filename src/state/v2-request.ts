@@ -4,7 +4,7 @@
 //
 //   PUT /0/members/<hex id>/attributes   {"name":…,"clientURLs":[…]}
 //   PUT /0/version                       X.Y.0
-//   SYNC                                 removes expired keys, of which there are none
+//   SYNC                                 expires v2 keys, of which there are none
 //
 // Our release 8d5462df wrapped the first kind in an InternalRaftRequest, on which etcd 3.7 panics. Logs may still
 // hold such entries, so we apply them, and translate them for other members (`translateWrappedV2`).
@@ -38,7 +38,7 @@ export const V2_REMEDY =
 const VERSION_PATH = "/0/version";
 const ATTRIBUTES = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/;
 
-/** The request that sets a member's name and client URLs. */
+/** Encodes the v2 request that publishes a member's name and client URLs. */
 export function publishInV2(id: MemberId, name: string, clientUrls: readonly string[]): Uint8Array {
   return encodePut(`/0/members/${hexId(id)}/attributes`, attributesJson({ name, clientUrls }));
 }
@@ -104,7 +104,7 @@ export function translateWrappedV2(entry: Entry): Entry {
   return new Entry(term, index, type, payload);
 }
 
-/** The member whose name and client URLs the request sets. */
+/** Returns the member whose name and client URLs a v2 request publishes, if any. */
 export function publisherInV2(data: Uint8Array): MemberId | undefined {
   return memberIn(decode(data).path);
 }
@@ -133,8 +133,9 @@ function decode(data: Uint8Array): { method: string; path: string; value: string
 }
 
 /**
- * The member whose name and client URLs the entry sets, if it sets any. A member publishes them once it has entries of a leader, so such an
- * entry tells that the member has had a log, whether or not the entry is known to be committed.
+ * Returns the member whose name and client URLs an entry publishes, if any. A member publishes them only
+ * after it has received entries from a leader. Such an entry therefore proves that the member once had a log,
+ * whether or not the entry is known to be committed.
  */
 export function publisherIn({ type, data }: Entry): MemberId | undefined {
   if (type !== EntryType.Normal || data.length === 0) return undefined;
