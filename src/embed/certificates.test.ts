@@ -179,7 +179,7 @@ test("files that are gone; and what is said of a certificate that ends", () => {
   expect(lines).toEqual([FAILED]);
   vi.setSystemTime(Date.now() + 15 * DAY_MS);
   vi.advanceTimersByTime(1000);
-  expect(lines).toContain("the server's certificate ends soon");
+  expect(lines).toContain("the server's certificate expires soon");
   expect(lines).not.toContain("the server's certificate has expired");
   vi.setSystemTime(Date.now() + 30 * DAY_MS);
   vi.advanceTimersByTime(1000);

@@ -1,9 +1,10 @@
-// The certificates of the listeners for clients, or of those for other members: read from their files, or made by --auto-tls. The
-// files are read again when they change, authorities and revocation lists included, so that certificates are renewed without a
-// restart; connections that exist go on with what they have agreed on.
+// Loads the certificates of the client port or the peer port, from the configured files or from --auto-tls.
+// All files, including CAs and revocation lists, are reloaded when they change, so a renewal needs no
+// restart. Open connections are not affected.
 //
-// A renewal writes several files one after the other. Until they belong together the ones that were read last stay in use. Authorities and
-// revocations count in any case: what is wrong with a certificate must not keep a stolen one in use.
+// A renewal replaces the certificate and the key one after the other. Until they match again, the previous
+// pair stays in use. CAs and revocation lists are reloaded independently, so that a broken certificate file
+// cannot keep a stolen certificate trusted.
 
 import { readFileSync, statSync } from "node:fs";
 import type { Logger } from "#base";
@@ -17,32 +18,39 @@ import {
   parseMemberUrl,
   type TransportSecurity,
 } from "#config";
-import { type DialOptions, type ServerTls, TlsFileError, TlsRules, type TlsSettings } from "#rpc";
+import {
+  checkTlsInternals,
+  type DialOptions,
+  type ServerTls,
+  TlsFileError,
+  TlsRules,
+  type TlsSettings,
+} from "#rpc";
 import { type Expiry, expiryOf } from "./certificate-expiry.js";
 import { type CertificateFiles, selfSignedFiles } from "./self-signed.js";
 
-/** Pause between two checks for changed files. */
-const LOOK_MS = 1000;
+/** How often the files are checked for changes. */
+const POLL_MS = 1000;
 const DAY_MS = 86_400_000;
-/** Certificates that end sooner are named in the log, once a day. */
+/** A certificate that expires within this time causes a warning in the log once a day. */
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
 /** The contents of the files, by field of `TlsSettings`. */
 type Contents = Pick<TlsSettings, "cert" | "key" | "clientCert" | "clientKey" | "ca" | "crl">;
 
-/** Files that are only taken over together. */
+/** A group of files that are reloaded together or not at all. */
 interface Part {
   readonly fields: readonly (keyof Contents)[];
-  /** State of the files that are in use. */
+  /** The `stateOf` the files when they were last loaded. */
   seen: string;
-  /** Why the changed files could not be used the last time. */
+  /** The error of the last failed reload, so that it is logged only once. */
   failure: string;
 }
 
-/** Without a key of its own the certificate for other servers belongs to the server's. */
+/** The client certificate may share the server's key, so both pairs are in one group. */
 const PARTS: readonly Part["fields"][] = [["cert", "key", "clientCert", "clientKey"], ["ca"], ["crl"]];
 
-/** A revocation list may be in DER. */
+/** What each file must contain. A revocation list has no entry, because it may be in DER. */
 const KINDS: Readonly<Record<keyof Contents, PemKind | undefined>> = {
   cert: "CERTIFICATE",
   key: "PRIVATE KEY",
@@ -59,15 +67,15 @@ export class Certificates {
   private readonly files: Readonly<Record<keyof Contents, string>>;
   private readonly parts: readonly Part[];
   private contents: Contents;
-  /** For listeners that are about to open. */
+  /** The current rules. Listeners that are already open get new ones through `onChange`. */
   rules: TlsRules;
   private warnedAt = 0;
-  /** When what is in use ends. */
+  /** When the loaded certificates expire. */
   expiry: Expiry;
 
   /**
    * Reads the files of `security`.
-   * @param settings what does not come from files
+   * @param settings the settings that do not come from files
    * @throws ConfigError naming the file that cannot be used
    */
   constructor(
@@ -89,15 +97,15 @@ export class Certificates {
     this.rules = this.rulesOf(this.contents);
     this.expiry = expiryOf(this.contents);
     this.warnOfExpiry();
-    this.timer = setInterval(() => this.look(), LOOK_MS).unref();
+    this.timer = setInterval(() => this.poll(), POLL_MS).unref();
   }
 
-  /** For connections to other servers. */
+  /** The options for outgoing connections to other servers. */
   get clientOptions(): DialOptions {
     return this.rules.clientOptions;
   }
 
-  /** When the server's certificate ends, in milliseconds since 1970. */
+  /** When the server's certificate expires, in milliseconds since the Unix epoch. */
   get expiresAt(): number {
     return this.expiry.certificate ?? Number.POSITIVE_INFINITY;
   }
@@ -111,9 +119,9 @@ export class Certificates {
     clearInterval(this.timer);
   }
 
-  private look(): void {
+  private poll(): void {
     const before = this.rules;
-    for (const part of this.parts) this.renew(part);
+    for (const part of this.parts) this.reload(part);
     if (this.rules !== before) {
       this.warnedAt = 0;
       this.logger.info("read changed certificates", { "cert-file": this.security.certFile });
@@ -122,8 +130,9 @@ export class Certificates {
     this.warnOfExpiry();
   }
 
-  /** Takes over the changed files. If they cannot be used, the next look tries again: what is wrong may be more than their contents. */
-  private renew(part: Part): void {
+  /** Loads the files if they have changed. A failure is retried at the next poll, because its cause may be
+   *  something other than their contents. */
+  private reload(part: Part): void {
     const state = this.stateOf(part.fields);
     if (state === part.seen) return;
     try {
@@ -144,7 +153,7 @@ export class Certificates {
     }
   }
 
-  /** Changes when any of the files does. */
+  /** Returns a string that changes when any of the files does. */
   private stateOf(fields: Part["fields"]): string {
     return fields.map((field) => stateOf(this.files[field])).join();
   }
@@ -181,15 +190,15 @@ export class Certificates {
 
   private warnIfOld(what: string, file: string, endsAt: number | undefined, now: number): void {
     if (endsAt === undefined || endsAt - now > EXPIRY_WARNING_MS) return;
-    this.logger.warn(`${what} ${endsAt <= now ? "has expired" : "ends soon"}`, {
+    this.logger.warn(`${what} ${endsAt <= now ? "has expired" : "expires soon"}`, {
       "cert-file": file,
       "valid-until": new Date(endsAt).toISOString(),
-      remedy: "put a new certificate and key in place of the files; no restart is needed",
+      remedy: "renew the certificate and overwrite the file; no restart is needed",
     });
   }
 }
 
-/** Changes when the file does. One that cannot be looked at counts as missing: reading it says why. */
+/** Returns a string that changes when the file does. If `stat` fails, the subsequent read reports why. */
 function stateOf(file: string): string {
   if (file === "") return "";
   try {
@@ -200,7 +209,7 @@ function stateOf(file: string): string {
   }
 }
 
-/** @param kind undefined for a file that may be something else than PEM. @throws ConfigError that names the file */
+/** @param kind undefined for a file that need not be PEM @throws ConfigError that names the file */
 export function readPem(file: string, kind: PemKind | undefined): Buffer {
   try {
     const content = readFileSync(file);
@@ -212,14 +221,14 @@ export function readPem(file: string, kind: PemKind | undefined): Buffer {
 
 let withoutFiles: DialOptions | undefined;
 
-/** For connections to other servers. Without files of its own a server trusts the system's authorities. */
+/** The options for outgoing connections. A server without certificate files trusts the system's CAs. */
 export function dialOptionsOf(certificates: Certificates | undefined): DialOptions {
   if (certificates !== undefined) return certificates.clientOptions;
   withoutFiles ??= new TlsRules({}).clientOptions;
   return withoutFiles;
 }
 
-/** The certificates of a server; undefined where it has none. `peers` may have authorities alone. */
+/** A server's certificates, or undefined for a side that has none. `peers` may consist of CAs only. */
 export interface ServerCertificates {
   readonly clients: Certificates | undefined;
   readonly peers: Certificates | undefined;
@@ -232,8 +241,12 @@ type CertificateConfig = Pick<
   | ("cipherSuites" | "tlsMinVersion" | "tlsMaxVersion" | "selfSignedCertValidityYears")
 >;
 
-/** Reads the certificates that the configuration names, or makes those of --auto-tls and --peer-auto-tls. Those for clients are left alone
- *  when no listener needs them, as in etcd: only a member shows its own to others, whatever it listens on. */
+/**
+ * Loads the configured certificates, or creates those of --auto-tls and --peer-auto-tls. As in etcd, the
+ * client port's files are ignored if no listener uses TLS. The peer files are always loaded, because outgoing
+ * connections need them too.
+ * @throws Error if mTLS is configured and this version of Node cannot verify client certificates
+ */
 export async function loadCertificates(
   config: CertificateConfig,
   logger: Logger,
@@ -244,10 +257,14 @@ export async function loadCertificates(
   if (!isUsed && clientTls.certFile !== "" && clientTls.keyFile !== "")
     logger.warn("scheme is http or unix while key and cert files are present; ignoring key and cert files");
   const clients = isUsed ? await load(config, clientTls, "client", listenClientUrls, logger) : undefined;
+  let peers: Certificates | undefined;
   try {
-    return { clients, peers: await load(config, peerTls, "peer", listenPeerUrls, logger) };
+    peers = await load(config, peerTls, "peer", listenPeerUrls, logger);
+    const usesMutualTls = [clients, peers].some((side) => side?.rules.clientAuthorities !== undefined);
+    if (usesMutualTls) await checkTlsInternals(logger);
+    return { clients, peers };
   } catch (error) {
-    clients?.close();
+    closeCertificates({ clients, peers });
     throw error;
   }
 }
@@ -282,19 +299,19 @@ async function load(
   return new Certificates({ ...security, certFile, keyFile }, settings, logger);
 }
 
-/** A member without a certificate serves no TLS, and still checks those of members that do. */
+/** A member without a peer certificate serves no TLS, but still verifies the members that do. */
 function onlyAuthorities({ trustedCaFile }: TransportSecurity, logger: Logger): Certificates | undefined {
   if (trustedCaFile === "") return undefined;
   try {
     return new Certificates({ ...defaultConfig().peerTls, trustedCaFile }, {}, logger);
   } catch (error) {
     // Earlier releases did not read the file, so a restart must not fail.
-    logger.warn("failed to read the authorities of other members; those of the system count", { error });
+    logger.warn("failed to read --peer-trusted-ca-file; trusting the system's CAs instead", { error });
     return undefined;
   }
 }
 
-/** With --peer-auto-tls each member signs its own certificate, so no other can check it. */
+/** With --peer-auto-tls every member's certificate is self-signed, so it cannot be verified. */
 function withoutChecks(security: TransportSecurity, logger: Logger): TransportSecurity {
   const { clientCertAuth, trustedCaFile, crlFile, allowedCn, allowedHostnames } = security;
   const isChecking = clientCertAuth || trustedCaFile !== "" || crlFile !== "";

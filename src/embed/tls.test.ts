@@ -3,7 +3,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { TLSSocket } from "node:tls";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Client } from "#client";
 import { defaultConfig, type TransportSecurity } from "#config";
 import { Authority } from "../../test/client/certificates.js";
@@ -53,6 +54,14 @@ test("makes a certificate for itself with autoTls", async () => {
   const client = clientOf(etcd, { insecureSkipVerify: true });
   await client.kv.put("k", "v");
   await expect(clientOf(etcd, {}).kv.get("k")).rejects.toThrow(/self-signed|authority|certificate/);
+});
+
+test("a member with mTLS does not start on a Node that cannot verify client certificates", async () => {
+  const changed = vi.spyOn(TLSSocket.prototype, "setKeyCert").mockReturnValue();
+  open.push({ close: () => changed.mockRestore() });
+  await expect(start({ autoTls: true, clientCertAuth: true })).rejects.toThrow(
+    "cannot verify client certificates on Node",
+  );
 });
 
 test("certificate files that no listener needs may be missing", async () => {

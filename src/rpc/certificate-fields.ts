@@ -1,29 +1,34 @@
-// The fields of a certificate (RFC 5280 §4.1) that node:crypto does not show. Go's parser refuses many forms that OpenSSL takes, and so does this
-// file. Where Go's rule is a long one, such as that for the URIs among the names, it takes the usual form alone.
+// Parses the fields of a certificate (RFC 5280 §4.1) that node:crypto does not expose, for
+// certificate-path.ts. Go's parser rejects many encodings that OpenSSL accepts, and so does this one. Where
+// Go's rule is complex, as it is for URIs in subject alternative names, only the common form is accepted.
 //
-//   Certificate { tbsCertificate { [0] version?, serialNumber, signature, issuer, validity, subject, subjectPublicKeyInfo, ..., [3] extensions? },
+//   Certificate { tbsCertificate { [0] version?, serialNumber, signature, issuer, validity, subject,
+//                                  subjectPublicKeyInfo, ..., [3] extensions? },
 //                 signatureAlgorithm, signature }
 
 import type { X509Certificate } from "node:crypto";
 import { EMPTY_BYTES } from "#base";
 
 export interface CertificateFields {
-  /** The first version cannot say that a certificate is an authority's. */
+  /** X.509 version 1 has no extensions, so it cannot mark a certificate as a CA. */
   readonly isFirstVersion: boolean;
-  /** As they are encoded: Go compares the bytes of names, not their text. */
+  /** The names in DER. Go compares the bytes of names, not their text. */
   readonly issuer: Buffer;
   readonly subject: Buffer;
-  /** Name, key and alternative names. */
+  /** Subject, public key and alternative names together. They identify a certificate in loop detection. */
   readonly holder: Buffer;
-  /** How many other authorities may be between this one and the certificate in question. */
+  /** The maximum number of intermediate CAs between this CA and the leaf. */
   readonly pathLengthMax: number;
-  /** Go verifies the signature on this certificate. A root needs none. */
+  /** Go supports the algorithm of this certificate's signature. That does not matter for a root. */
   readonly hasKnownSignature: boolean;
-  /** No extension demands what this module does not check. Without that the certificate may be shown, but is no part of a path. */
+  /**
+   * No extension requires a check that this module lacks. An unsupported certificate may be sent, but cannot
+   * be part of a path.
+   */
   readonly isSupported: boolean;
 }
 
-/** Encoded identifiers, in hex: RSA and ECDSA with SHA-2, Ed25519. Go takes no older ones. */
+/** Signature algorithm OIDs in hex: RSA and ECDSA with SHA-2, and Ed25519. Go rejects older algorithms. */
 const SIGNATURES: ReadonlySet<string> = new Set([
   "2a864886f70d01010b",
   "2a864886f70d01010c",
@@ -33,7 +38,7 @@ const SIGNATURES: ReadonlySet<string> = new Set([
   "2a8648ce3d040304",
   "2b6570",
 ]);
-/** RSA, the curves P-256, P-384 and P-521, Ed25519: whole, with their parameters. */
+/** Public key algorithms with their parameters, in hex: RSA, P-256, P-384, P-521 and Ed25519. */
 const KEYS: ReadonlySet<string> = new Set([
   "06092a864886f70d0101010500",
   "06072a8648ce3d020106082a8648ce3d030107",
@@ -52,12 +57,12 @@ const MAY_BE_CRITICAL: ReadonlySet<string> = new Set([
   "551d20",
   "551d25",
 ]);
-/** They limit the names and policies of other certificates. */
+/** Name constraints and policy constraints. */
 const UNSUPPORTED: ReadonlySet<string> = new Set(["551d1e", "551d24"]);
-/** Identifiers of the holder's and of the issuer's key. */
+/** The subject key identifier and the authority key identifier. */
 const NEVER_CRITICAL: ReadonlySet<string> = new Set(["551d0e", "551d23"]);
 
-/** Kinds of alternative names that Go knows, by their tag, in their usual form. The bytes are read as Latin-1. */
+/** The common form of each type of alternative name that Go knows, by DER tag. Bytes are read as Latin-1. */
 const NAMES: ReadonlyMap<number, RegExp> = new Map([
   [0x81, /^[\w.+-]+@[\w-]+(?:\.[\w-]+)*$/],
   [0x82, /^(?:\*\.)?[\w-]+(?:\.[\w-]+)*$/],
@@ -65,7 +70,10 @@ const NAMES: ReadonlyMap<number, RegExp> = new Map([
   [0x87, /^(?:.{4}|.{16})$/s],
 ]);
 
-/** @throws Error when Go could not read the certificate. Then it ends the handshake, whatever the certificate is for. */
+/**
+ * @throws Error if Go could not parse the certificate. Go then aborts the handshake, even if it does not need
+ * that certificate.
+ */
 export function fieldsOf(certificate: X509Certificate): CertificateFields {
   const fields = [...elementsOf(firstOf(firstOf(certificate.raw, Tag.Sequence), Tag.Sequence))];
   const isFirstVersion = fields[0].tag !== Tag.Field0;
@@ -95,7 +103,7 @@ interface Extension {
 function extensionsIn(list: Buffer): Map<string, Extension> {
   const found = new Map<string, Extension>();
   for (const { content } of elementsOf(firstOf(list, Tag.Sequence))) {
-    // An identifier, whether it is critical (left out: no), and the value.
+    // An extension is an OID, an optional critical flag, and a value.
     const parts = [...elementsOf(content)].map((part) => part.content);
     const id = parts[0].toString("hex");
     const extension = { isCritical: parts.length === 3, value: parts[parts.length - 1] };
@@ -125,14 +133,18 @@ function demand(isRight: boolean, what: string): void {
   if (!isRight) throw new Error(`x509: the certificate has ${what}`);
 }
 
-// Reads DER (X.690), the encoding of certificates and revocation lists: elements of a tag, a length and a content.
+// A reader for DER (X.690), the encoding of certificates and CRLs. Each element is a tag, a length and
+// content.
 
 export const Tag = {
   Integer: 0x02,
+  BitString: 0x03,
   Identifier: 0x06,
+  Utf8String: 0x0c,
   UtcTime: 0x17,
   GeneralizedTime: 0x18,
   Sequence: 0x30,
+  Set: 0x31,
   /** The optional fields [0] and [3] of a structure. */
   Field0: 0xa0,
   Field3: 0xa3,
@@ -143,20 +155,20 @@ export interface Element {
   readonly content: Buffer;
 }
 
-/** The content of the first element. @throws Error when it does not have this tag */
+/** Returns the content of the first element. @throws Error if that element has a different tag */
 export function firstOf(der: Buffer, tag: number): Buffer {
   const [first] = elementsOf(der);
   if (first?.tag !== tag) throw malformed();
   return first.content;
 }
 
-/** The elements that are behind each other. @throws Error when one is not whole */
+/** Yields consecutive elements. @throws Error if one is truncated */
 export function* elementsOf(der: Buffer): Generator<Element, void> {
   for (let at = 0; at < der.length; ) {
     let start = at + 2;
     let length = der[at + 1];
     if (length >= 0x80) {
-      // Its lower bits say how many bytes the length has.
+      // In the long form, the lower bits are the number of length bytes that follow.
       const bytes = length & 0x7f;
       if (bytes === 0 || bytes > 4 || start + bytes > der.length) throw malformed();
       length = der.readUIntBE(start, bytes);

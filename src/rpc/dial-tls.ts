@@ -1,46 +1,34 @@
-// The client's side of TLS: as node:tls does it, except that a server's certificate which OpenSSL refuses gets a second look by Go's
-// rules (certificate-path.ts).
+// The client side of TLS. It is node:tls with one addition: a server certificate that OpenSSL rejects is
+// verified again by Go's rules (certificate-path.ts), so that we accept the servers that etcd accepts.
 
 import { X509Certificate } from "node:crypto";
 import { type ConnectionOptions, connect, type DetailedPeerCertificate, type TLSSocket } from "node:tls";
 import { errorCode } from "#base";
 import { isGoodDespite, Usage } from "./certificate-path.js";
+import { reviewServerVerification } from "./node-internals.js";
 
 export interface DialOptions extends ConnectionOptions {
-  /** What `secureContext` trusts. Without it OpenSSL's answer is final. */
+  /** The CAs that `secureContext` trusts. Without them, OpenSSL's verdict is final. */
   readonly authorities?: (() => readonly X509Certificate[]) | undefined;
-}
-
-/** Where node:tls asks for the result of OpenSSL's verification, after the handshake and before anything is sent. */
-interface Verifier {
-  verifyError(): Error | null | undefined;
 }
 
 export function dialTls(options: DialOptions): TLSSocket {
   const socket = connect(options);
   const { authorities } = options;
   if (authorities === undefined) return socket;
+  const review = (): void =>
+    reviewServerVerification(socket, (objection) => {
+      const chain = certificatesOf(socket.getPeerCertificate(true));
+      return isGoodDespite(errorCode(objection) ?? "", chain, authorities, Usage.Server);
+    });
   // Each address of a host that is tried gets a new handle, so the final one exists only after "connect".
-  if (options.socket === undefined) socket.once("connect", () => lookTwice(socket, authorities));
-  else lookTwice(socket, authorities);
+  if (options.socket === undefined) socket.once("connect", review);
+  else review();
   return socket;
 }
 
-function lookTwice(socket: TLSSocket, authorities: () => readonly X509Certificate[]): void {
-  const verifier = (socket as TLSSocket & { readonly _handle?: Partial<Verifier> | null })._handle;
-  // Other runtimes than Node have no such place. OpenSSL's answer is final there.
-  if (verifier?.verifyError === undefined) return;
-  const ask = verifier.verifyError.bind(verifier);
-  verifier.verifyError = () => {
-    const fault = ask();
-    if (!fault) return fault;
-    const shown = certificatesOf(socket.getPeerCertificate(true));
-    return isGoodDespite(errorCode(fault) ?? "", shown, authorities, Usage.Server) ? null : fault;
-  };
-}
-
-/** The certificates that a server has sent, its own first. On this side `getPeerX509Certificate` would take it out of the session, and
- *  node:tls compares its names next. */
+/** Returns the chain that the server sent, leaf first. `getPeerX509Certificate` cannot be used on the client
+ *  side: it removes the leaf from the session, and node:tls still needs it to check the host name. */
 function certificatesOf(own: DetailedPeerCertificate): X509Certificate[] {
   const found: X509Certificate[] = [];
   const seen = new Set<DetailedPeerCertificate>();

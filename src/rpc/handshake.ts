@@ -1,25 +1,31 @@
-// The server's side of a TLS handshake, on a socket that was accepted before. The server of node:tls does the same, but it cannot trust
-// an intermediate authority alone, sends the authorities of clients along with its certificate, and does not say whose handshake
-// has failed.
+// The server side of a TLS handshake, on a socket that has already been accepted. Node's TLS server is not
+// used, because it cannot trust an intermediate CA without its root, it sends the client CAs along with its
+// own certificate, and it does not report whose handshake failed.
 
 import type { Socket } from "node:net";
-import { type SecureContext, TLSSocket } from "node:tls";
+import { TLSSocket } from "node:tls";
+import { errorText } from "#base";
+import {
+  clientVerificationError,
+  closeOnTlsError,
+  onServerHandshake,
+  trustClientCas,
+} from "./node-internals.js";
 import type { ServerTls } from "./tls.js";
 import { certificateFault, refusalText } from "./tls-errors.js";
 
-/** The result of OpenSSL's verification, which node:tls gives to its own server only. */
-interface Verifier {
-  verifyError(): Error | null | undefined;
-}
+/** Clients that use node:tls, ours included, send no alert when they reject a certificate. */
+const CLOSED =
+  "EOF: the client closed the connection during the TLS handshake; it may not trust this certificate";
 
 export interface HandshakeEnd {
-  /** @param fault what is wrong with the client's certificate */
+  /** @param fault OpenSSL's objection to the client's certificate, which `ServerTls.check` must judge */
   onSecure(socket: TLSSocket, fault: string | undefined): void;
-  /** The client has given up, or the two do not agree. The socket is closed. */
+  /** The client gave up, or the two sides could not agree. The socket is closed. */
   onFailure(reason: string): void;
 }
 
-/** Calls one of the two callbacks once. The owner of `socket` limits the time. */
+/** Calls exactly one of the two callbacks. The owner of `socket` is responsible for the timeout. */
 export function beginHandshake(
   socket: Socket,
   rules: ServerTls,
@@ -27,33 +33,32 @@ export function beginHandshake(
   { onSecure, onFailure }: HandshakeEnd,
 ): void {
   const { context, clientAuthorities } = rules;
+  const isMutual = clientAuthorities !== undefined;
   const secured = new TLSSocket(socket, {
     isServer: true,
     secureContext: context,
-    requestCert: clientAuthorities !== undefined,
-    rejectUnauthorized: clientAuthorities !== undefined,
+    requestCert: isMutual,
+    rejectUnauthorized: isMutual,
     ALPNProtocols: protocols,
   });
-  if (clientAuthorities !== undefined) secured.setKeyCert(clientAuthorities satisfies SecureContext);
+  if (isMutual) trustClientCas(secured, clientAuthorities);
   let isOver = false;
   const fail = (reason: string): void => {
     if (!isOver) onFailure(reason);
     isOver = true;
   };
   secured.on("error", (error) => fail(refusalText(error)));
-  // Of errors after the handshake only this event tells.
-  secured.on("_tlsError", () => secured.destroy());
-  // Clients that use node:tls as it is send no alert when they do not accept a certificate.
-  secured.once("close", () =>
-    fail("EOF: the client closed the connection during the TLS handshake; it may not trust this certificate"),
-  );
-  secured.once("secure", () => {
+  closeOnTlsError(secured);
+  secured.once("close", () => fail(CLOSED));
+  onServerHandshake(secured, () => {
+    let objection: Error | undefined;
+    try {
+      objection = isMutual ? clientVerificationError(secured) : undefined;
+    } catch (error) {
+      secured.destroy();
+      return fail(`the certificate cannot be checked: ${errorText(error)}`);
+    }
     isOver = true;
-    const fault = clientAuthorities === undefined ? undefined : verifierOf(secured).verifyError();
-    onSecure(secured, fault ? certificateFault(fault) : undefined);
+    onSecure(secured, objection && certificateFault(objection));
   });
-}
-
-function verifierOf(socket: TLSSocket): Verifier {
-  return (socket as TLSSocket & { readonly ssl: Verifier }).ssl;
 }

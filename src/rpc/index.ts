@@ -15,6 +15,7 @@ export { parseTimeout } from "./grpc-timeout.js";
 export { canonicalAddress } from "./hosts-file.js";
 export { tiedPair } from "./http-bridge.js";
 export { type Caller, connectInProcess } from "./in-process.js";
+export { checkTlsInternals } from "./internals-check.js";
 export { type ListenerOptions, RpcListener } from "./listener.js";
 export { handshakeInMemory } from "./memory-handshake.js";
 export { Metadata } from "./metadata.js";

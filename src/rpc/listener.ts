@@ -13,6 +13,7 @@ import { BoundPort, type ListenAddress } from "./bound-port.js";
 import { remoteName } from "./connection.js";
 import { beginHandshake } from "./handshake.js";
 import { NODE_CLOCK } from "./node-clock.js";
+import { startHttpTimeouts } from "./node-internals.js";
 import { PREFACE } from "./protocol.js";
 import { goaway, refuse, TLS_EXPECTED } from "./refusal.js";
 import type { RpcServer } from "./server.js";
@@ -54,8 +55,7 @@ export class RpcListener {
     this.undecided = new Undecided(clock);
     this.log = new LimitedLog(logger, clock);
     this.tls = options.tls;
-    // node:http checks its header and request timeouts only after this event.
-    if (options.http?.listening === false) options.http.emit("listening");
+    if (options.http !== undefined) startHttpTimeouts(options.http);
   }
 
   /** Replaces certificate, authorities, revocations and allowed names. Open connections stay. A port without TLS remains one. */

@@ -1,5 +1,5 @@
-// Why a connection over TLS could not be made, from the error of the client's socket: in the words of Go's TLS library, which
-// operators search for in logs, and in plain words.
+// Translates the errors of failed TLS handshakes. Each gets two texts: the message of Go's TLS library, which
+// operators know and search logs for, and a plain explanation for the users of our client.
 
 import { errorCode, errorText } from "#base";
 
@@ -12,12 +12,13 @@ const UNKNOWN_AUTHORITY: ReadonlySet<string> = new Set([
   "DEPTH_ZERO_SELF_SIGNED_CERT",
 ]);
 
-/** Go's words for a certificate that is refused; the reason follows. */
+/** The start of Go's message for a rejected certificate. The reason follows it. */
 export const NOT_VERIFIED = "tls: failed to verify certificate: x509";
-/** node:tls knows a code for some of OpenSSL's faults only. The others have this one, and their text. */
+export const NO_CERTIFICATE = "tls: client didn't provide a certificate";
+/** node:tls has codes for only some of OpenSSL's errors. The others have this code, and OpenSSL's text. */
 const WITHOUT_CODE = "UNSPECIFIED";
 
-/** What node:tls reports with an error. */
+/** The properties that node:tls adds to its errors. */
 interface TlsError extends Error {
   readonly code?: string;
   /** With ERR_TLS_CERT_ALTNAME_INVALID: the name that was expected, and the certificate. */
@@ -26,13 +27,13 @@ interface TlsError extends Error {
 }
 
 export interface TlsFault {
-  /** Set where the caller can change something. */
+  /** Set if the caller can fix the failure by changing its options. */
   readonly kind?: "unknown authority" | "wrong name" | "not TLS" | "certificate required";
   readonly go: string;
   readonly reason: string;
 }
 
-/** The cause of a failed handshake; undefined when the error is not one of TLS. */
+/** Explains a client's failed handshake. Returns undefined if the error is not a TLS error. */
 export function explainTlsError(error: unknown): TlsFault | undefined {
   const { code = "", host, cert } = (error ?? {}) as Partial<TlsError>;
   if (UNKNOWN_AUTHORITY.has(code)) {
@@ -83,13 +84,13 @@ export function explainTlsError(error: unknown): TlsFault | undefined {
   return explainAlert(code, errorText(error));
 }
 
-/** OpenSSL's code for what is wrong with a certificate, or its text where there is none. */
+/** Returns OpenSSL's code for a verification error, or its text if there is no code. */
 export function certificateFault(error: Error): string {
   const code = errorCode(error);
   return code === undefined || code === WITHOUT_CODE ? error.message : code;
 }
 
-/** The server has ended the handshake with an alert. */
+/** Explains a handshake that the server aborted with an alert. */
 function explainAlert(code: string, message: string): TlsFault | undefined {
   const [wanted] = /CERTIFICATE_REQUIRED|BAD_CERTIFICATE$|HANDSHAKE_FAILURE$/.exec(code) ?? [];
   if (wanted !== undefined) {
@@ -102,7 +103,7 @@ function explainAlert(code: string, message: string): TlsFault | undefined {
   if (/UNKNOWN_CA/.test(code)) {
     return {
       go: "remote error: tls: unknown certificate authority",
-      reason: "the server does not trust the authority of the client certificate",
+      reason: "the server does not trust the CA of the client certificate",
     };
   }
   const alert = /alert (?:number \d+|[a-z ]+)/.exec(message)?.[0];
@@ -110,9 +111,9 @@ function explainAlert(code: string, message: string): TlsFault | undefined {
   return { go: `remote error: tls: ${alert}`, reason: `the server ended TLS: ${alert}` };
 }
 
-/** Go's words for what OpenSSL says about a client. */
+/** Maps OpenSSL's errors about a client to Go's messages. */
 const CLIENT_FAULTS: ReadonlyMap<string, string> = new Map([
-  ["peer did not return a certificate", "tls: client didn't provide a certificate"],
+  ["peer did not return a certificate", NO_CERTIFICATE],
   ["no shared cipher", "tls: no cipher suite supported by both client and server"],
   ["unsupported protocol", "tls: client offered only unsupported versions"],
 ]);
@@ -122,7 +123,7 @@ const ALERTS: ReadonlyMap<string, string> = new Map([
   ["certificate unknown", "unknown certificate"],
 ]);
 
-/** Why a server could not finish a handshake. OpenSSL's text is a line of numbers and paths, with the reason in the middle. */
+/** Explains a server's failed handshake. OpenSSL's message has the reason between error numbers and paths. */
 export function refusalText(error: Error): string {
   const reason = /:SSL routines:[^:]*:([^:]+)/.exec(error.message)?.[1];
   if (reason === undefined) return error.message;

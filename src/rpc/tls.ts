@@ -1,10 +1,10 @@
-// The rules of transport security: which certificate a server shows, and which clients it accepts. `TlsRules` is made from the
-// contents of certificate files (embed/certificates.ts reads them) and never changes. When a file changes, the listener gets a new
-// object.
+// The TLS policy of a port: which certificate it presents, and which clients it accepts. A `TlsRules` is
+// built from the contents of the certificate files (embed/certificates.ts reads them) and is immutable. When
+// a file changes, the listener gets a new object.
 //
-// A listener takes the contexts of node:tls and the check of client certificates as one object, so no port can be opened without the
-// check. Where clients show certificates, TLS sessions are not resumed, because resumption skips the check against the current
-// authorities.
+// The TLS contexts and the check of client certificates are one object, so a port cannot be opened without
+// the check. With mTLS, session resumption is disabled, because a resumed session is not verified against the
+// current CAs.
 
 import { constants, X509Certificate } from "node:crypto";
 import {
@@ -25,36 +25,36 @@ import {
 import { certificatesOf, isGoodDespite, Usage } from "./certificate-path.js";
 import type { DialOptions } from "./dial-tls.js";
 import { plainSerial, revokedSerials } from "./revocation-list.js";
-import { explainTlsError, NOT_VERIFIED } from "./tls-errors.js";
+import { explainTlsError, NO_CERTIFICATE, NOT_VERIFIED } from "./tls-errors.js";
 import { suiteOptions } from "./tls-suites.js";
 import { authoritiesIn, serverNameFault, trustOptions } from "./trust.js";
 
 const REFUSED = "client certificate authentication failed";
-/** Any text will do. Without one OpenSSL refuses sessions that clients want to resume. */
+/** The value is arbitrary, but without one OpenSSL rejects clients that try to resume a session. */
 const SESSION_ID_CONTEXT = "etcd-ts";
 
-/** Contents of PEM files, and etcd's flags. */
+/** The contents of the PEM files, and the values of etcd's TLS flags. */
 export interface TlsSettings {
-  /** A server needs both. */
+  /** A server needs both `cert` and `key`. */
   readonly cert?: Buffer | undefined;
   readonly key?: Buffer | undefined;
-  /** Shown to other servers; by default `cert` and `key`. */
+  /** Presented when connecting to other servers. The defaults are `cert` and `key`. */
   readonly clientCert?: Buffer | undefined;
   readonly clientKey?: Buffer | undefined;
-  /** Authorities that clients' and other servers' certificates must come from; by default those of the system. */
+  /** The CAs that are trusted to sign clients and other servers. The default is the system's CAs. */
   readonly ca?: Buffer | undefined;
-  /** Revoked certificates, in PEM or DER. */
+  /** A certificate revocation list (CRL), in PEM or DER. */
   readonly crl?: Buffer | undefined;
-  /** Clients must show a certificate. Also the case when `ca` is given. */
+  /** Requires a client certificate. Setting `ca` has the same effect. */
   readonly clientCertAuth?: boolean;
-  /** Common names, or host names and addresses, one of which the other side's certificate must have. */
+  /** The other side's certificate must have one of these common names, or match one of these hosts. */
   readonly allowedCn?: readonly string[];
   readonly allowedHostnames?: readonly string[];
-  /** The names in a client's certificate must belong to the client's address. etcd requires this between members. */
+  /** A client's certificate must match its source address. etcd requires this between members. */
   readonly checkAddress?: boolean;
-  /** The certificate is signed by itself (--auto-tls), so others cannot be verified either. */
+  /** The certificate is self-signed (--auto-tls), so other servers' certificates are not verified. */
   readonly selfSigned?: boolean;
-  /** Names of Go, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256. */
+  /** Cipher suites by their names in Go, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256. */
   readonly cipherSuites?: readonly string[];
   /** "TLS1.2", "TLS1.3" or "". */
   readonly minVersion?: string;
@@ -63,7 +63,7 @@ export interface TlsSettings {
 
 /** The content of a file cannot be used. */
 export class TlsFileError extends Error {
-  /** @param file the field of the settings; with a certificate also its key is meant */
+  /** @param file the field of `TlsSettings`; for a certificate, the fault may also be in its key */
   constructor(
     readonly file: "cert" | "clientCert" | "ca" | "crl",
     cause: unknown,
@@ -74,15 +74,15 @@ export class TlsFileError extends Error {
 
 /** What a listener needs for TLS. */
 export interface ServerTls {
-  /** For a server of node:tls. Ours does without (handshake.ts). */
+  /** Options for Node's TLS server. Our own listener does not use them (handshake.ts). */
   readonly options: TlsOptions;
-  /** Certificate and key. It trusts no authority, because OpenSSL sends the authorities that it finds here along with the certificate. */
+  /** The certificate and key. It has no CAs, because OpenSSL would send them along with the certificate. */
   readonly context: SecureContext;
-  /** Where clients must show a certificate: the same, with the authorities that it must come from. */
+  /** Set if client certificates are required: like `context`, plus the CAs to verify them against. */
   readonly clientAuthorities: SecureContext | undefined;
-  /** Called after each handshake, before anything is read.
-   *  @param fault what OpenSSL has found wrong with the client's certificate (`certificateFault`)
-   *  @returns why the connection is refused, or undefined */
+  /** Called after each handshake, before any data is read.
+   *  @param fault OpenSSL's objection to the client's certificate (`certificateFault`)
+   *  @returns why the connection is rejected, or undefined if it is accepted */
   check(socket: TLSSocket, fault?: string): string | undefined | Promise<string | undefined>;
 }
 
@@ -90,13 +90,13 @@ export class TlsRules implements ServerTls {
   readonly options: TlsOptions;
   readonly context: SecureContext;
   readonly clientAuthorities: SecureContext | undefined;
-  /** For connections to other servers. */
+  /** The options for outgoing connections to other servers. */
   readonly clientOptions: DialOptions;
   private readonly authorities: readonly X509Certificate[];
   private readonly revoked: ReadonlySet<string>;
 
-  /** @throws Error, in etcd's words where it has them, when settings are wrong or exclude each other; TlsFileError when a certificate, a
-   *  key or a list cannot be used */
+  /** @throws Error, with etcd's message where it has one, if the settings are invalid or conflict
+   *  @throws TlsFileError if a certificate, key or CRL cannot be used */
   constructor(
     private readonly settings: TlsSettings,
     private readonly resolver: Resolver = SYSTEM_RESOLVER,
@@ -140,8 +140,8 @@ export class TlsRules implements ServerTls {
 
   check(socket: TLSSocket, fault?: string): string | undefined | Promise<string | undefined> {
     const certificate = socket.getPeerX509Certificate();
-    // Where one is required, the handshake has failed without it.
-    if (certificate === undefined) return undefined;
+    // OpenSSL should already have failed the handshake if a required certificate is missing.
+    if (certificate === undefined) return this.clientAuthorities === undefined ? undefined : NO_CERTIFICATE;
     const isGood =
       fault === undefined ||
       isGoodDespite(fault, certificatesOf(certificate), () => this.authorities, Usage.Client);
@@ -160,7 +160,7 @@ export class TlsRules implements ServerTls {
     return allowedHostnames.length === 0 || allowedHostnames.some((host) => isValidFor(certificate, host));
   }
 
-  /** The serial number of the first certificate, of those that the client has shown, which is revoked. */
+  /** Returns the serial number of the first revoked certificate in the client's chain. */
   private revokedSerial(shown: X509Certificate): string | undefined {
     for (const one of certificatesOf(shown)) {
       const isRoot = one !== shown && one.subject === one.issuer;
@@ -170,13 +170,13 @@ export class TlsRules implements ServerTls {
   }
 }
 
-/** Go's words for a pair that OpenSSL refuses. */
+/** Maps OpenSSL's errors about a certificate and key pair to Go's messages. */
 const PAIR_FAULTS: readonly (readonly [RegExp, string])[] = [
   [/key values mismatch|key type mismatch/i, "tls: private key does not match public key"],
   [/no start line/i, "tls: failed to find any PEM data in certificate or key input"],
 ];
 
-/** What `read` finds in the content of a file, if there is one. */
+/** Parses the content of an optional file, and attributes any error to that file. */
 function using<T>(
   file: TlsFileError["file"],
   content: Buffer | undefined,
@@ -189,7 +189,7 @@ function using<T>(
   }
 }
 
-/** @param file what the failure is about, as the other files have been used before */
+/** @param file the file to blame for an error; the others have already been used successfully */
 function contextOf(file: TlsFileError["file"], options: SecureContextOptions): SecureContext {
   try {
     return createSecureContext(options);
