@@ -1,19 +1,20 @@
-// When certificates end, for alerts and `etcdctl doctor`. A chain ends with the first of its certificates. Of several authorities, which a
-// file has while one is exchanged for another, the one that has signed the certificate in use counts.
+// Computes when the loaded certificates expire, for the metric that alerts and `etcdctl doctor` read. A chain
+// expires with the earliest of its certificates. During a CA rotation the CA file holds several CAs, and the
+// one that signed the certificate in use counts.
 
 import { X509Certificate } from "node:crypto";
 import type { Metrics } from "#server";
 
 const BLOCK = /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[\s\S]*?-----END (?:TRUSTED )?CERTIFICATE-----/g;
 
-/** Contents of files in PEM. */
+/** The contents of the PEM files. */
 interface Shown {
   readonly cert?: Buffer | undefined;
   readonly clientCert?: Buffer | undefined;
   readonly ca?: Buffer | undefined;
 }
 
-/** In milliseconds since 1970. Undefined without the file. */
+/** Times in milliseconds since the Unix epoch, or undefined if the file is not configured. */
 export interface Expiry {
   readonly certificate: number | undefined;
   readonly clientCertificate: number | undefined;
@@ -32,14 +33,14 @@ export function expiryOf({ cert, clientCert, ca }: Shown): Expiry {
   };
 }
 
-/** One side of a server; undefined where it has no certificates. */
+/** The client port or the peer port, or undefined if it has no certificates. */
 type Side = { readonly expiry: Expiry } | undefined;
 
 export function registerExpiry(
   metrics: Metrics,
   { clients, peers }: { readonly clients: Side; readonly peers: Side },
 ): void {
-  const help = "When the certificate of this side, or its authority, ends, in Unix seconds.";
+  const help = "When the certificate of this side, or its CA, expires, in Unix seconds.";
   const samples = () => {
     const [own, between] = [clients?.expiry, peers?.expiry];
     const all = [
@@ -56,7 +57,9 @@ export function registerExpiry(
   metrics.add({ gauges: [["etcd_certificate_expiry_timestamp_seconds", help, samples]] });
 }
 
-/** The certificates in a text in PEM. What cannot be parsed is left out: whether it can be used is decided where it is. */
+/**
+ * Parses the certificates in a PEM text. Malformed ones are skipped; code that relies on them reports them.
+ */
 export function certificatesIn(pem: string | Buffer = ""): X509Certificate[] {
   return (String(pem).match(BLOCK) ?? []).flatMap((block) => {
     try {

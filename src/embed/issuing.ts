@@ -82,13 +82,18 @@ export async function issue(authority: Identity, holder: Holder, notAfter: Date)
   return withNewKey((keys) => sign(authority, content, keys.publicKey));
 }
 
-/** Signs a certificate again with a new expiry date. It keeps its public key, so the private key is not needed. */
+/**
+ * Signs a certificate again with a new expiry date. It keeps its public key, so the private key is not
+ * needed.
+ */
 export async function renew(authority: Identity, cert: string, notAfter: Date): Promise<string> {
   const old = new x509.X509Certificate(cert);
   return pemOf(await sign(authority, renewedContent(old, notAfter), old.publicKey));
 }
 
-/** Like `renew`, but for a new key. The result can stand in for the renewed certificate in a test handshake. */
+/**
+ * Like `renew`, but for a new key. The result can stand in for the renewed certificate in a test handshake.
+ */
 export function renewWithNewKey(authority: Identity, cert: string, notAfter: Date): Promise<Identity> {
   const content = renewedContent(new x509.X509Certificate(cert), notAfter);
   return withNewKey((keys) => sign(authority, content, keys.publicKey));

@@ -1,4 +1,5 @@
-// The certificates of --auto-tls and --peer-auto-tls: made once, kept in the data directory. They encrypt connections, and prove no identity.
+// The self-signed certificates of --auto-tls and --peer-auto-tls. They are created at the first start and
+// kept in the data directory. They encrypt connections, but authenticate nobody.
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -11,12 +12,12 @@ export interface CertificateFiles {
   readonly keyFile: string;
 }
 
-/** What makes certificates. Loading it takes longer than the rest of a start, so it is loaded when one is made. */
-export const loadIssuing = () => import("./issuing.js");
+/** Loads the certificate library on demand, because that takes longer than the rest of the startup. */
+export const loadIssuing = (): Promise<typeof import("./issuing.js")> => import("./issuing.js");
 
 /**
- * The files of a certificate for `hosts`; they are made if they are not there.
- * @param hosts names and IP addresses, in URLs of the configuration
+ * Returns the files of a certificate for `hosts`, and creates them if they are missing or unusable.
+ * @param hosts the host names and IP addresses of the listen URLs
  */
 export async function selfSignedFiles(
   directory: string,
@@ -37,14 +38,14 @@ export async function selfSignedFiles(
   return files;
 }
 
-/** False for a certificate that has expired, and for files that a process has left half written. */
+/** False if the certificate has expired, or if a crash left the files incomplete. */
 function isUsable({ certFile, keyFile }: CertificateFiles, logger: Logger): boolean {
   try {
     const certificate = new X509Certificate(readFileSync(certFile));
     const belongs = certificate.checkPrivateKey(createPrivateKey(readFileSync(keyFile)));
     return belongs && Date.parse(certificate.validTo) > Date.now();
   } catch (error) {
-    logger.warn("the self-signed certificate cannot be used; a new one is made", {
+    logger.warn("the self-signed certificate cannot be used; creating a new one", {
       "cert-file": certFile,
       error: errorText(error),
     });

@@ -78,7 +78,9 @@ export async function addressMismatch(
   return `tls: ${JSON.stringify(host)} does not match any of DNSNames [${list}]`;
 }
 
-/** Compares a SAN with a resolved name, ignoring case. As in etcd, a wildcard matches any number of labels. */
+/**
+ * Compares a SAN with a resolved name, ignoring case. As in etcd, a wildcard matches any number of labels.
+ */
 function matchesName(san: string, resolved: string): boolean {
   const pattern = san.toLowerCase();
   const name = resolved.toLowerCase().replace(/\.$/, "");

@@ -1,13 +1,17 @@
-// Whether a certificate comes from a trusted authority, by the rules of Go's verifier. OpenSSL is asked first. It takes the first issuer
-// that has the right name, and gives up when that one has not signed. Go tries the next, and that matters where authorities are exchanged:
+// Builds a path from a certificate to a trusted CA by the rules of Go's verifier. It runs only after OpenSSL
+// has rejected the certificate. OpenSSL picks the first issuer with the right name and gives up if that one
+// did not sign the certificate, whereas Go tries the other candidates. The difference matters during CA
+// rotation:
 //
-// - The old and the new one may have the same name. Only key identifiers, which many certificates lack, tell OpenSSL which is meant.
-// - A renewed one may have the same key. Certificates that name the serial number of the old one are good all the same.
-// - Two may have signed the same intermediate one, and the first of them may have expired.
-// - A certificate may have the name of its authority. OpenSSL takes it for one that has signed itself.
+// - The old and the new CA may have the same name. OpenSSL can tell them apart only by key identifiers, which
+//   many certificates lack.
+// - A renewed CA may have the same key. Certificates that refer to the old CA's serial number remain valid.
+// - Two CAs may have cross-signed the same intermediate CA, and the first of them may have expired.
+// - A certificate may have the same name as its CA. OpenSSL then mistakes it for a self-signed one.
 //
-// Key usage does not count for the certificate in question, and any extended usage will do. What this file does not know, such as constraints
-// on names, it refuses: then OpenSSL's answer stands. test/interop/certificate-path.test.ts compares it with Go's verifier.
+// As in Go, the leaf's key usage is ignored, and the extended key usage "any" is accepted. Features that this
+// file does not implement, such as name constraints, make it find no path, so OpenSSL's rejection stands.
+// test/interop/certificate-path.test.ts compares the results with Go's verifier.
 
 import type { X509Certificate } from "node:crypto";
 import { type CertificateFields, fieldsOf } from "./certificate-fields.js";
@@ -17,7 +21,7 @@ export const Usage = { Server: "1.3.6.1.5.5.7.3.1", Client: "1.3.6.1.5.5.7.3.2" 
 export type Usage = (typeof Usage)[keyof typeof Usage];
 const ANY_USAGE = "2.5.29.37.0";
 
-/** OpenSSL's faults that may come of its choice of an issuer, or of key usages. */
+/** OpenSSL errors that can result from its choice of issuer or from its key usage rules. */
 const UNDECIDED: ReadonlySet<string> = new Set([
   "INVALID_PURPOSE",
   "CERT_SIGNATURE_FAILURE",
@@ -30,16 +34,16 @@ const UNDECIDED: ReadonlySet<string> = new Set([
   "CERT_NOT_YET_VALID",
 ]);
 
-/** The other side chooses what it sends, and a signature costs up to a tenth of a millisecond. */
+/** Bounds the work that a peer's chain can cause. Verifying one signature takes up to 0.1 ms. */
 const MAX_SIGNATURES = 32;
 
-/** Go takes no signature of a shorter key. */
+/** Go rejects signatures made with shorter keys. */
 const RSA_BITS_MIN = 1024;
 
 /**
- * Whether a certificate that OpenSSL refuses is good all the same.
- * @param fault OpenSSL's code
- * @param shown what the other side has sent, its own certificate first
+ * Whether Go would accept a certificate that OpenSSL has rejected.
+ * @param fault OpenSSL's error code
+ * @param shown the chain that the other side sent, leaf first
  */
 export function isGoodDespite(
   fault: string,
@@ -51,11 +55,11 @@ export function isGoodDespite(
   try {
     return new PathSearch(shown, authorities(), usage).find();
   } catch {
-    return false; // one of the shown certificates is none for Go
+    return false; // Go could not parse one of the certificates in the chain.
   }
 }
 
-/** The certificates that the other side has sent, its own first. */
+/** Returns the chain that the other side sent, leaf first. */
 export function certificatesOf(own: X509Certificate): X509Certificate[] {
   const issuer = own.issuerCertificate;
   return issuer === undefined ? [own] : [own, ...certificatesOf(issuer)];
@@ -70,7 +74,7 @@ function linkOf(certificate: X509Certificate): Link {
   return { certificate, ...fieldsOf(certificate) };
 }
 
-/** Go would not start with an authority that it cannot read. Here such a one does not count. */
+/** Skips the CAs that Go cannot parse. Go etcd would not even start with one of them. */
 function readable(authorities: readonly X509Certificate[]): Link[] {
   return authorities.flatMap((one) => {
     try {
@@ -95,7 +99,7 @@ class PathSearch {
     this.authorities = readable(authorities);
   }
 
-  /** @param path certificates of which each is signed by the next */
+  /** Whether the path can be extended to a trusted CA. @param path a chain, leaf first */
   find(path: readonly Link[] = this.shown.slice(0, 1)): boolean {
     const last = path[path.length - 1];
     if (!this.isUsable(last)) return false;
@@ -114,7 +118,7 @@ class PathSearch {
     return usages === undefined || usages.includes(this.usage) || usages.includes(ANY_USAGE);
   }
 
-  /** Whether `issuer` may sign the last certificate of the path, and has. */
+  /** Whether `issuer` is allowed to sign the last certificate of the path, and did sign it. */
   private hasSigned(issuer: Link, path: readonly Link[], isTrusted: boolean): boolean {
     const { issuer: name, certificate, hasKnownSignature } = path[path.length - 1];
     if (!hasKnownSignature || !name.equals(issuer.subject) || path.length - 1 > issuer.pathLengthMax)

@@ -14,7 +14,9 @@ export function namesInHostsFile(address: string, hostsFile: string): string[] {
   });
 }
 
-/** Returns the text of /etc/hosts, or "" if the system has no readable one. DNS alone decides in that case. */
+/**
+ * Returns the text of /etc/hosts, or "" if the system has no readable one. DNS alone decides in that case.
+ */
 export function readHostsFile(): string {
   try {
     return readFileSync("/etc/hosts", "utf8");

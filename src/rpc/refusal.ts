@@ -1,26 +1,31 @@
-// Ends a connection that is not let in, with the reason in the client's protocol: node:tls cannot send an alert of the application's choice.
+// Closes a rejected connection, and gives the reason in the client's own protocol, because node:tls cannot
+// send a TLS alert on request.
 //
-// A client of gRPC gets GOAWAY in the place of the server's SETTINGS. So it counts the connection as failed, and uses the other members; after
-// SETTINGS it would count as good, and each call here would fail. Another member, which speaks HTTP/1.1, logs the answer: ours its text, etcd's
-// the line with its status. That is not 403, which would mean to a member that it was removed from the cluster.
+// A gRPC client gets GOAWAY instead of the server's SETTINGS. It therefore counts the connection as failed
+// and moves on to another member; after SETTINGS it would consider the connection healthy, and every call on
+// it would fail. A peer speaks HTTP/1.1 and logs the response: ours logs the body, and etcd the status line.
+// The status is 401, because 403 would tell a member that it has been removed from the cluster.
 
 import type { Socket } from "node:net";
 import { writeUint32 } from "#base";
 import { ErrorCode, FRAME_HEADER_BYTES, FrameType, PREFACE, writeFrameHeader } from "./protocol.js";
 
-/** What a client without TLS is told. The other reasons for a refusal are certificates. */
+/** The reason given to a client that does not use TLS. All other reasons concern certificates. */
 export const TLS_EXPECTED = "this port expects TLS: use https://";
 
-/** Waits for the first bytes, which show the protocol. The owner of `socket` limits the time. */
+/**
+ * Waits for the first bytes, which reveal the protocol. The owner of `socket` is responsible for the timeout.
+ */
 export function refuse(socket: Socket, reason: string): void {
-  // What follows is read and dropped: unread bytes would make the system reset the connection, and the reason could be lost.
+  // Later data is read and discarded. Unread data would make the kernel reset the connection, and the client
+  // could lose the reason.
   socket.once("data", (first: Buffer) => socket.end(refusal(first, reason)));
 }
 
-/** @param first what the client has sent */
+/** @param first the first bytes that the client sent */
 export function refusal(first: Buffer, reason: string): Buffer {
   if (first[0] === PREFACE[0] && first[1] === PREFACE[1] && first[2] === PREFACE[2]) return goaway(reason);
-  const text = reason.replace(/[^ -~]/g, "?"); // names in the certificate may hold anything
+  const text = reason.replace(/[^ -~]/g, "?"); // Names in a certificate may contain any character.
   const headers = `Content-Type: text/plain\r\nContent-Length: ${text.length}\r\nConnection: close`;
   return Buffer.from(`HTTP/1.1 401 ${text}\r\n${headers}\r\n\r\n${text}`);
 }

@@ -1,13 +1,17 @@
-// Certificate revocation lists (RFC 5280 §5.1), in PEM or DER. Only the serial numbers are used. As in etcd, the signature and the
-// dates of the list are not checked.
+// Parses certificate revocation lists (CRLs, RFC 5280 §5.1), in PEM or DER. Only the serial numbers are used.
+// As in etcd, the signature and the dates of the list are not checked.
 //
-//   CertificateList { tbsCertList { version?, signature, issuer, thisUpdate, nextUpdate?, revokedCertificates?, [0]? }, ... }
+//   CertificateList { tbsCertList { version?, signature, issuer, thisUpdate, nextUpdate?,
+//                                   revokedCertificates?, [0]? }, ... }
 
 import { elementsOf, firstOf, Tag } from "./certificate-fields.js";
 
 const PEM_BLOCK = /-----BEGIN X509 CRL-----([A-Za-z0-9+/=\s]+)-----END X509 CRL-----/g;
 
-/** The serial numbers of the revoked certificates, as `plainSerial` writes them. @throws Error when it is no such list */
+/**
+ * Returns the revoked serial numbers, in the form of `plainSerial`.
+ * @throws Error if the file is not a CRL
+ */
 export function revokedSerials(file: Uint8Array): ReadonlySet<string> {
   const serials = new Set<string>();
   const whole = Buffer.from(file.buffer, file.byteOffset, file.length);

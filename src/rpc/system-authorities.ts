@@ -1,11 +1,11 @@
-// The authorities that the system trusts. Go's programs read them from the system's files; node:tls has a list of its own, which does
-// not know what an operator has added to the machine. Where the system has no such files, Node's list is used.
+// Loads the CAs that the operating system trusts, as Go does. Node's bundled list lacks the CAs that an
+// operator has added to the machine, so it is used only if the system has no CA files.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { errorCode } from "#base";
 
-/** Where Linux distributions and BSDs keep them all in one file; the first that exists is read. */
+/** The CA bundles of Linux distributions and BSDs. The first one that exists is read. */
 const BUNDLES = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -20,14 +20,14 @@ const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 let known: string[] | undefined;
 
-/** Certificates in PEM, read once; undefined when the system has none. `SSL_CERT_FILE` and `SSL_CERT_DIR` replace the usual places,
- *  and `NODE_EXTRA_CA_CERTS` adds to them. */
+/** Returns the system's CAs in PEM, or undefined if it has none. They are read once. `SSL_CERT_FILE` and
+ *  `SSL_CERT_DIR` replace the default locations, and `NODE_EXTRA_CA_CERTS` adds to them. */
 export function systemAuthorities(): string[] | undefined {
   known ??= readAuthorities(process.env);
   return known.length === 0 ? undefined : known;
 }
 
-/** @param env the variables of the process */
+/** @param env the environment variables of the process */
 export function readAuthorities(env: NodeJS.ProcessEnv): string[] {
   const { SSL_CERT_FILE, SSL_CERT_DIR, NODE_EXTRA_CA_CERTS } = env;
   const found = new Set<string>();
@@ -37,18 +37,18 @@ export function readAuthorities(env: NodeJS.ProcessEnv): string[] {
     return text !== undefined;
   };
   for (const file of SSL_CERT_FILE ? [SSL_CERT_FILE] : BUNDLES) if (add(file)) break;
-  // The directories of a system hold the certificates of its bundle once more.
+  // The default directories only repeat the certificates of the bundle.
   if (SSL_CERT_DIR || found.size === 0) {
     for (const directory of SSL_CERT_DIR ? SSL_CERT_DIR.split(":") : DIRECTORIES) {
       for (const name of namesIn(directory)) add(join(directory, name));
     }
   }
-  // These alone would replace Node's list, to which Node adds them by itself.
+  // Without system CAs, Node's bundled list is used, and Node adds the extra ones to it itself.
   if (found.size > 0 && NODE_EXTRA_CA_CERTS) add(NODE_EXTRA_CA_CERTS);
   return [...found];
 }
 
-/** The text of a file; undefined when there is none, or none that may be read: then the next place counts, as in Go. */
+/** Returns undefined if the file is missing or unreadable. As in Go, the next location is then tried. */
 function readIfThere(file: string): string | undefined {
   try {
     return readFileSync(file, "latin1");

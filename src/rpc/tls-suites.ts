@@ -1,10 +1,11 @@
-// TLS versions and cipher suites: etcd's flags name them as Go does, node:tls as OpenSSL does.
+// Translates etcd's flags for TLS versions and cipher suites from Go's names to those of OpenSSL.
 //
-// In Go the suites of TLS 1.3 cannot be configured. Their names are accepted, and all three stay enabled.
+// Go does not allow the TLS 1.3 suites to be configured. Their names are accepted, but all three stay
+// enabled.
 
 import type { SecureVersion } from "node:tls";
 
-/** Versions as `--tls-min-version` names them. "" is the lowest or highest there is. */
+/** The values of --tls-min-version and --tls-max-version. "" means the lowest or highest supported. */
 const VERSIONS: ReadonlyMap<string, SecureVersion | undefined> = new Map([
   ["", undefined],
   ["TLS1.2", "TLSv1.2"],
@@ -13,7 +14,7 @@ const VERSIONS: ReadonlyMap<string, SecureVersion | undefined> = new Map([
 
 const TLS13 = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"] as const;
 
-/** Suites of TLS 1.2 by their names in Go; undefined for those that OpenSSL no longer has. In the order of preference. */
+/** TLS 1.2 suites by their Go names, in order of preference. Undefined if OpenSSL has dropped the suite. */
 const TLS12: ReadonlyMap<string, string | undefined> = new Map([
   ["TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "ECDHE-ECDSA-AES128-GCM-SHA256"],
   ["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "ECDHE-RSA-AES128-GCM-SHA256"],
@@ -47,8 +48,8 @@ export interface SuiteOptions {
   readonly maxVersion: SecureVersion;
 }
 
-/** @param suites names of Go; none for the default ones
- *  @throws Error in etcd's words when a name is unknown or the choices exclude each other */
+/** @param suites Go's names; empty for the default suites
+ *  @throws Error with etcd's message if a name is unknown or the settings conflict */
 export function suiteOptions(suites: readonly string[], min: string, max: string): SuiteOptions {
   const minVersion = versionOf(min) ?? "TLSv1.2";
   const maxVersion = versionOf(max) ?? "TLSv1.3";

@@ -53,7 +53,7 @@ function checkAuthorities(ca: Buffer | undefined, path: string): void {
   try {
     if (ca !== undefined) new X509Certificate(ca);
   } catch (cause) {
-    throw new Error(`tls: the file of trusted authorities has no certificate (${path})`, { cause });
+    throw new Error(`tls: the CA file contains no certificate (${path})`, { cause });
   }
 }
 

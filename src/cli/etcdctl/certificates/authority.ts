@@ -99,7 +99,8 @@ export class Authority {
     const trustFile = `${this.trustName}.pem`;
     const content = this.files.readIntact(trustFile);
     const retiring = this.retiring();
-    // An interrupted `startRotation` may have replaced the key alone. The old files then have the only good one.
+    // An interrupted `startRotation` may have replaced the key alone. The old files then have the only good
+    // one.
     if (retiring.length === 0) this.signer();
     const remaining = content.certificates.filter((one) => !isAmong(one, retiring));
     const path = this.files.path(trustFile);
@@ -121,8 +122,10 @@ export class Authority {
     return this.certificatesOf(name);
   }
 
-  /** The certificate of the current CA, or of the previous one. If the file holds a chain, in whichever order,
-   *  it is the certificate that has signed none of the others. */
+  /**
+   * The certificate of the current CA, or of the previous one. If the file holds a chain, in whichever order,
+   * it is the certificate that has signed none of the others.
+   */
   certificate(name = this.name): X509Certificate {
     const all = this.certificatesOf(name);
     return all.find((one) => !all.some((other) => other !== one && isSignedBy(other, one))) ?? all[0];

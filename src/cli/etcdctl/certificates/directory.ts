@@ -63,9 +63,9 @@ export class CertificateDirectory {
   }
 
   /**
-   * Gives a directory that has only the main CA a peer CA, in the form of a CA rotation. The members' new peer
-   * certificates are signed by the main CA at first, and the peer trust file contains both CAs. Members with
-   * the new files and members with the old ones therefore accept each other during a rolling restart.
+   * Gives a directory that has only the main CA a peer CA, in the form of a CA rotation. The members' new
+   * peer certificates are signed by the main CA at first, and the peer trust file contains both CAs. Members
+   * with the new files and members with the old ones therefore accept each other during a rolling restart.
    */
   async addPeerCa(days: number): Promise<Found[]> {
     const { main, peer, files } = this;
@@ -127,7 +127,10 @@ export class CertificateDirectory {
     return rotating.map(currentCa);
   }
 
-  /** Issues a client's certificate, or a member's two. @param overwrite replaces existing keys and certificates */
+  /**
+   * Issues a client's certificate, or a member's two.
+   * @param overwrite replaces existing keys and certificates
+   */
   async issue(name: string, holder: Holder, days: number, overwrite: boolean): Promise<Found[]> {
     const isReserved = CA_FILE_NAME.test(name) || (this.peer.exists && name.endsWith(PEER_SUFFIX));
     if (!VALID_NAME.test(name) || isReserved)
@@ -202,8 +205,10 @@ export class CertificateDirectory {
       : this.main;
   }
 
-  /** The lifetime in days that a renewal keeps. A certificate that expires together with a CA was cut short by
-   *  it, so its lifetime is not what the operator asked for, and the default applies again. */
+  /**
+   * The lifetime in days that a renewal keeps. A certificate that expires together with a CA was cut short by
+   * it, so its lifetime is not what the operator asked for, and the default applies again.
+   */
   private lifetimeOf(certificate: X509Certificate): number {
     const days = Math.round((expiryOf(certificate) - Date.parse(certificate.validFrom)) / DAY_MS);
     const cas = [...this.main.known(), ...this.peer.known()];
@@ -251,7 +256,9 @@ export class CertificateDirectory {
     );
   }
 
-  /** Keeps one entry for each file that several names lead to, preferably the one with the file's own name. */
+  /**
+   * Keeps one entry for each file that several names lead to, preferably the one with the file's own name.
+   */
   private withoutLinks(all: readonly Found[]): Found[] {
     const byTarget = new Map<string, Found>();
     for (const found of all) {

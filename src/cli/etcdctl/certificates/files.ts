@@ -41,7 +41,10 @@ export class Files {
     return new PemFile(reading(path, () => readFileSync(path)));
   }
 
-  /** Like `read`, for a file that is about to be changed or relied on. @throws ExitError if it is malformed */
+  /**
+   * Like `read`, for a file that is about to be changed or relied on.
+   * @throws ExitError if it is malformed
+   */
   readIntact(file: string): PemFile {
     const content = this.read(file);
     const { defect } = content;
@@ -61,7 +64,10 @@ export class Files {
     return [...keyFile, this.updatedFile(`${name}.pem`, issued)];
   }
 
-  /** Replaces the certificate, its intermediate CAs and the key wherever the file has them, and keeps the rest. */
+  /**
+   * Replaces the certificate, its intermediate CAs and the key wherever the file has them, and keeps the
+   * rest.
+   */
   private updatedFile(file: string, { certificate, intermediates, key }: Issued): NewFile {
     const old = this.readReplaceable(file);
     const [leaf] = old.leaves;

@@ -41,7 +41,8 @@ export function holderOf(certificate: X509Certificate): Holder {
 }
 
 function allows(certificate: X509Certificate, usage: Usage): boolean {
-  // Despite its name, Node's `keyUsage` holds the extended key usages. Without the extension, all are allowed.
+  // Despite its name, Node's `keyUsage` holds the extended key usages. Without the extension, all are
+  // allowed.
   const usages: readonly string[] | undefined = certificate.keyUsage;
   return usages === undefined || usages.includes(usage);
 }
