@@ -109,6 +109,8 @@ export const ErrUnknownMethod = row("UnknownMethod", Unknown, "etcdserver: unkno
 export const ErrLeaderTransferTooLong = row("LeaderTransferTooLong", Unknown, "etcdserver: request timed out, leader transfer took too long");
 /** Raft refused the proposal. The text is that of etcd's raft library. */
 export const ErrProposalDropped = row("ProposalDropped", Unknown, "raft proposal dropped");
+/** A write waited for a leader until the server's own timeout. The text is that of Go's context package. */
+export const ErrProposalDeadline = row("ProposalDeadline", DeadlineExceeded, "context deadline exceeded");
 
 // What etcd does not have.
 export const ErrUnreadRenewals = row("UnreadRenewals", ResourceExhausted, "etcdserver: lease keepalive stream has too many unread responses");

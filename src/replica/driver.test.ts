@@ -129,7 +129,7 @@ describe("RaftDriver", () => {
     member.driver.report((node) => node.campaign());
     await turn();
     await turn();
-    expect(member.outcomes).toEqual(["old: NoLeader", "new: written"]);
+    expect(member.outcomes).toEqual(["old: ProposalDeadline", "new: written"]);
     expect(member.applied).toEqual(["new"]);
   });
 

@@ -1,8 +1,8 @@
 // What becomes of a request whose leader is lost: the member is a follower, and the test plays its leaders.
 
-import { expect, test } from "vitest";
-import { utf8 } from "#base";
-import { ConfChangeType, Entry, EntryType, type MemberId, MessageType, RaftMessage } from "#proto";
+import { describe, expect, test } from "vitest";
+import { EMPTY_BYTES, utf8 } from "#base";
+import { ConfChangeType, Entry, EntryType, type MemberId, MessageType, Operation, RaftMessage } from "#proto";
 import { PlayedReplica, turn } from "./testkit.js";
 
 class Follower extends PlayedReplica {
@@ -76,17 +76,69 @@ test("leaves it to the caller to repeat a change of the members", async () => {
   expect(member.outcomes).toEqual(["member 3: LeaderChanged"]);
 });
 
-test("refuses at once what no leader can take, when no majority answers", async () => {
-  const member = new Follower();
-  await member.append(2n, 1, FIRST_OF_TERM);
-  await member.propose("sent");
-  for (let i = 0; i < 8; i++) member.driver.tick(0);
-  await member.propose("held");
-  while (!member.driver.node.isCutOff) member.driver.tick(0);
-  member.proposals.onCutOff();
-  await member.propose("late");
-  expect(member.outcomes).toEqual(["held: NoLeader", "late: NoLeader"]);
-  // The fate of the first one is still open.
-  await member.append(3n, 2, FIRST_OF_TERM);
-  expect(member.proposals.pending).toBe(1);
+describe("a member that is partitioned from the quorum", () => {
+  /** Proposes a request of a client. */
+  function propose(member: Follower, text: string, requiresLeader: boolean): { cancelled: boolean } {
+    const call = { cancelled: false };
+    const waiter = Object.assign(member.waiter(text), { requiresLeader, call });
+    const refusal = member.proposals.propose(Operation.Put, utf8(text), waiter, EMPTY_BYTES, false);
+    if (refusal !== undefined) waiter.onFailed(refusal);
+    return call;
+  }
+
+  function partition(member: Follower): void {
+    while (!member.driver.node.isCutOff) member.driver.tick(0);
+    member.proposals.onCutOff();
+  }
+
+  async function follower(): Promise<Follower> {
+    const member = new Follower();
+    await member.append(2n, 1, FIRST_OF_TERM);
+    return member;
+  }
+
+  const forwardedTo = (member: Follower, id: MemberId): number =>
+    member.forwarded.filter(({ to }) => to === id).flatMap(({ entries }) => entries).length;
+
+  test("fails only the requests that require a leader and were not sent to one", async () => {
+    const member = await follower();
+    propose(member, "sent", true);
+    await member.propose();
+    for (let i = 0; i < 8; i++) member.driver.tick(0);
+    propose(member, "queued", true);
+    propose(member, "patient", false);
+    partition(member);
+    propose(member, "late", true);
+    propose(member, "late and patient", false);
+    expect(member.outcomes).toEqual(["queued: NoLeader", "late: NoLeader"]);
+    await member.append(3n, 2, FIRST_OF_TERM);
+    expect(forwardedTo(member, 3n)).toBe(3);
+  });
+
+  test("holds a request for the request timeout, and never proposes it after that", async () => {
+    const member = await follower();
+    partition(member);
+    propose(member, "held", false);
+    for (const [ms, outcomes] of [
+      [6999, []],
+      [1, ["held: ProposalDeadline"]],
+    ] as const) {
+      member.proposals.now += ms;
+      member.proposals.expire();
+      expect(member.outcomes).toEqual(outcomes);
+    }
+    await member.append(3n, 2, FIRST_OF_TERM);
+    expect(forwardedTo(member, 3n)).toBe(0);
+  });
+
+  test("does not propose a held request whose client has given up", async () => {
+    const member = await follower();
+    partition(member);
+    propose(member, "wanted", false);
+    const call = propose(member, "abandoned", false);
+    member.proposals.now += 100;
+    call.cancelled = true;
+    await member.append(3n, 2, FIRST_OF_TERM);
+    expect([member.outcomes, forwardedTo(member, 3n)]).toEqual([["abandoned: Canceled"], 1]);
+  });
 });

@@ -6,8 +6,10 @@ import { type Environment, requestTimeoutMs } from "#config";
 import {
   ConfChange,
   type ConfChangeType,
+  ErrCanceled,
   ErrLeaderChanged,
   ErrNoLeader,
+  ErrProposalDeadline,
   ErrProposalDropped,
   ErrRequestTooLarge,
   ErrRequestTooManyRequests,
@@ -77,7 +79,7 @@ export class Proposals {
     caller: Uint8Array,
     onlyAsLeader: boolean,
   ): RpcError | undefined {
-    const refusal = this.refusal(body.length);
+    const refusal = this.refusal(body.length, waiter);
     if (refusal !== undefined) return refusal;
     const { ids } = this;
     const proposer = ids.proposer.field;
@@ -103,7 +105,7 @@ export class Proposals {
     context: Uint8Array,
     waiter: Waiter,
   ): RpcError | undefined {
-    const refusal = this.refusal(context.length);
+    const refusal = this.refusal(context.length, waiter);
     if (refusal !== undefined) return refusal;
     const sequence = this.ids.nextSequence();
     waiter.givenIn = this.node.term;
@@ -113,9 +115,9 @@ export class Proposals {
     return undefined;
   }
 
-  private refusal(bytes: number): RpcError | undefined {
+  private refusal(bytes: number, { requiresLeader }: Waiter): RpcError | undefined {
     if (this.stopped) return ErrStopped;
-    if (this.node.isCutOff) return ErrNoLeader;
+    if (requiresLeader && this.node.isCutOff) return ErrNoLeader;
     if (this.waiters.size >= PROPOSALS_MAX) return ErrRequestTooManyRequests;
     if (this.queuedBytes + bytes > PROPOSAL_BACKLOG_BYTES_MAX) return ErrRequestTooManyRequests;
     if (this.waiters.bytes + bytes > PROPOSED_BYTES_MAX) return ErrRequestTooManyRequests;
@@ -129,7 +131,9 @@ export class Proposals {
    */
   give(mayPropose: boolean): void {
     if (this.hasBound) this.dropOutdated();
-    if (this.queued.length === 0 || !mayPropose) return;
+    if (!mayPropose) return;
+    this.dropCancelled();
+    if (this.queued.length === 0) return;
     const payloads: Uint8Array[] = [];
     const most = Math.max(PROPOSAL_BATCH_ENTRIES_MIN, (this.queued.length + this.lastGiven) / 2);
     let bytes = 0;
@@ -150,13 +154,27 @@ export class Proposals {
     const { node } = this;
     const isOutdated = ({ boundTo }: Waiter): boolean =>
       boundTo > 0 && !(node.isLeader && node.term === boundTo);
-    const outdated = this.queued.filter(isOutdated);
-    this.queued = this.queued.filter((waiter) => !isOutdated(waiter));
+    const outdated = this.unqueue(isOutdated);
     this.hasBound = this.queued.some(({ boundTo }) => boundTo > 0);
-    for (const waiter of outdated) {
-      this.queuedBytes -= waiter.data.length;
-      this.drop(waiter);
-    }
+    for (const waiter of outdated) this.drop(waiter);
+  }
+
+  /**
+   * A client that has given up on a held write may have sent a newer one to another member, which the held write
+   * must not overwrite. While no entry has waited since the last tick, there is nothing to check.
+   */
+  private dropCancelled(): void {
+    if (this.queued.length === 0 || this.queued[0].deadline >= this.now + this.patienceMs) return;
+    for (const { counter } of this.unqueue(({ call }) => call?.cancelled === true))
+      this.fail(counter, ErrCanceled);
+  }
+
+  /** Removes and returns the queued entries that `isMeant` accepts. */
+  private unqueue(isMeant: (waiter: Waiter) => boolean): Waiter[] {
+    const removed = this.queued.filter(isMeant);
+    if (removed.length > 0) this.queued = this.queued.filter((waiter) => !isMeant(waiter));
+    for (const { data } of removed) this.queuedBytes -= data.length;
+    return removed;
   }
 
   /** Raft refused an entry; it never entered the log. */
@@ -218,11 +236,13 @@ export class Proposals {
     this.timeoutCause.electedAt = this.now;
   }
 
-  /** This member is cut off: fails what no leader has been given. It was not written, so that clients can try another member. */
+  /**
+   * This member is partitioned from the quorum. Fails the requests that require a leader and were not sent to
+   * one. They had no effect, so their clients can retry at another member. All others keep waiting, as in etcd.
+   */
   onCutOff(): void {
-    for (const { counter } of this.waiters.filter(({ givenIn }) => givenIn === 0))
+    for (const { counter } of this.unqueue(({ requiresLeader }) => requiresLeader))
       this.fail(counter, ErrNoLeader);
-    this.withdraw(Number.POSITIVE_INFINITY);
   }
 
   /** Fails the requests that have waited too long. */
@@ -230,11 +250,13 @@ export class Proposals {
     const { now, node, patienceMs, waiters } = this;
     for (let late = waiters.takeLate(now); late !== undefined; late = waiters.takeLate(now)) {
       this.statistics.proposalsFailed++;
-      if (late.givenIn === 0 && node.leader === NO_MEMBER) late.onFailed(ErrNoLeader);
+      if (late.givenIn === 0 && node.leader === NO_MEMBER)
+        late.onFailed(late.requiresLeader ? ErrNoLeader : ErrProposalDeadline);
       else late.onFailed(this.timeoutCause.errorFor(late.deadline - patienceMs));
     }
     // A member may be without a leader for hours. What timed out meanwhile would then write over what others have written since.
     this.withdraw(waiters.first);
+    this.dropCancelled();
   }
 
   /** Forgets the entries with a lower counter that still wait for a leader. */

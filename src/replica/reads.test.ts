@@ -78,6 +78,23 @@ describe("LinearizableReads", () => {
     expect(read.outcome).toBe("ready");
   });
 
+  test("in a partition fails the reads that require a leader, at every stage, and keeps the others", () => {
+    const { reads: all, probe } = reads();
+    const pair = (): Probe[] => [Object.assign(probe(0), { requiresLeader: true }), probe(0)];
+    const confirmed = pair();
+    all.onConfirmed(all.nextAttempt(0), 10, 9);
+    const asked = pair();
+    const attempt = all.nextAttempt(0);
+    const queued = pair();
+    all.onCutOff();
+    expect(all.waiting).toBe(3);
+    all.onApplied(10);
+    all.onConfirmed(attempt, 10, 10);
+    all.onConfirmed(all.nextAttempt(0), 10, 10);
+    for (const stage of [confirmed, asked, queued])
+      expect(stage.map(({ outcome }) => outcome)).toEqual(["NoLeader", "ready"]);
+  });
+
   test("asks the next leader what the last one has not answered", () => {
     const { reads: all, probe } = reads();
     const asked = probe(0);

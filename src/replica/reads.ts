@@ -4,7 +4,7 @@
 // attempts counts, however late: between distant members each takes longer than the pause between two.
 
 import { type Clock, type Random, Ring } from "#base";
-import { ErrTimeout, type RpcError } from "#proto";
+import { ErrNoLeader, ErrTimeout, type RpcError } from "#proto";
 import { READ_INDEX_RETRY_MS } from "./limits.js";
 import { randomBits } from "./request-ids.js";
 
@@ -14,6 +14,8 @@ export abstract class ReadWaiter {
   deadline = 0;
   /** False: the read needs only a confirmed leader, and does not wait until entries are applied. */
   readonly wantsApplied: boolean = true;
+  /** Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader. */
+  requiresLeader = false;
 
   /** The applied state now contains everything acknowledged before the read was asked for. @param now on the member's clock */
   abstract onReady(now: number): void;
@@ -26,6 +28,7 @@ export class ReadCallbacks extends ReadWaiter {
     override readonly onReady: (now: number) => void,
     override readonly onFailed: (error: RpcError) => void,
     override readonly wantsApplied = true,
+    override requiresLeader = false,
   ) {
     super();
   }
@@ -144,6 +147,25 @@ export class LinearizableReads {
     if (late.length > 0) this.slowReads++;
     // Last, because the caller may repeat a failed read at once.
     for (const read of late) read.onFailed(ErrTimeout);
+  }
+
+  /** This member is partitioned from the quorum. Fails the reads that require a leader; all others keep waiting. */
+  onCutOff(): void {
+    const failed: ReadWaiter[] = [];
+    const keep = (read: ReadWaiter): boolean => {
+      if (read.requiresLeader) failed.push(read);
+      return !read.requiresLeader;
+    };
+    this.queued = this.queued.filter(keep);
+    this.asked = this.asked.filter(keep);
+    // The entries that confirmed reads wait for will not arrive either.
+    for (let left = this.confirmed.length; left > 0; left--) {
+      const { index, reads } = this.confirmed.shift()!;
+      const kept = reads.filter(keep);
+      this.confirmedCount -= reads.length - kept.length;
+      if (kept.length > 0) this.confirmed.push({ index, reads: kept });
+    }
+    for (const read of failed) read.onFailed(ErrNoLeader);
   }
 
   failAll(error: RpcError): void {

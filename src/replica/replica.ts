@@ -218,7 +218,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   /** Calls `waiter` once local state contains everything acknowledged before this call. */
   read(waiter: ReadWaiter): void {
     if (this.isStopped) return waiter.onFailed(ErrStopped);
-    if (this.isCutOff) return waiter.onFailed(ErrNoLeader);
+    if (waiter.requiresLeader && this.isCutOff) return waiter.onFailed(ErrNoLeader);
     if (this.isOverrun) return waiter.onFailed(ErrDiskBehind);
     if (this.readableNow) return waiter.onReady(this.environment.clock.now());
     if (this.reads.waiting >= READS_MAX) return waiter.onFailed(ErrRequestTooManyRequests);
@@ -384,10 +384,10 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.observer.onLeadership();
   }
 
-  /** Clients need not wait until a time is over that may be enough for an election: this member will hear of none. */
+  /** Clients that require a leader need not wait for an election that this member will not hear of. */
   private refuseWaiting(): void {
     this.proposals.onCutOff();
-    this.reads.failAll(ErrNoLeader);
+    this.reads.onCutOff();
   }
 
   /** The only voter need not wait for its election timeout: its election disturbs no other member. */

@@ -21,6 +21,10 @@ export abstract class Waiter {
   givenIn = 0;
   /** A database image has come since, and may contain its effect. */
   mayBeInImage = false;
+  /** Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader. */
+  requiresLeader = false;
+  /** The client's call, if there is one. An entry that has had to wait is not proposed once its call is cancelled. */
+  call: { readonly cancelled: boolean } | undefined = undefined;
 
   abstract onApplied(outcome: EntryOutcome): void;
   /** The entry was not applied as far as this member knows: it may or may not take effect later. */

@@ -12,6 +12,7 @@ export { type ConnectionGroup, TransportCounters } from "./connection-group.js";
 export { type ConnectOptions, dial, type ServerAddress } from "./dial.js";
 export { type DialOptions, dialTls } from "./dial-tls.js";
 export { parseTimeout } from "./grpc-timeout.js";
+export { HeaderField } from "./header-field.js";
 export { canonicalAddress } from "./hosts-file.js";
 export { tiedPair } from "./http-bridge.js";
 export { type Caller, connectInProcess } from "./in-process.js";

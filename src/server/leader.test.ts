@@ -1,12 +1,14 @@
 import { expect, test } from "vitest";
 import { ErrNoLeader, type MemberId, NO_MEMBER, type Outcome } from "#proto";
+import { Metadata } from "#rpc";
 import { ManualClock } from "#testing";
+import { ClientMetadata } from "./api/client-metadata.js";
 import { Leader } from "./leader.js";
 
 const unused = undefined as never;
 
 /** A member that asks others. They answer when the test says so. */
-function asking() {
+function asking(requiresLeader = false) {
   const clock = new ManualClock();
   const replica = {
     isStopped: false,
@@ -21,21 +23,25 @@ function asking() {
     member: (id: MemberId) =>
       id === NO_MEMBER ? undefined : { id, name: "", peerUrls: [`m${id}`], clientUrls: [], isLearner: false },
   };
-  const leader = new Leader(replica, members, unused, clock);
+  const leader = new Leader(replica, members, unused, clock, 7000);
+  const call = { cancelled: false, fail: unused, metadata: new Metadata([]) };
+  call.metadata.derived = new ClientMetadata({
+    get: (name) => (name === "hasleader" ? String(requiresLeader) : undefined),
+  });
   const asked: string[] = [];
   const answers: ((outcome: Outcome<string>) => void)[] = [];
   const there = (_ask: unknown, [url]: readonly string[]): Promise<Outcome<string>> => {
     asked.push(url);
     return new Promise((resolve) => answers.push(resolve));
   };
-  const outcome = leader.ask(() => expect.fail("this member does not lead"), there);
+  const outcome = leader.ask(() => expect.fail("this member does not lead"), there, call);
   return {
     ...{ answers, asked, outcome, replica },
-    lead: async (id: MemberId) => {
+    lead: async (id: MemberId, ms = 250) => {
       replica.leader = id;
       leader.onLeadership();
       await new Promise(setImmediate);
-      clock.advance(50);
+      clock.advance(ms);
       await new Promise(setImmediate);
     },
   };
@@ -52,8 +58,22 @@ test("asks the next leader as soon as there is one, although the last one is sil
   expect(await outcome).toEqual({ ok: true, value: "right" });
 });
 
-test("ends when this member is cut off", async () => {
-  const { lead, outcome, replica } = asking();
+test("waits for a leader while this member is partitioned, until the request timeout", async () => {
+  const [healed, never] = [asking(), asking()];
+  for (const { lead, replica } of [healed, never]) {
+    replica.isCutOff = true;
+    await lead(NO_MEMBER, 6500);
+  }
+  await healed.lead(3n, 0);
+  healed.answers[1]({ ok: true, value: "right" });
+  expect(await healed.outcome).toEqual({ ok: true, value: "right" });
+  await never.lead(NO_MEMBER, 500);
+  await never.lead(NO_MEMBER);
+  expect(await never.outcome).toEqual({ ok: false, error: ErrNoLeader });
+});
+
+test("fails as soon as this member is partitioned if the client requires a leader", async () => {
+  const { lead, outcome, replica } = asking(true);
   replica.isCutOff = true;
   await lead(NO_MEMBER);
   expect(await outcome).toEqual({ ok: false, error: ErrNoLeader });

@@ -1,10 +1,12 @@
-// Asks the leader for what only the leader can answer: promotions, and the remaining times of leases. A question ends with the leadership, as a
-// leader that has frozen or is cut off never answers it, and goes to the next leader. Without one it is repeated until the request times out,
-// or until this member knows that it is cut off.
+// Forwards to the leader what only the leader can do: promotions, lease renewals, and the remaining TTLs of leases.
+// A request is abandoned when the leadership changes, because a frozen or partitioned leader never responds, and
+// is sent to the next leader. Without a leader it waits until the request timeout, as in etcd. Only a client that
+// requires a leader is told at once that this member is partitioned from the quorum.
 
 import { type Clock, sleep } from "#base";
 import type { Membership } from "#cluster";
 import {
+  ErrCanceled,
   ErrNoLeader,
   ErrNotLeader,
   ErrStopped,
@@ -13,14 +15,23 @@ import {
   type Outcome,
   type RpcError,
 } from "#proto";
-import { REQUEST_TIMEOUT_MS, type Replica } from "#replica";
+import type { Replica } from "#replica";
+import type { Unauthorized } from "./api/call.js";
+import { metadataOf } from "./api/client-metadata.js";
 import type { Duty } from "./duties/duties.js";
 import type { Questions } from "./peers.js";
 
 const RETRY_MS = 50;
+/** Between two checks while there is no leader. A new leader ends the wait at once. */
+const LEADERLESS_RETRY_MS = 250;
 
 /** Answers after which another attempt makes sense: leadership has moved, or the connection was lost. */
-const PASSING: ReadonlySet<RpcError> = new Set([ErrNotLeader, ErrTimeout, ErrTimeoutDueToLeaderFail]);
+const PASSING: ReadonlySet<RpcError> = new Set([
+  ErrNoLeader,
+  ErrNotLeader,
+  ErrTimeout,
+  ErrTimeoutDueToLeaderFail,
+]);
 
 export class Leader implements Duty {
   /** Ends the questions to the present leader. */
@@ -31,6 +42,7 @@ export class Leader implements Duty {
     private readonly members: Pick<Membership, "member">,
     private readonly questions: Questions,
     private readonly clock: Clock,
+    private readonly timeoutMs: number,
   ) {}
 
   onLeadership(): void {
@@ -41,22 +53,26 @@ export class Leader implements Duty {
    * Gets an answer from the leader, whichever member that is.
    * @param here answers if this member leads
    * @param there asks the leader, which is at one of these URLs
+   * @param call of the client that waits for the result
    */
   async ask<T>(
     here: () => Promise<Outcome<T>>,
     there: (ask: Questions, urls: readonly string[]) => Promise<Outcome<T>>,
+    call: Unauthorized<unknown>,
   ): Promise<Outcome<T>> {
     const { replica, clock } = this;
-    const deadline = clock.now() + REQUEST_TIMEOUT_MS;
+    const deadline = clock.now() + this.timeoutMs;
     do {
       if (replica.isStopped) return { ok: false, error: ErrStopped };
-      if (replica.isCutOff) return { ok: false, error: ErrNoLeader };
+      if (call.cancelled) return { ok: false, error: ErrCanceled };
+      if (replica.isCutOff && metadataOf(call).requiresLeader) return { ok: false, error: ErrNoLeader };
       const leader = this.members.member(replica.leader);
       const outcome = await (replica.isLeader
         ? here()
         : leader && this.whileItLeads(there(this.questions, leader.peerUrls)));
       if (outcome !== undefined && (outcome.ok || !PASSING.has(outcome.error))) return outcome;
-      await sleep(clock, RETRY_MS);
+      if (replica.hasLeader) await sleep(clock, RETRY_MS);
+      else await this.whileItLeads(sleep(clock, LEADERLESS_RETRY_MS));
     } while (clock.now() < deadline);
     return { ok: false, error: replica.hasLeader ? ErrTimeout : ErrNoLeader };
   }

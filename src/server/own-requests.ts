@@ -49,12 +49,14 @@ export function proposeBytesAsLeader(
 }
 
 /** Resolves once this member's state is as new as the cluster's was, or to why that is not known.
- *  @param wantsApplied false: once it is confirmed that this member leads */
+ *  @param wantsApplied false: once it is confirmed that this member leads
+ *  @param requiresLeader resolves to ErrNoLeader as soon as this member is partitioned from the quorum */
 export function confirmed(
   replica: Pick<Replica, "read">,
   wantsApplied = true,
+  requiresLeader = false,
 ): Promise<RpcError | undefined> {
   return new Promise((resolve) =>
-    replica.read(new ReadCallbacks(() => resolve(undefined), resolve, wantsApplied)),
+    replica.read(new ReadCallbacks(() => resolve(undefined), resolve, wantsApplied, requiresLeader)),
   );
 }

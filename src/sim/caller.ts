@@ -2,6 +2,7 @@
 // that stops breaks the connections of its callers. A client that gives up never learns whether its call had an effect.
 
 import { ErrDiskBehind, ErrNoLeader, StatusCode } from "#proto";
+import { HeaderField, Metadata } from "#rpc";
 import { METHODS, pathOf, type Services } from "#server";
 import { type Answer, SimStream, SimUnaryCall, scribble } from "./calls.js";
 import { EventKind, type SimEvent } from "./event-queue.js";
@@ -86,6 +87,8 @@ export class Caller {
   }
 }
 
+const HAS_LEADER = new Metadata([new HeaderField("hasleader", "true")]);
+
 /** One call under way. */
 class Attempt {
   private readonly world: World;
@@ -122,7 +125,9 @@ class Attempt {
     const { services } = life;
     if (services === undefined) return this.refused();
     if (this.record.op.type === "leaseKeepAlive") return this.openKeepAlive(life, services, message);
-    const call = new SimUnaryCall(life, (answer) => this.answered(life, answer));
+    // Without a quorum a member holds one half of the calls, and fails the other half at once.
+    const metadata = this.record.id % 2 === 0 ? undefined : HAS_LEADER;
+    const call = new SimUnaryCall(life, (answer) => this.answered(life, answer), metadata);
     this.unary = call;
     dispatch(services, this.record.op, call, message);
     scribble(message);

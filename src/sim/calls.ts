@@ -3,7 +3,7 @@
 // service that keeps a view of them.
 
 import { concatBytes, copyBytes, EMPTY_BYTES } from "#base";
-import type { CallObserver } from "#rpc";
+import type { CallObserver, Metadata } from "#rpc";
 import type { SharingCall, UnaryCall } from "#server";
 import { EventKind } from "./event-queue.js";
 import type { Life } from "./life.js";
@@ -31,6 +31,7 @@ export class SimUnaryCall implements UnaryCall {
   constructor(
     private readonly life: Life,
     private readonly onAnswer: (answer: Answer) => void,
+    readonly metadata?: Metadata,
   ) {}
 
   reply(message: Uint8Array, start = 0, end = message.length): void {

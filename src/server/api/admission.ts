@@ -131,6 +131,7 @@ export class LateCall extends ReadWaiter implements CallObserver {
     private readonly begin: () => CallObserver | undefined,
   ) {
     super();
+    this.requiresLeader = metadataOf(call).requiresLeader;
   }
 
   onReady(): void {

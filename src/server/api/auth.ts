@@ -10,6 +10,7 @@ import { OutcomeCallbacks } from "#replica";
 import type { State } from "#state";
 import { type PasswordHasher, significantPart } from "../auth/password-hash.js";
 import { decodeMessage, failWith, type UnaryCall, type Unauthorized } from "./call.js";
+import { bindToCall } from "./client-metadata.js";
 import { type Responder, WriteReply } from "./responder.js";
 
 /** What a client logs in with. */
@@ -102,6 +103,7 @@ export class AuthService {
       else this.logIn(call, login);
     };
     const waiter = new OutcomeCallbacks(onApplied, (error) => reply.onFailed(error));
+    bindToCall(waiter, call);
     this.responder.replica.propose(Operation.Authenticate, entry, waiter);
   }
 

@@ -18,7 +18,7 @@ import {
 } from "#proto";
 import type { Replica, Waiter } from "#replica";
 import { type Caller, failWith, type Unauthorized } from "./call.js";
-import { metadataOf } from "./client-metadata.js";
+import { bindToCall, metadataOf } from "./client-metadata.js";
 
 export class Authorizer {
   constructor(
@@ -101,7 +101,8 @@ export class Authorizer {
   }
 
   /** Sends a request through the log, where its user is judged. */
-  propose(caller: Caller, operation: LogOperation, body: Uint8Array, waiter: Waiter): void {
+  propose(caller: Unauthorized<unknown>, operation: LogOperation, body: Uint8Array, waiter: Waiter): void {
+    bindToCall(waiter, caller);
     if (!this.auth.enabled) return this.replica.propose(operation, body, waiter);
     const identity = this.identify(caller);
     if (identity === undefined) waiter.onFailed(ErrInvalidAuthToken);

@@ -1,8 +1,9 @@
 // The client's properties, read from the headers of a call. Calls with equal headers share one `Metadata`, so it is worked out once and kept
 // in its slot.
 
+import type { Waiter } from "#replica";
 import type { Metadata } from "#rpc";
-import type { Caller } from "./call.js";
+import type { Caller, Unauthorized } from "./call.js";
 
 const HAS_LEADER = "hasleader";
 const CLIENT_API_VERSION = "client-api-version";
@@ -36,4 +37,10 @@ export function metadataOf({ metadata }: Caller): ClientMetadata {
   const found = new ClientMetadata(metadata);
   metadata.derived = found;
   return found;
+}
+
+/** Makes a proposal wait for a leader only as long as its client wants to. */
+export function bindToCall(waiter: Waiter, call: Unauthorized<unknown>): void {
+  waiter.call = call;
+  waiter.requiresLeader = metadataOf(call).requiresLeader;
 }

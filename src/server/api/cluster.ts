@@ -51,6 +51,7 @@ export class ClusterService {
     const promoted = this.duties.leader.ask(
       () => this.reconfigure.promote(ID),
       (ask, urls) => ask.promote(urls, ID, metadataOf(call).token ?? ""),
+      call,
     );
     this.answerChange(call, promoted);
   }

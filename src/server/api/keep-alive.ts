@@ -5,6 +5,7 @@
 import { Ring, WireReader } from "#base";
 import {
   ErrLeaseNotFound,
+  ErrNoLeader,
   ErrNotLeader,
   ErrUnreadRenewals,
   type LeaseId,
@@ -91,7 +92,7 @@ export class KeepAliveStream implements CallObserver {
     // The lease may be revoked while the answer is on its way from the leader: then it must not show the revision of that.
     const { revision } = this.responder;
     const here = await this.renewals.renew(id);
-    const isElsewhere = !here.ok && here.error === ErrNotLeader;
+    const isElsewhere = !here.ok && (here.error === ErrNotLeader || here.error === ErrNoLeader);
     const outcome = isElsewhere ? await this.renewElsewhere(id) : here;
     this.begun--;
     if (this.ended) return;

@@ -178,7 +178,9 @@ export class KvService {
       read.onFailed(error);
       this.budget.end(cost);
     };
-    this.budget.add(cost, () => this.responder.replica.read(new ReadCallbacks(onReady, onFailed)));
+    this.budget.add(cost, () =>
+      this.responder.replica.read(new ReadCallbacks(onReady, onFailed, true, read.requiresLeader)),
+    );
   }
 
   /** A transaction that only reads needs no log entry. */

@@ -84,6 +84,7 @@ export class LeaseService {
     const asLeader = this.duties.leader.ask<LeaseTimeToLive | undefined>(
       () => this.timeToLiveHere(ID, keys),
       (ask, urls) => ask.leaseTimeToLive(urls, ID, keys),
+      asked,
     );
     const found = asLeader.then((outcome): typeof outcome =>
       outcome.ok || outcome.error !== ErrLeaseNotFound ? outcome : { ok: true, value: undefined },
@@ -103,7 +104,7 @@ export class LeaseService {
     if (!this.leases.isPrimary || !replica.leadsForCertain || !this.leases.exists(id)) {
       if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
       // It may have been granted, and the grant not applied here yet; or another leader may have revoked it.
-      const error = await confirmed(replica);
+      const error = await confirmed(replica, true, true);
       if (error !== undefined) return { ok: false, error };
       if (!this.leases.isPrimary) return { ok: false, error: ErrNotLeader };
     }
@@ -130,6 +131,7 @@ export class LeaseService {
       this.duties.leader.ask(
         () => renewals.renew(id),
         (ask, urls) => ask.renewLease(urls, id),
+        call,
       );
     const forget = (failed: boolean): void => {
       this.leaderGuard.remove(stream);

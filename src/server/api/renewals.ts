@@ -35,7 +35,7 @@ export class Renewals {
     return outcome === "not found" && replica.readableNow ? 0 : undefined;
   }
 
-  /** @returns the TTL in seconds; ErrNotLeader where this member does not lead */
+  /** @returns the TTL in seconds; ErrNotLeader where this member does not lead, ErrNoLeader once it has lost its quorum */
   async renew(id: LeaseId): Promise<Outcome<number>> {
     const { leases, replica, revokeLeases, clock } = this;
     let error: RpcError | undefined;
@@ -43,7 +43,7 @@ export class Renewals {
     let isCurrent = false;
     while (error === undefined && replica.isLeader) {
       if (!replica.leadsForCertain) {
-        error = await confirmed(replica, false);
+        error = await confirmed(replica, false, true);
         // The confirmation came too late to be used. The other members are slow, so a second attempt would end the same.
         if (replica.isLeader && !replica.leadsForCertain) error ??= ErrTimeout;
         continue;
@@ -56,7 +56,7 @@ export class Renewals {
         error = outcome === "not found" ? ErrLeaseNotFound : ErrNoLeader;
       else {
         // A new leader still has to apply what older ones left it, this grant perhaps.
-        error = await confirmed(replica);
+        error = await confirmed(replica, true, true);
         isCurrent = true;
       }
     }

@@ -8,6 +8,7 @@ import type { EntryOutcome, LogOperation, RpcError } from "#proto";
 import { ReadWaiter, type Replica, Waiter } from "#replica";
 import type { Authorizer } from "./authorizer.js";
 import { failWith, type UnaryCall, type Unauthorized } from "./call.js";
+import { metadataOf } from "./client-metadata.js";
 
 /** The buffer is replaced once an answer has made it grow beyond this. */
 const SCRATCH_BYTES_KEPT = 8 * 1024 * 1024;
@@ -93,6 +94,7 @@ export class PendingRead<Call extends Unauthorized<unknown>, Request> extends Re
     private readonly serve: (call: Call, request: Request) => void,
   ) {
     super();
+    this.requiresLeader = metadataOf(call).requiresLeader;
   }
 
   onReady(now: number): void {

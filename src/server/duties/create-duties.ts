@@ -1,6 +1,6 @@
 // Creates the duties of a server, in the order in which they get events.
 
-import type { Environment } from "#config";
+import { type Environment, requestTimeoutMs } from "#config";
 import type { Replica } from "#replica";
 import type { State } from "#state";
 import type { Booted } from "../boot/boot.js";
@@ -41,7 +41,7 @@ export function createDuties(
   const hashKv = hasherOf(store, environment.clock);
   const compact = new Compact(store, environment);
   const corruptionCheck = new CorruptionCheck(state, replica, ask, hashKv, environment);
-  const leader = new Leader(replica, members, ask, environment.clock);
+  const leader = new Leader(replica, members, ask, environment.clock, requestTimeoutMs(environment.config));
   const noSpace = new NoSpace(state, replica, wal, environment.logger);
   const defragment = new Defragment(store, backend, noSpace, statistics, environment);
   const revokeLeases = new RevokeLeases(leases, auth, replica, environment);
