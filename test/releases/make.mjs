@@ -1,16 +1,25 @@
-// Makes the archives beside this file: data directories that a release wrote, and what it answered when it had written them.
+// Creates the archives beside this file: data directories that a release wrote, and its responses about them.
 //
 //   git worktree add /tmp/old COMMIT && (cd /tmp/old && npm install && npm run build)
 //   node test/releases/make.mjs /tmp/old test/releases/COMMIT.tar.gz
 //
-// An archive holds `one` (a cluster of one, ended in good order), `m1` to `m3` (a cluster of three, killed), and `answers.json`: for
-// each cluster the arguments of etcdctl and its output.
+// A release writes its restart caches only for large databases. To get them in a small archive, lower two
+// thresholds before the build, where the release has them: `KEPT_INDEX_KEYS_MIN` in src/server/limits.ts to 1,
+// and `BYTES_MIN` in src/storage/kept-heads.ts to 32 KiB. Neither affects a file format.
+//
+// An archive contains:
+//
+//   one            a single member that was stopped gracefully
+//   m1, m2, m3     a cluster of three that was killed
+//   queue          a single member with a work queue, if the release has one (`fillQueue`)
+//   answers.json   for each cluster, the arguments of etcdctl and its output
 
 import { execFileSync, spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 
 const [release, archive] = process.argv.slice(2);
 const folder = mkdtempSync(join(tmpdir(), "release-"));
@@ -89,6 +98,8 @@ function fill(endpoint) {
   run("put", "large", "0123456789abcdef".repeat(600));
   for (let i = 0; i < 8; i++)
     txn([0, 1, 2, 3, 4].map((n) => `key${(i + n) % 7} ${`value-${i}-`.repeat(9 * i * n)}.`));
+  // keys.heads has content only for leaves with large values.
+  for (let i = 0; i < 24; i++) run("put", `blob${i % 16}`, `${i}.`.repeat(3000));
   run("del", "key1");
   run("compaction", "8");
   run("put", "last", "value");
@@ -99,6 +110,30 @@ function fill(endpoint) {
   for (const name of ["alice", `${LONG}1`]) run("user", "grant-role", name, "reader");
   run("user", "grant-role", "root", "root");
   run("auth", "enable");
+}
+
+/** Leaves a job in every state. Each job's value names that state. */
+async function fillQueue(client) {
+  const runOne = async (job, options, handler) => {
+    const stop = new AbortController();
+    await client.enqueue("jobs/", job, { key: job });
+    await client.work("jobs/", { ...options, signal: stop.signal, onFailure: () => stop.abort() }, handler);
+  };
+  const fail = () => {
+    throw new Error("no such customer");
+  };
+  await runOne("given up", { retries: 0 }, fail);
+  await runOne("failed once", { retryAfterMs: () => 5000 }, fail);
+  await client.enqueue("jobs/", "interrupted");
+  await new Promise((started) => {
+    const hang = () => new Promise(() => started());
+    // The worker fails when its client is closed, and leaves its claim behind as a crash would.
+    client.work("jobs/", { ttl: 2 }, hang).catch(() => {});
+  });
+  await client.enqueue("jobs/", "waiting", { priority: 7 });
+  await client.enqueue("jobs/", "urgent", { priority: 0, key: "with/slashes" });
+  await client.enqueue("jobs/", "due", { delayMs: 5000 });
+  await client.enqueue("jobs/", "in a thousand years", { delayMs: 1000 * 365 * 86_400_000, key: "later" });
 }
 
 function questions(endpoint) {
@@ -131,7 +166,17 @@ for (const [cluster, names, signal] of clusters) {
   answers[cluster] = questions(members[0].client);
   // Each member has applied everything before it answers.
   for (const { client } of members) ctl(client, answers[cluster][0].args);
+  if (existsSync(join(release, "src/storage/kept-heads.ts")))
+    while (!names.every((name) => existsSync(join(folder, name, "member/keys.heads")))) await sleep(100);
   for (const member of members) await stop(member, signal);
+}
+const { Client } = await import(resolve(release, "dist/client/index.js"));
+if ("enqueue" in Client.prototype) {
+  const [member] = await startCluster(["queue"]);
+  const client = new Client({ endpoints: [member.client] });
+  await fillQueue(client);
+  await stop(member, "SIGKILL");
+  client.close();
 }
 writeFileSync(join(folder, "answers.json"), JSON.stringify(answers));
 mkdirSync(join(archive, ".."), { recursive: true });
