@@ -1,18 +1,18 @@
 // A key that its program holds by a session of its own, as a lock or a leadership, and how it learns within moments that the key is
 // gone: deleted with its lease or by hand, or the lease could not be renewed in time. `client.lock` and `client.lead` are made of this.
 
-import { ErrLeaseNotFound } from "#proto";
+import { ErrLeaseNotFound, type KeyValue } from "#proto";
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, checkFunction, mustBe, secondsOf } from "../check.js";
 import { canceled, EtcdError } from "../errors.js";
 import { checkOptions, type OptionNames } from "../options.js";
-import { onAbort } from "../within.js";
+import { onAbort, within } from "../within.js";
 import { type Claim, ClaimGoneError, prefixOf, recipeError } from "./claim.js";
 import { tryToWin, type Won, win } from "./contest.js";
 import { Leadership } from "./election.js";
 import { eventsOf } from "./events.js";
 import { Lock } from "./mutex.js";
-import { isPassing, persist, tidied } from "./persist.js";
+import { isPassing, isPassingOrNoSpace, persist, tidied } from "./persist.js";
 import { BaseSession } from "./session.js";
 
 /** Options of locks and leaderships that have a session of their own. */
@@ -37,6 +37,11 @@ const HOLD_OPTIONS: OptionNames<HoldOptions> = { ttl: true, signal: true, onRetr
 const LOCK_OPTIONS: OptionNames<LockOptions> = { ...HOLD_OPTIONS, wait: true, holders: true };
 const TTL_DEFAULT = 10;
 
+/** How long a shutdown waits for the cluster. Whatever it could not release by then expires with its lease. */
+export const RELEASE_MS = 3000;
+/** How long the revocation of a lease continues in the background. It keeps the process running until then. */
+const REVOKE_MS = 10_000;
+
 /** @throws TypeError for options that do not exist or mean nothing @param what they are for */
 export function checkHoldOptions(options: HoldOptions, what: string, known: object = HOLD_OPTIONS): void {
   checkOptions(options, known, what);
@@ -56,12 +61,14 @@ function checkLockOptions(options: LockOptions): void {
  * The session stays open when `work` succeeds.
  * @param options `wait`: false: the first failure is final
  * @param end what becomes of a session that is no longer needed
+ * @param mayPass whether another attempt may succeed after this error
  */
 export function inNewSession<T>(
   client: BaseClient,
   { ttl = TTL_DEFAULT, signal, onRetry, wait = true }: Omit<LockOptions, "holders">,
   work: (session: BaseSession) => Promise<T>,
-  end = endSession,
+  end: (session: BaseSession) => Promise<void> = endSession,
+  mayPass: (error: unknown) => boolean = isPassing,
 ): Promise<T> {
   let wasLost = false;
   const attempt = async (): Promise<T> => {
@@ -76,7 +83,7 @@ export function inNewSession<T>(
       throw error;
     }
   };
-  return persist(signal, attempt, (error) => wait && (wasLost || isPassing(error)), onRetry);
+  return persist(signal, attempt, (error) => wait && (wasLost || mayPass(error)), onRetry);
 }
 
 /** Whether the server knows of a loss that the session would see only at the next renewal of its lease. */
@@ -84,10 +91,17 @@ export function isGone(error: unknown): boolean {
   return error instanceof ClaimGoneError || (error instanceof EtcdError && error.row === ErrLeaseNotFound);
 }
 
-/** Closes a session whose keys are no longer needed. In an outage they end with the lease, which is not renewed any more. */
-export async function endSession(session: BaseSession): Promise<void> {
+/**
+ * Closes a session whose keys are no longer needed. In an outage they expire with the lease, which is not
+ * renewed any more.
+ * @param deadline when to stop waiting, on the clock of `performance.now()`
+ */
+export async function endSession(
+  session: BaseSession,
+  deadline = performance.now() + RELEASE_MS,
+): Promise<void> {
   try {
-    await session.close();
+    await within(session.close({ timeoutMs: REVOKE_MS }), deadline, undefined);
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
   }
@@ -100,12 +114,14 @@ export class Hold {
 
   /**
    * @param what is held, for the error: "the lock"
+   * @param onWrite called with later states of the key
    * @throws the reason of the loss when the session is lost already
    */
   constructor(
     private readonly session: BaseSession,
     claim: Pick<Claim, "key" | "revision" | "onGone">,
     private readonly what: string,
+    private readonly onWrite?: (kv: KeyValue) => void,
   ) {
     session.lost.throwIfAborted();
     this.stopListening = onAbort(session.lost, () => this.lose(session.lost.reason));
@@ -149,11 +165,16 @@ export class Hold {
     const { signal } = this.over;
     let startRevision = revision + 1;
     for (;;) {
-      const watcher = client.watch.create(key, { startRevision, filters: ["put"], signal });
-      for await (const _deletion of eventsOf(watcher)) return;
+      const filters = this.onWrite === undefined ? (["put"] as const) : [];
+      const watcher = client.watch.create(key, { startRevision, filters, signal });
+      for await (const { type, kv } of eventsOf(watcher)) {
+        if (type === "delete") return;
+        this.onWrite?.(kv);
+      }
       if (signal.aborted) throw canceled(signal);
       const { kvs, header } = await persist(signal, () => client.kv.get(key, { signal }));
       if (kvs[0]?.createRevision !== revision) return;
+      this.onWrite?.(kvs[0]);
       startRevision = header.revision + 1;
     }
   }
@@ -222,12 +243,13 @@ interface Term {
 function campaign(client: BaseClient, name: BytesLike, value: BytesLike, options: HoldOptions) {
   const { signal } = options;
   const contest = { prefix: prefixOf(name), expired: "election: session is expired" };
-  return inNewSession(client, options, async (session) => {
+  const stand = async (session: BaseSession): Promise<Term> => {
     const { claim, created } = await win(session, contest, value, { signal });
     const hold = new Hold(session, claim, "the leadership");
     const over = signal === undefined ? hold.signal : AbortSignal.any([hold.signal, signal]);
     return { leadership: new Leadership(claim, created, over), hold };
-  });
+  };
+  return inNewSession(client, options, stand, endSession, isPassingOrNoSpace);
 }
 
 /** Runs `work` and resigns. Returns whether the leadership lasted until then. */

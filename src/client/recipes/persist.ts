@@ -1,6 +1,7 @@
 // Work that outlasts outages.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { ErrNoSpace } from "#proto";
 import { canceled, EtcdError, UnreachableError } from "../errors.js";
 import { shareSignal, within } from "../within.js";
 
@@ -56,4 +57,9 @@ export async function tidied(removal: Promise<unknown>): Promise<void> {
 
 export function isPassing(error: unknown): boolean {
   return error instanceof EtcdError && error.retryable;
+}
+
+/** As `isPassing`, for loops that run as long as the application does: they also wait out a NOSPACE alarm. */
+export function isPassingOrNoSpace(error: unknown): boolean {
+  return isPassing(error) || (error instanceof EtcdError && error.row === ErrNoSpace);
 }

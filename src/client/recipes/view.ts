@@ -10,6 +10,7 @@ import { canceled, EtcdError, WatchCanceledError } from "../errors.js";
 import { Feed } from "../feed.js";
 import type { Watcher, WatchResponse } from "../watcher.js";
 import { onAbort } from "../within.js";
+import { guarded } from "./callbacks.js";
 import { type Change, decoded, putChange } from "./change.js";
 import { nameOf } from "./key-name.js";
 import { wholeOf } from "./pages.js";
@@ -74,7 +75,7 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   static async open<T>(client: BaseClient, scope: Scope<T>, options?: FollowOptions | AbortSignal) {
     const { signal, onRetry }: FollowOptions =
       options instanceof AbortSignal ? { signal: options } : { ...options };
-    const view = new View(client, scope, onRetry);
+    const view = new View(client, scope, guarded("onRetry", onRetry));
     await persist(signal, () => view.read(signal), undefined, onRetry);
     const stopListening = onAbort(signal, () => view.close());
     void view.follow().finally(() => {
