@@ -5,6 +5,7 @@ import type { Formats, KeyedCodec } from "./by-key.js";
 import type { BytesLike } from "./check.js";
 import { type Codec, checkCodec, renamed, text } from "./codec.js";
 import { checkOptions, type OptionNames } from "./options.js";
+import type { WaitOptions } from "./recipes/claim.js";
 import type { Leadership } from "./recipes/election.js";
 import { acquire, type HoldOptions, type LockOptions, lead, withLock } from "./recipes/hold.js";
 import type { Lock } from "./recipes/mutex.js";
@@ -18,6 +19,8 @@ import {
 } from "./recipes/session.js";
 import type { Transaction, TransactionOptions } from "./recipes/transaction.js";
 import type { FollowOptions, KeyedView, View } from "./recipes/view.js";
+import { cancelJob } from "./recipes/work/cancel.js";
+import { countJobs, type JobCounts } from "./recipes/work/counts.js";
 import { type EnqueueOptions, enqueue } from "./recipes/work/enqueue.js";
 import { type FailedJob, type FailedJobsOptions, failedJobs } from "./recipes/work/failed-jobs.js";
 import type { JobHandler, WorkOptions } from "./recipes/work/rules.js";
@@ -104,9 +107,26 @@ export class Client extends BaseClient {
     return work(this, queue, options, handler as JobHandler<T>);
   }
 
-  /** Adds a job to a queue. Returns false, and adds nothing, if a job with `options.key` waits or runs. */
+  /**
+   * Adds a job to a queue, at most once even if a response is lost. Returns false, and adds nothing, if a job
+   * with `options.key` is waiting, delayed or running.
+   * @throws EtcdError if the error is `retryable`, the job may or may not have been added
+   */
   enqueue<T>(queue: string, job: T, options: EnqueueOptions<T> = {}): Promise<boolean> {
     return enqueue(this, queue, job, options);
+  }
+
+  /**
+   * Removes the job that was added with this key. If it is running, its `finish` writes nothing from now on,
+   * and its signal is aborted within two seconds. Returns false if there is no such job.
+   */
+  cancelJob(queue: string, key: string, options: WaitOptions = {}): Promise<boolean> {
+    return cancelJob(this, queue, key, options);
+  }
+
+  /** Counts the jobs of a queue by state, at one revision. */
+  countJobs(queue: string, options: WaitOptions = {}): Promise<JobCounts> {
+    return countJobs(this, queue, options);
   }
 
   /** The jobs of a queue that were given up, the oldest first. They stay until they are removed or added again. */

@@ -6,7 +6,9 @@
 import { errorText } from "#base";
 import {
   ErrNoSpace,
+  ErrRequestTooLarge,
   ErrRequestTooManyRequests,
+  ErrTooManyOps,
   type ResponseHeader,
   RPC_ERRORS,
   type RpcError,
@@ -62,6 +64,12 @@ export class EtcdError extends Error {
     if (!PASSING.has(this.code)) return this.row === ErrRequestTooManyRequests;
     return this.row !== ErrNoSpace && !TOO_LARGE.test(this.text);
   }
+}
+
+/** Whether a request or its response exceeds a size limit of the client or the server. */
+export function isTooLarge(error: unknown): boolean {
+  if (!(error instanceof EtcdError)) return false;
+  return error.row === ErrRequestTooLarge || error.row === ErrTooManyOps || TOO_LARGE.test(error.text);
 }
 
 function withCause(message: string, cause: unknown): string {

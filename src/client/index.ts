@@ -38,9 +38,15 @@ export { Registration } from "./recipes/register.js";
 export type { SessionOptions } from "./recipes/session.js";
 export { Transaction, type TransactionOptions } from "./recipes/transaction.js";
 export { type KeyedView, View } from "./recipes/view.js";
+export type { JobCounts } from "./recipes/work/counts.js";
 export type { EnqueueOptions } from "./recipes/work/enqueue.js";
 export type { FailedJob, FailedJobsOptions } from "./recipes/work/failed-jobs.js";
-export type { JobContext, JobHandler, WorkOptions } from "./recipes/work/rules.js";
+export {
+  type JobContext,
+  type JobHandler,
+  PermanentJobError,
+  type WorkOptions,
+} from "./recipes/work/rules.js";
 export type { StandardSchema } from "./schema.js";
 export type { ConnectionStatus } from "./status.js";
 export type { TlsOptions } from "./transport.js";

@@ -1,11 +1,11 @@
 // Work queues against real members, ours and etcd's.
 
-import { describe, expect, test } from "vitest";
-import { utf8Text } from "#base";
-import { Client, type FailedJob, type JobContext, op } from "#client";
+import { describe, expect, test, vi } from "vitest";
+import { Client, type JobContext, op, PermanentJobError, whenAborted } from "#client";
 import { until } from "#testing";
 import { type ProcessMember, selectedTargets } from "../support/index.js";
 import { startMember } from "./member.js";
+import { queueTools } from "./queue-tools.js";
 
 describe.each(selectedTargets())("a work queue on %s", (target) => {
   let member: ProcessMember;
@@ -14,31 +14,7 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
   startMember(target, (started) => {
     ({ member, client } = started);
   });
-
-  /** Runs the jobs of `queue` with `handler` until `isDone`. */
-  async function workUntil(
-    queue: string,
-    isDone: () => boolean,
-    handler: (job: unknown, context: JobContext) => unknown,
-    options = {},
-  ): Promise<void> {
-    const stop = new AbortController();
-    const working = client.work(queue, { signal: stop.signal, ...options }, handler);
-    await Promise.race([until(isDone), working]);
-    stop.abort();
-    await working;
-  }
-
-  async function keysOf(queue: string): Promise<string[]> {
-    const { kvs } = await client.kv.get(queue, { prefix: true, keysOnly: true });
-    return kvs.map(({ key }) => utf8Text(key));
-  }
-
-  async function failedOf(queue: string): Promise<FailedJob<unknown>[]> {
-    const failed: FailedJob<unknown>[] = [];
-    for await (const job of client.failedJobs(queue)) failed.push(job);
-    return failed;
-  }
+  const { workUntil, keysOf, failedOf } = queueTools(() => client);
 
   test("runs jobs by priority and age, and leaves nothing behind", async () => {
     await client.enqueue("order/", "late", { priority: 9 });
@@ -202,9 +178,136 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
     expect(done).toEqual(["quick", "slow 1"]);
   });
 
+  test("a job that exceeds its timeout fails, and does not block its slot", async () => {
+    await client.enqueue("timeout/", "hangs");
+    await client.enqueue("timeout/", "quick");
+    const signals: AbortSignal[] = [];
+    const handler = (job: unknown, { signal }: JobContext): unknown => {
+      signals.push(signal);
+      return job === "hangs" ? new Promise(() => {}) : undefined;
+    };
+    const jobTimeoutMs = (job: unknown): number => (job === "hangs" ? 1 : Number.POSITIVE_INFINITY);
+    await workUntil("timeout/", () => signals.length === 2, handler, { jobTimeoutMs, retries: 0 });
+    expect(signals.map(({ reason }) => reason?.name)).toEqual(["TimeoutError", undefined]);
+    expect(await failedOf("timeout/")).toMatchObject([
+      { job: "hangs", error: "the job did not end within 1 ms" },
+    ]);
+  });
+
+  test("a PermanentJobError is not retried", async () => {
+    await client.enqueue("permanent/", "job");
+    let starts = 0;
+    await workUntil(
+      "permanent/",
+      () => starts > 0,
+      () => {
+        starts++;
+        throw new PermanentJobError("no such customer");
+      },
+    );
+    expect(await failedOf("permanent/")).toMatchObject([{ error: "no such customer" }]);
+  });
+
+  test("no thrown value and no callback stops a worker", async () => {
+    const warning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    const { proxy, revoke } = Proxy.revocable({}, {});
+    revoke();
+    const thrown = [undefined, Object.create(null), proxy, Symbol(target)];
+    const backoffs = [
+      () => Number.NaN,
+      () => Number.POSITIVE_INFINITY,
+      () => Promise.reject(new Error("bug")),
+    ];
+    for (const i of thrown.keys()) await client.enqueue("odd/", i);
+    const started = new Set<unknown>();
+    const handler = (job: unknown): never => {
+      started.add(job);
+      throw thrown[job as number];
+    };
+    const onFailure = (error: unknown): never => {
+      throw error;
+    };
+    const retryAfterMs = () => backoffs[started.size % backoffs.length]() as number;
+    await workUntil("odd/", () => started.size === thrown.length, handler, { onFailure, retryAfterMs });
+    const { waiting, delayed } = await client.countJobs("odd/");
+    expect(waiting + delayed).toBe(thrown.length);
+    expect(warning).toHaveBeenCalledWith(`onFailure threw: Symbol(${target})`, {
+      code: "ETCD_CALLBACK_FAILED",
+    });
+    warning.mockRestore();
+  });
+
+  test("counts jobs by state, and cancels them in each", async () => {
+    const queue = "cancel/";
+    await client.enqueue(queue, "retried", { key: "retried" });
+    await client.enqueue(queue, "running", { key: "running" });
+    await client.enqueue(queue, "waiting", { key: "waiting" });
+    await client.enqueue(queue, "due", { key: "due", delayMs: 1, priority: 9 });
+    await client.enqueue(queue, "delayed", { key: "delayed", delayMs: 3_600_000 });
+    let running: JobContext | undefined;
+    const stop = new AbortController();
+    const working = client.work(
+      queue,
+      { signal: stop.signal, retryAfterMs: () => 3_600_000 },
+      (job, context) => {
+        if (job === "retried") throw new Error("no luck");
+        running = context;
+        return whenAborted(context.signal);
+      },
+    );
+    await expect
+      .poll(() => client.countJobs(queue))
+      .toEqual({ waiting: 2, delayed: 2, running: 1, failed: 0 });
+    await until(() => running !== undefined);
+    for (const key of ["waiting", "due", "delayed", "retried", "running"])
+      expect([await client.cancelJob(queue, key), await client.cancelJob(queue, key)]).toEqual([true, false]);
+    await whenAborted(running!.signal);
+    expect(await running!.finish([op.put(`${queue}result`, "")])).toBe(false);
+    stop.abort();
+    await working;
+    expect(await keysOf(queue)).toEqual([]);
+  });
+
+  test("works off the keys that release 8d5462df wrote", async () => {
+    const time = "2026-01-01T00:00:00.000Z";
+    const stored = {
+      [`waiting/5/${time}/0/00000000-0123456789abcdef`]: '"plain"',
+      [`waiting/5/${time}/0/a/b`]: '"keyed"',
+      "ids/a/b": "00000001-0123456789abcdef",
+      [`waiting/5/${time}/1/crashed`]: '"crashed"',
+      "started/crashed": "",
+      "ids/crashed": "",
+      [`delayed/${time}/7/2/retried`]: '"retried"',
+      "ids/retried": "00000002-0123456789abcdef",
+      "delayed/9000-01-01T00:00:00.000Z/5/0/far": '"far"',
+      "ids/far": "00000003-0123456789abcdef",
+      [`failed/${time}/8/old/error`]: "no luck",
+      [`failed/${time}/8/old/job`]: '"failed"',
+    };
+    await client.kv.txn({
+      success: Object.entries(stored).map(([key, value]) => op.put(`old/${key}`, value)),
+    });
+    expect(await client.countJobs("old/")).toEqual({ waiting: 4, delayed: 1, running: 0, failed: 1 });
+    expect(await client.enqueue("old/", "again", { key: "a/b" })).toBe(false);
+    expect(await client.cancelJob("old/", "far")).toBe(true);
+    const [failed] = await failedOf("old/");
+    expect(failed).toMatchObject({ id: "old", error: "no luck", job: "failed" });
+    expect(await failed.retry()).toBe(true);
+    const done: string[] = [];
+    await workUntil(
+      "old/",
+      () => done.length === 5,
+      (job, { attempt }) => done.push(`${job} ${attempt}`),
+    );
+    expect(done).toEqual(["plain 1", "keyed 1", "crashed 3", "retried 3", "failed 1"]);
+    expect(await keysOf("old/")).toEqual([]);
+  });
+
   test("refuses options that mean nothing", async () => {
     await expect(client.enqueue("q/", 1, { priority: 10 })).rejects.toThrow("priority must be");
     await expect(client.enqueue("q/", 1, { delayMs: Number.NaN })).rejects.toThrow("delayMs must be");
+    await expect(client.enqueue("q/", 1, { delayMs: "5" as never })).rejects.toThrow("delayMs must be");
+    await expect(client.work("q/", { jobTimeoutMs: 0 }, () => {})).rejects.toThrow("jobTimeoutMs must be");
     await expect(client.enqueue("", 1)).rejects.toThrow("the name of the queue must be");
     await expect(client.work("q/", { concurrency: 0 }, () => {})).rejects.toThrow("concurrency must be");
     await expect(client.work("q/", {}, undefined as never)).rejects.toThrow("must be a function");

@@ -1,134 +1,234 @@
-// A job that a worker has claimed, and the ways in which it ends: transactions that require the claim, so a worker without it changes nothing.
+// A job that a worker has claimed, and the ways in which it ends. Each is a transaction that requires the claim
+// and deletes it, so a worker that has lost the claim changes nothing, and a retried request has no second effect.
 
+import { utf8Text } from "#base";
+import { StatusCode } from "#proto";
+import { EtcdError, isTooLarge } from "../../errors.js";
 import { op } from "../../kv.js";
 import type { GetResponse } from "../../kv-messages.js";
 import { compare, type Txn, type TxnOp } from "../../txn.js";
-import { persist } from "../persist.js";
+import { isGone } from "../hold.js";
+import { isPassing } from "../persist.js";
 import type { BaseSession } from "../session.js";
-import type { Place, QueueKeys } from "./keys.js";
+import { type FailedPosition, type QueueKeys, type StoredJob, TIME_MAX } from "./keys.js";
+import { sendOnce } from "./send-once.js";
 import type { TxnGroup } from "./txn-group.js";
 
-/** Characters of an error that are kept. */
+/** Characters of an error that are stored. */
 const ERROR_LENGTH = 1000;
 
-/** A job that was free when the worker looked. */
-export interface FreeJob {
-  readonly place: Place;
-  readonly createRevision: number;
-}
-
-/** What the jobs of one worker share. */
-export interface Claims {
+/** What the claims under one lease share. */
+export interface ClaimScope {
+  readonly session: BaseSession;
   readonly keys: QueueKeys;
-  /** What the others see of the worker. */
-  readonly worker: string;
   readonly txns: TxnGroup;
+  /** Numbers of the receipt keys that calls of `finish` are using. */
+  readonly receiptSlots: Set<number>;
+  /** Retries `work` through outages and NOSPACE alarms, until `signal` is aborted or the session ends. */
+  persist<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;
 }
 
 export class ClaimedJob {
-  private constructor(
-    private readonly session: BaseSession,
-    private readonly claims: Claims,
-    private readonly place: Place,
-    /** The job as it was added. */
+  /** Called when `checkClaim` finds that the claim was deleted by someone else. */
+  onLost: () => void = () => {};
+  /** True once the claim is known to be gone. */
+  private isOver = false;
+  /** Writes for this job are sent one after the other, so a completion cannot overtake a `finish`. */
+  private lastWrite: Promise<unknown> = Promise.resolve();
+  private pendingWrites = 0;
+
+  constructor(
+    private readonly scope: ClaimScope,
+    readonly stored: StoredJob,
+    /** The job as its codec wrote it. */
     readonly value: Uint8Array,
     /** The fencing token: larger than that of every earlier start of the job. */
     readonly revision: number,
-    /** 1 for the first start. */
-    readonly attempt: number,
+    /** Starts since the last failure whose worker died or lost its lease. */
+    readonly crashes: number,
   ) {}
 
   get id(): string {
-    return this.place.id;
+    return this.stored.position.id;
   }
 
-  /** Returns undefined if another worker was faster. */
-  static async claim(session: BaseSession, claims: Claims, { place, createRevision }: FreeJob) {
-    const { keys, worker, txns } = claims;
-    const [waiting, running] = [keys.waitingKey(place), keys.runningKey(place.id)];
-    const started = keys.startedKey(place.id);
-    const state = [op.get(running), op.get(started), op.get(waiting)];
-    const txn = {
-      compare: [
-        compare.createRevision(waiting, "=", createRevision),
-        compare.createRevision(running, "=", 0),
-      ],
-      success: [op.put(running, worker, { lease: session.lease }), op.put(started, ""), ...state],
-      failure: state,
-    };
-    const { responses } = await persist(session.ended, () => txns.run(txn));
-    const [claim, starts, job] = responses.slice(-3).map((response) => (response as GetResponse).kvs[0]);
-    // A claim of this lease is this one, even if the first answer was lost.
-    if (claim?.lease !== session.lease || job === undefined) return undefined;
-    const attempt = place.failures + starts.version;
-    return new ClaimedJob(session, claims, place, job.value, claim.createRevision, attempt);
+  /** 1 for the first start. */
+  get attempt(): number {
+    return this.stored.position.failures + this.crashes + 1;
   }
 
-  complete(): Promise<boolean> {
-    return this.end(this.removal);
-  }
-
-  /** The job is done, and `operations` happen with that. */
-  completeWith(operations: readonly TxnOp[]): Promise<boolean> {
-    return this.endAlone([...this.removal, ...operations]);
-  }
-
-  /** The job runs again after a pause. */
-  retryAfter(pauseMs: number): Promise<boolean> {
-    const { keys } = this.claims;
-    const place = { ...this.place, time: Math.ceil(Date.now() + pauseMs), failures: this.attempt };
-    return this.endAlone([
-      op.delete(keys.waitingKey(this.place)),
-      op.put(keys.delayedKey(place), this.value),
-    ]);
-  }
-
-  /** The job does not run again by itself. */
-  giveUp(error: string): Promise<boolean> {
-    const { keys } = this.claims;
-    const place = { ...this.place, time: Date.now() };
-    return this.completeWith([
-      op.put(keys.failedKey(place, "error"), error.slice(0, ERROR_LENGTH)),
-      op.put(keys.failedKey(place, "job"), this.value),
-    ]);
+  complete(): Promise<void> {
+    return this.write(() => this.end(this.removal));
   }
 
   /** Another worker runs the job, as if this one had not begun. */
-  giveBack(): Promise<boolean> {
-    return this.end([]);
+  giveBack(): Promise<void> {
+    return this.write(() => this.end([]));
+  }
+
+  /** The job runs again after a backoff. @throws EtcdError if the job is too large to be written again */
+  retryAfter(backoffMs: number): Promise<void> {
+    const time = Math.min(Math.ceil(Date.now() + backoffMs), TIME_MAX);
+    const key = this.scope.keys.delayedKey({ ...this.stored.position, time, failures: this.attempt });
+    return this.write(() => this.end([op.delete(this.stored.key), op.put(key, this.value)], "alone"));
+  }
+
+  /** Moves the job to `failed/`. */
+  giveUp(error: string): Promise<void> {
+    const { keys } = this.scope;
+    const position = { ...this.stored.position, time: Date.now() };
+    const common = [...this.removal, op.put(keys.failedKey(position, "error"), error.slice(0, ERROR_LENGTH))];
+    return this.write(async () => {
+      try {
+        await this.end([...common, op.put(keys.failedKey(position, "job"), this.value)], "alone");
+      } catch (failure) {
+        if (!isTooLarge(failure)) throw failure;
+        await this.end([...common, ...(await this.stageParts(position))], "alone");
+      }
+    });
+  }
+
+  /**
+   * Completes the job together with `operations`. Returns whether that happened.
+   *
+   * After a lost response, the missing claim does not show whether this transaction deleted it. So the
+   * transaction also writes a receipt, which is overwritten by later jobs and expires with the lease.
+   * @throws EtcdError Unavailable if the outcome cannot be determined
+   */
+  async finish(operations: readonly TxnOp[]): Promise<boolean> {
+    const success = [...this.removal, ...operations];
+    let isFinished = false;
+    await this.write(async () => {
+      const { receiptSlots } = this.scope;
+      let slot = 0;
+      while (receiptSlots.has(slot)) slot++;
+      receiptSlots.add(slot);
+      try {
+        isFinished = await this.finishWithReceipt(success, slot);
+      } finally {
+        receiptSlots.delete(slot);
+      }
+    });
+    return isFinished;
+  }
+
+  /** Whether an earlier start lost its claim although it had its process to itself. */
+  async hasCrashedAlone(): Promise<boolean> {
+    const { session, keys } = this.scope;
+    const read = () => session.client.kv.get(keys.aloneKey(this.id), { signal: session.ended });
+    const { kvs } = await this.scope.persist(read);
+    // A worker of an earlier release may have left the mark of another job with this key.
+    return kvs.length > 0 && kvs[0].modRevision > this.stored.createRevision;
+  }
+
+  /** Records whether this start has its process to itself. */
+  markAlone(isAlone: boolean): Promise<void> {
+    const key = this.scope.keys.aloneKey(this.id);
+    return this.write(() => this.send(this.ifClaimed([isAlone ? op.put(key, "") : op.delete(key)])));
+  }
+
+  /** Calls `onLost` if the job was canceled, or its claim was deleted by hand. */
+  async checkClaim(): Promise<void> {
+    if (this.isOver) return;
+    const { succeeded } = await this.scope.txns.run(this.ifClaimed([]));
+    // A write of this worker may have deleted the claim.
+    if (succeeded || this.isOver || this.pendingWrites > 0) return;
+    this.isOver = true;
+    this.onLost();
   }
 
   private get removal(): TxnOp[] {
-    const { keys } = this.claims;
-    return [op.delete(keys.waitingKey(this.place)), op.delete(keys.idKey(this.id))];
+    return [op.delete(this.stored.key), op.delete(this.scope.keys.idKey(this.id))];
   }
 
-  private end(operations: readonly TxnOp[]): Promise<boolean> {
-    return this.whileClaimed(operations, (txn) => this.claims.txns.run(txn));
+  private get release(): TxnOp[] {
+    const { keys } = this.scope;
+    const names = [keys.runningKey(this.id), keys.startedKey(this.id)];
+    if (this.crashes > 0) names.push(keys.aloneKey(this.id));
+    return names.map((key) => op.delete(key));
   }
 
-  /** For operations that may be large, or may fail. */
-  private endAlone(operations: readonly TxnOp[]): Promise<boolean> {
-    return this.whileClaimed(operations, (txn) => this.session.client.kv.txn(txn, { repeatable: true }));
-  }
-
-  /** Returns whether the claim was still held. It is not any more. */
-  private async whileClaimed(
-    operations: readonly TxnOp[],
-    run: (txn: Txn) => Promise<{ readonly succeeded: boolean }>,
-  ): Promise<boolean> {
-    const { keys } = this.claims;
-    const running = keys.runningKey(this.id);
-    const txn = {
-      compare: [compare.createRevision(running, "=", this.revision)],
-      success: [op.delete(running), op.delete(keys.startedKey(this.id)), ...operations],
+  private ifClaimed(success: readonly TxnOp[]): Txn {
+    return {
+      compare: [compare.createRevision(this.scope.keys.runningKey(this.id), "=", this.revision)],
+      success,
     };
-    const { ended } = this.session;
+  }
+
+  /** Runs `work` after all earlier writes, unless the claim is gone by then. */
+  private write(work: () => Promise<void>): Promise<void> {
+    const run = async (): Promise<void> => {
+      try {
+        if (!this.isOver && !this.scope.session.ended.aborted) await work();
+      } finally {
+        this.pendingWrites--;
+      }
+    };
+    const result = this.pendingWrites++ === 0 ? run() : this.lastWrite.then(run, run);
+    this.lastWrite = result;
+    return result;
+  }
+
+  /** @param how "alone" for operations that may be large, which must not make a whole batch fail */
+  private async end(operations: readonly TxnOp[], how: "batched" | "alone" = "batched"): Promise<void> {
+    await this.send(this.ifClaimed([...this.release, ...operations]), how);
+    this.isOver = true;
+  }
+
+  private async send(txn: Txn, how: "batched" | "alone" = "batched"): Promise<void> {
+    const { session, txns } = this.scope;
+    const options = { repeatable: true, signal: session.ended };
     try {
-      return (await persist(ended, () => run(txn))).succeeded;
+      await this.scope.persist<unknown>(() =>
+        how === "alone" ? session.client.kv.txn(txn, options) : txns.run(txn),
+      );
     } catch (error) {
-      if (ended.aborted) return false;
-      throw error;
+      // Without the lease the claim is gone, and another worker takes over.
+      if (!session.ended.aborted && !isGone(error)) throw error;
     }
+  }
+
+  /**
+   * Writes the job in parts, under the lease so that a crash leaves nothing behind.
+   * @returns the operations that make the parts permanent
+   */
+  private async stageParts(position: FailedPosition): Promise<TxnOp[]> {
+    const { keys, session } = this.scope;
+    const parts = keys.partKeys(position);
+    const size = Math.ceil(this.value.length / parts.length);
+    for (const [i, key] of parts.entries()) {
+      const put = op.put(key, this.value.subarray(i * size, (i + 1) * size), { lease: session.lease });
+      await this.send(this.ifClaimed([put]), "alone");
+    }
+    const keep = parts.map((key) => op.put(key, "", { ignoreValue: true }));
+    return [...keep, op.put(keys.failedKey(position, "parts"), "")];
+  }
+
+  private async finishWithReceipt(operations: readonly TxnOp[], slot: number): Promise<boolean> {
+    const { session, keys } = this.scope;
+    const [receipt, proof] = [keys.receiptKey(session.lease, slot), `${this.revision} ${this.id}`];
+    const txn = {
+      ...this.ifClaimed([...this.release, op.put(receipt, proof, { lease: session.lease }), ...operations]),
+      failure: [op.get(receipt), op.get(this.stored.key, { keysOnly: true })],
+    };
+    let doubts = 0;
+    const attempt = () =>
+      sendOnce(session.client, txn, { signal: session.ended }, doubts).catch((error: unknown) => {
+        if (isPassing(error) || session.ended.aborted) doubts++;
+        throw error;
+      });
+    try {
+      const { succeeded, responses } = await this.scope.persist(attempt);
+      this.isOver = true;
+      if (succeeded || doubts === 0) return succeeded;
+      const [written, job] = responses.map((response) => (response as GetResponse).kvs[0]);
+      if (written !== undefined && utf8Text(written.value) === proof) return true;
+      if (job?.createRevision === this.stored.createRevision) return false;
+    } catch (error) {
+      if (!session.ended.aborted) throw error;
+      if (doubts === 0) return false;
+    }
+    const text = `etcdclient: job ${this.id} may or may not have been finished: a response was lost, and then the claim`;
+    throw new EtcdError(StatusCode.Unavailable, text);
   }
 }

@@ -1,23 +1,21 @@
-// Adds jobs to a queue.
+// Checks the options of `client.enqueue` and builds its request. producer.ts sends it.
 
 import { randomBytes } from "node:crypto";
-import { utf8Text } from "#base";
 import type { BaseClient } from "../../base-client.js";
-import { mustBe, textOf } from "../../check.js";
+import { duration, mustBe, textOf } from "../../check.js";
 import { type Codec, checkCodec, json } from "../../codec.js";
 import { CALL_OPTIONS, type CallOptions } from "../../config.js";
 import { op } from "../../kv.js";
-import type { GetResponse } from "../../kv-messages.js";
 import { checkOptions, type OptionNames } from "../../options.js";
-import { compare } from "../../txn.js";
-import { type Place, PRIORITY_DEFAULT, PRIORITY_MAX, QueueKeys, TIME_MAX } from "./keys.js";
+import { idValue, type Position, PRIORITY_DEFAULT, PRIORITY_MAX, QueueKeys, TIME_MAX } from "./keys.js";
+import { Producer } from "./producer.js";
 
 export interface EnqueueOptions<T = unknown> extends CallOptions {
   /** How the job is written. Default: `json()`. */
   codec?: Codec<T> | undefined;
-  /** Time before the job may begin, by the clocks of the programs. Default 0. */
+  /** Time before the job may begin. It is added to this machine's clock and compared with the workers' clocks. Default 0. */
   delayMs?: number | undefined;
-  /** The queue takes one job with this key at a time: until it has ended, another one is left out. Default: no key. */
+  /** Names the job for `cancelJob`, and keeps other jobs with this key out until it has ended. Default: no key. */
   key?: string | undefined;
   /** From 0, which is first, to 9. Default 5. */
   priority?: number | undefined;
@@ -31,37 +29,37 @@ const ENQUEUE_OPTIONS: OptionNames<EnqueueOptions> = {
   priority: true,
 };
 
-/** Jobs that this program has added: keeps those of one millisecond in order. */
+/** Jobs that this process has added. The count keeps those of one millisecond in order. */
 let added = 0;
 
-/** Returns whether the job was added: false if one with its key waits or runs. */
-export async function enqueue<T>(client: BaseClient, queue: string, job: T, options: EnqueueOptions<T>) {
+/** Returns whether the job was added: false if one with its key is in the queue. */
+export async function enqueue<T>(
+  client: BaseClient,
+  queue: string,
+  job: T,
+  options: EnqueueOptions<T>,
+): Promise<boolean> {
   checkOptions(options, ENQUEUE_OPTIONS, "enqueue");
-  const { codec = json<T>(), delayMs = 0, key, priority = PRIORITY_DEFAULT, ...call } = options;
+  const { codec = json<T>(), delayMs = 0, key, priority = PRIORITY_DEFAULT } = options;
+  const { timeoutMs, signal, requireLeader, endpoint, repeatable, metadata } = options;
   checkCodec(codec);
   if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX)
     throw mustBe("priority", `a whole number from 0 to ${PRIORITY_MAX}`, priority);
   const now = Date.now();
-  if (!(delayMs >= 0 && now + delayMs < TIME_MAX))
+  if (typeof delayMs === "string" || !(delayMs >= 0 && now + delayMs < TIME_MAX))
     throw mustBe("delayMs", "a number of milliseconds", delayMs);
+  if (timeoutMs !== undefined) duration(timeoutMs, "timeoutMs");
 
   const keys = new QueueKeys(queue);
   const ticket = `${(added++ % 2 ** 32).toString(16).padStart(8, "0")}-${randomBytes(8).toString("hex")}`;
   const id = key === undefined ? ticket : textOf(key, "key");
-  const place: Place = { priority, time: Math.ceil(now + delayMs), failures: 0, id };
-  const jobKey = delayMs > 0 ? keys.delayedKey(place) : keys.waitingKey(place);
-  const written = codec.encode(job);
-  if (key === undefined) {
-    await client.kv.put(jobKey, written, { repeatable: true, ...call });
-    return true;
-  }
-  const idKey = keys.idKey(key);
-  const txn = {
-    compare: [compare.createRevision(idKey, "=", 0)],
-    success: [op.put(idKey, ticket), op.put(jobKey, written)],
-    failure: [op.get(idKey)],
-  };
-  const { succeeded, responses } = await client.kv.txn(txn, { repeatable: true, ...call });
-  // The first answer may have been lost.
-  return succeeded || utf8Text((responses[0] as GetResponse).kvs[0].value) === ticket;
+  const position: Position = { priority, time: Math.ceil(now + delayMs), failures: 0, id };
+  const jobKey = delayMs > 0 ? keys.delayedKey(position) : keys.waitingKey(position);
+  const encoded = codec.encode(job);
+  // The request is sent later, and the caller may reuse its buffer as soon as this function has been called.
+  const puts = [op.put(jobKey, encoded instanceof Uint8Array ? Buffer.from(encoded) : encoded)];
+  const idKey = key === undefined ? undefined : keys.idKey(key);
+  if (idKey !== undefined) puts.push(op.put(idKey, idValue(ticket, position)));
+  const call = { timeoutMs, signal, requireLeader, endpoint, repeatable, metadata };
+  return Producer.of(client, keys, metadata).add({ ticket, idKey, puts }, call);
 }

@@ -1,14 +1,15 @@
-// The jobs that were given up. They stay until they are removed or added again.
+// The jobs that were given up. They stay until they are removed or retried.
 
 import { utf8Text } from "#base";
 import type { BaseClient } from "../../base-client.js";
 import { type Codec, checkCodec, json } from "../../codec.js";
 import { op } from "../../kv.js";
+import type { GetResponse } from "../../kv-messages.js";
 import { checkOptions, type OptionNames } from "../../options.js";
 import { compare } from "../../txn.js";
 import { readValue } from "../change.js";
 import { pagesOf } from "../pages.js";
-import { type FailedPlace, QueueKeys } from "./keys.js";
+import { type FailedPosition, idValue, QueueKeys } from "./keys.js";
 
 export interface FailedJobsOptions<T = unknown> {
   /** How the jobs are read. Default: `json()`. */
@@ -28,24 +29,57 @@ export interface FailedJob<T> {
   readonly error: string;
   /** @throws Error when the codec cannot read the job, which may be why it failed */
   readonly job: T;
-  /** Adds the job again, with its priority and all its retries. Returns false if it is gone, or if a newer one with its key waits or runs. */
+  /**
+   * Adds the job again, with its priority and all its retries. Returns false if it is gone, or if a newer job
+   * with its key is in the queue.
+   */
   retry(): Promise<boolean>;
   remove(): Promise<void>;
 }
 
+/** What the store has about a failed job. */
+interface FailedRecord {
+  readonly position: FailedPosition;
+  readonly error: string;
+  readonly encoded: Uint8Array;
+  /** The `job` key, or the `parts` key followed by the keys of the parts. */
+  readonly valueKeys: readonly string[];
+}
+
 /** Yields the oldest first. */
-export async function* failedJobs<T>(client: BaseClient, queue: string, options: FailedJobsOptions<T>) {
+export async function* failedJobs<T>(
+  client: BaseClient,
+  queue: string,
+  options: FailedJobsOptions<T>,
+): AsyncGenerator<FailedJob<T>, void> {
   checkOptions(options, FAILED_JOBS_OPTIONS, "failedJobs");
   const { codec = json<T>(), signal } = options;
   checkCodec(codec);
   const keys = new QueueKeys(queue);
-  let error = "";
-  for await (const { kvs } of pagesOf(client, Buffer.from(keys.failed), { signal })) {
+  // An error sorts before its job, but the keys of a job whose id has a slash can come between the two.
+  const errors = new Map<string, string>();
+  for await (const { kvs, revision } of pagesOf(client, Buffer.from(keys.failed), { signal })) {
     for (const { key, value } of kvs) {
-      const { part, ...place } = keys.partOfFailed(utf8Text(key));
-      // The error comes right before its job.
-      if (part === "error") error = utf8Text(value);
-      else yield failedJob(client, keys, { ...place, error }, value, codec);
+      const found = keys.failedOf(key);
+      if (found === undefined) continue;
+      const { position, field } = found;
+      const errorKey = keys.failedKey(position, "error");
+      if (field === "error") {
+        errors.set(errorKey, utf8Text(value));
+        continue;
+      }
+      const error = errors.get(errorKey) ?? "";
+      errors.delete(errorKey);
+      const valueKeys = [keys.failedKey(position, field)];
+      let encoded = value;
+      if (field === "parts") {
+        const parts = keys.partKeys(position);
+        const success = parts.map((part) => op.get(part, { revision }));
+        const { responses } = await client.kv.txn({ success }, { signal, repeatable: true });
+        encoded = Buffer.concat((responses as GetResponse[]).flatMap(({ kvs }) => kvs.map((kv) => kv.value)));
+        valueKeys.push(...parts);
+      }
+      yield failedJob(client, keys, { position, error, encoded, valueKeys }, codec);
     }
   }
 }
@@ -53,13 +87,11 @@ export async function* failedJobs<T>(client: BaseClient, queue: string, options:
 function failedJob<T>(
   client: BaseClient,
   keys: QueueKeys,
-  { error, ...place }: FailedPlace & { readonly error: string },
-  encoded: Uint8Array,
+  { position, error, encoded, valueKeys }: FailedRecord,
   codec: Codec<T>,
 ): FailedJob<T> {
-  const { time, id } = place;
-  const jobKey = keys.failedKey(place, "job");
-  const removal = [op.delete(jobKey), op.delete(keys.failedKey(place, "error"))];
+  const { time, id } = position;
+  const removal = [...valueKeys, keys.failedKey(position, "error")].map((key) => op.delete(key));
   return {
     id,
     failedAt: new Date(time),
@@ -68,10 +100,11 @@ function failedJob<T>(
       return readValue(codec, id, encoded);
     },
     async retry() {
-      const waiting = keys.waitingKey({ ...place, time: Date.now(), failures: 0 });
+      const next = { ...position, time: Date.now(), failures: 0 };
+      const idKey = keys.idKey(id);
       const { succeeded } = await client.kv.txn({
-        compare: [compare.createRevision(jobKey, ">", 0), compare.createRevision(keys.idKey(id), "=", 0)],
-        success: [...removal, op.put(keys.idKey(id), ""), op.put(waiting, encoded)],
+        compare: [compare.createRevision(valueKeys[0], ">", 0), compare.createRevision(idKey, "=", 0)],
+        success: [...removal, op.put(idKey, idValue("retry", next)), op.put(keys.waitingKey(next), encoded)],
       });
       return succeeded;
     },

@@ -1,24 +1,33 @@
-// What a program says of the jobs that it runs: the options of `client.work`, their checks, and what a job's function gets.
+// The options of `client.work` and their checks. The callbacks are wrapped so that they cannot stop a worker.
 
-import { checkFunction, mustBe, secondsOf } from "../../check.js";
+import { checkFunction, milliseconds, mustBe, secondsOf } from "../../check.js";
 import { type Codec, checkCodec, json } from "../../codec.js";
 import { checkOptions, type OptionNames } from "../../options.js";
 import type { TxnOp } from "../../txn.js";
+import { warnOnce } from "../../warn-once.js";
+import { describeThrown, guarded } from "../callbacks.js";
 
 const RETRY_MS_MIN = 1000;
 const RETRY_MS_MAX = 3_600_000;
 
-/** What a job knows of itself. */
+/** The second argument of a job's handler. */
 export interface JobContext {
-  /** Aborted when the job must end here: another worker may run it. */
+  /**
+   * Aborted when the job must end here: it has timed out or was canceled, or another worker may run it. From
+   * then on the handler's result is ignored, so returning early does not complete the job.
+   */
   readonly signal: AbortSignal;
-  /** The fencing token: larger than that of every earlier start of the job. Let other resources refuse a smaller one than before. */
+  /** The fencing token: larger than that of every earlier start of the job. Let other resources reject a smaller one. */
   readonly revision: number;
   /** The key that the job was added with, or the one that the queue gave it. */
   readonly id: string;
   /** 1 for the first start. */
   readonly attempt: number;
-  /** Ends the job together with these writes, in one transaction. Returns false, and writes nothing, if another worker may run the job. */
+  /**
+   * Completes the job together with these writes, in one transaction. Returns false, and writes nothing, if
+   * this worker no longer has the job.
+   * @throws EtcdError a retryable one means that the outcome is unknown: either both happened, or neither
+   */
   finish(operations: readonly TxnOp[]): Promise<boolean>;
 }
 
@@ -31,14 +40,18 @@ export interface WorkOptions<T = unknown> {
   ttl?: number | undefined;
   /** Starts after the first one before a job is given up. Default 3. */
   retries?: number | undefined;
-  /** The pause before the next start, after so many that failed. Default: a second, doubled for each, an hour at most. */
+  /** The backoff before the next start, given the failed ones. Default: a second, doubled each time, at most an hour. */
   retryAfterMs?: ((failures: number) => number) | undefined;
-  /** Time that running jobs have to end after `signal` was aborted. Then their own signals are, and other workers run them. Default 10 000. */
+  /** A start that takes longer fails, and its signal is aborted. A function gives each job its own. Default: none. */
+  jobTimeoutMs?: number | ((job: T) => number) | undefined;
+  /** Time that running jobs get after `signal` was aborted. Then other workers run them. Default 10 000. */
   graceMs?: number | undefined;
   /** Stops the worker when it is aborted. */
   signal?: AbortSignal | undefined;
   /** Called with the error of each start that fails. */
   onFailure?: ((error: unknown, job: Pick<JobContext, "id" | "attempt">) => void) | undefined;
+  /** Called with each error that the worker waits out, such as an unreachable cluster or a NOSPACE alarm. */
+  onRetry?: ((error: Error) => void) | undefined;
 }
 
 const WORK_OPTIONS: OptionNames<WorkOptions> = {
@@ -47,37 +60,94 @@ const WORK_OPTIONS: OptionNames<WorkOptions> = {
   ttl: true,
   retries: true,
   retryAfterMs: true,
+  jobTimeoutMs: true,
   graceMs: true,
   signal: true,
   onFailure: true,
+  onRetry: true,
 };
 
 export type JobHandler<T> = (job: T, context: JobContext) => unknown;
 
-/** The options with their defaults. */
+/** A handler throws this error when a retry cannot help. The job is given up at once. */
+export class PermanentJobError extends Error {
+  override readonly name: string = "PermanentJobError";
+}
+
+/** A registered symbol also matches the errors of a second copy of this package, such as its CommonJS build. */
+const PERMANENT = Symbol.for("etcd-ts.PermanentJobError");
+Object.defineProperty(PermanentJobError.prototype, PERMANENT, { value: true });
+
+export function isPermanent(thrown: unknown): boolean {
+  try {
+    return PERMANENT in Object(thrown);
+  } catch {
+    // A revoked proxy throws on every access.
+    return false;
+  }
+}
+
+/** The options with their defaults. Only `codec` and `timeoutMs` can throw, which fails the job. */
 export interface Rules<T> {
   readonly codec: Codec<T>;
   readonly concurrency: number;
   readonly ttl: number;
   readonly retries: number;
   readonly retryAfterMs: (failures: number) => number;
+  readonly timeoutMs: (job: T) => number;
   readonly graceMs: number;
   readonly onFailure: NonNullable<WorkOptions["onFailure"]>;
+  readonly onRetry: (error: Error) => void;
 }
 
-/** @throws TypeError for options that do not exist or mean nothing */
+/** @throws TypeError for options that do not exist or have no valid value */
 export function rulesOf<T>(options: WorkOptions<T>): Rules<T> {
   checkOptions(options, WORK_OPTIONS, "work");
   const { codec = json<T>(), concurrency = 1, ttl = 10, retries = 3, graceMs = 10_000 } = options;
-  const doubling = (failures: number) => Math.min(RETRY_MS_MIN * 2 ** (failures - 1), RETRY_MS_MAX);
-  const { retryAfterMs = doubling, onFailure = () => {} } = options;
+  const { retryAfterMs = doubling, jobTimeoutMs = Number.POSITIVE_INFINITY, onFailure, onRetry } = options;
   checkCodec(codec);
   if (!Number.isInteger(concurrency) || concurrency < 1)
     throw mustBe("concurrency", "a whole number, more than 0", concurrency);
   secondsOf(ttl, "ttl");
   if (!(retries >= 0)) throw mustBe("retries", "a number, 0 or more", retries);
   checkFunction(retryAfterMs, "retryAfterMs");
+  if (typeof jobTimeoutMs !== "function") milliseconds(jobTimeoutMs, "jobTimeoutMs");
   if (!(graceMs >= 0)) throw mustBe("graceMs", "a number of milliseconds", graceMs);
-  checkFunction(onFailure, "onFailure");
-  return { codec, concurrency, ttl, retries, retryAfterMs, graceMs, onFailure };
+  if (onFailure !== undefined) checkFunction(onFailure, "onFailure");
+  if (onRetry !== undefined) checkFunction(onRetry, "onRetry");
+  return {
+    codec,
+    concurrency,
+    ttl,
+    // These two checks let the strings of environment variables pass.
+    retries: Math.floor(Number(retries)),
+    graceMs: Number(graceMs),
+    retryAfterMs: (failures) => backoffOf(retryAfterMs, failures),
+    timeoutMs: (job) =>
+      typeof jobTimeoutMs === "function" ? milliseconds(jobTimeoutMs(job), "jobTimeoutMs") : jobTimeoutMs,
+    onFailure: guarded("onFailure", onFailure),
+    onRetry: guarded("onRetry", onRetry),
+  };
+}
+
+function doubling(failures: number): number {
+  return Math.min(RETRY_MS_MIN * 2 ** (failures - 1), RETRY_MS_MAX);
+}
+
+/** The application's backoff, or the default one if its function throws or returns no number. */
+function backoffOf(retryAfterMs: (failures: number) => number, failures: number): number {
+  try {
+    const result: unknown = retryAfterMs(failures);
+    // The warning below covers an async function, whose rejection would otherwise end the process.
+    if (result instanceof Promise) result.catch(() => {});
+    const ms = Number(result);
+    if (Number.isNaN(ms)) throw mustBe("its result", "a number of milliseconds", result);
+    return Math.max(0, ms);
+  } catch (error) {
+    warnOnce(
+      "ETCD_CALLBACK_FAILED",
+      `retryAfterMs failed, so the default backoff applies: ${describeThrown(error)}`,
+    );
+    return doubling(failures);
+  }
 }

@@ -1,5 +1,5 @@
-// Transactions of a worker that come while another one is under way are sent together, as parts of one. A worker with many short jobs so
-// sends a few requests for all of them, and one with few jobs does not wait.
+// Batches a worker's transactions: those that arrive while a request is in flight are nested in the next one.
+// A worker with many short jobs therefore sends few requests, and one with few jobs does not wait.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { BaseClient } from "../../base-client.js";

@@ -1,22 +1,37 @@
-// Runs the jobs of a queue. Any number of workers share it: each looks for the first jobs that are free and claims them under its lease. When
-// a worker dies or freezes, its lease ends, and its jobs are free again.
+// Runs the jobs of a queue. Any number of workers share it: each looks for the first free jobs and claims them
+// under its lease. When a worker dies or freezes, its lease expires and its jobs are free again.
+//
+// A worker waits out outages and NOSPACE alarms, and no single job or key stops it. It fails only on errors that
+// concern the whole worker, such as a missing permission or a wrong CA.
 
 import { hostname } from "node:os";
-import { errorText } from "#base";
+import { errorText, printable } from "#base";
+import { StatusCode } from "#proto";
 import type { BaseClient } from "../../base-client.js";
 import { checkFunction } from "../../check.js";
-import type { TxnOp } from "../../txn.js";
-import { firstOf, onAbort, timerMs } from "../../within.js";
-import { readValue } from "../change.js";
-import { endSession, inNewSession, isGone } from "../hold.js";
-import { persist } from "../persist.js";
+import { EtcdError, isTooLarge } from "../../errors.js";
+import { warnOnce } from "../../warn-once.js";
+import { firstOf, onAbort, timerMs, within } from "../../within.js";
+import { endSession, inNewSession, isGone, RELEASE_MS } from "../hold.js";
+import { isPassingOrNoSpace, pause, persist } from "../persist.js";
 import type { BaseSession } from "../session.js";
-import { ClaimedJob, type Claims, type FreeJob } from "./claimed-job.js";
+import type { ClaimedJob, ClaimScope } from "./claimed-job.js";
+import { Claims } from "./claims.js";
+import { DelayedJobs } from "./delayed-jobs.js";
 import { FreeJobs } from "./free-jobs.js";
-import { QueueKeys } from "./keys.js";
+import { Isolation } from "./isolation.js";
+import { JobRun } from "./job-run.js";
+import { QueueKeys, type StoredJob } from "./keys.js";
 import { QueueReader } from "./reader.js";
 import { type JobHandler, type Rules, rulesOf, type WorkOptions } from "./rules.js";
 import { TxnGroup } from "./txn-group.js";
+
+/** Jobs that are claimed in one round. */
+const CLAIMS_MAX = 1000;
+/** How often a worker checks whether the isolation of a suspect has ended. */
+const ISOLATION_POLL_MS = 50;
+/** Bytes of a key that a warning shows. */
+const SHOWN_KEY_BYTES = 200;
 
 /** Runs the jobs of `queue` until `options.signal` is aborted or the client is closed. */
 export async function work<T>(
@@ -38,43 +53,48 @@ export async function work<T>(
 
 class Worker<T> {
   private readonly stopping = new AbortController();
-  /** Aborted when the jobs that still run have to end. */
-  private readonly late = new AbortController();
-  /** Jobs that this worker has claimed and not ended yet. */
-  private readonly jobs = new Set<ClaimedJob>();
-  /** Those whose function runs. */
-  private readonly running = new Set<ClaimedJob>();
-  private readonly claims: Claims;
-  private session: BaseSession | undefined;
+  /** Claims that are being requested, and jobs whose outcome is not written yet. */
+  private readonly tasks = new Set<Promise<void>>();
+  /** The jobs that count toward the concurrency. */
+  private readonly running = new Set<JobRun<T>>();
+  private readonly txns: TxnGroup;
+  private readonly reader: QueueReader;
   private readonly freeJobs: FreeJobs;
-  private onJobEnd: () => void = () => {};
+  private readonly isolation: Isolation;
+  private claims: Claims | undefined;
+  /** Resumes the main loop. */
+  private wake: () => void = () => {};
   private failure: unknown;
+  private hasSeenStray = false;
 
   constructor(
     private readonly client: BaseClient,
-    keys: QueueKeys,
+    private readonly keys: QueueKeys,
     private readonly rules: Rules<T>,
     private readonly handler: JobHandler<T>,
   ) {
-    const worker = `${hostname()}:${process.pid}`;
-    this.freeJobs = new FreeJobs(new QueueReader(client, keys));
-    this.claims = { keys, worker, txns: new TxnGroup(client) };
+    this.txns = new TxnGroup(client);
+    this.reader = new QueueReader(client, keys, (key) => this.onStray(key));
+    this.freeJobs = new FreeJobs(this.reader);
+    this.isolation = Isolation.of(client);
   }
 
   /** Takes no more jobs. */
   stop(): void {
     this.stopping.abort();
-    this.onJobEnd();
+    this.wake();
   }
 
   async run(): Promise<void> {
     try {
+      // Jobs that are due already get the chance to go first.
+      await this.startMovingDelayedJobs();
       while (!this.isStopping) await this.takeJobs();
     } catch (error) {
-      if (!this.isStopping) throw error;
-    } finally {
-      await this.leave();
+      this.onError(error);
     }
+    this.stop();
+    await this.leave();
     if (this.failure !== undefined) throw this.failure;
   }
 
@@ -82,102 +102,162 @@ class Worker<T> {
     return this.stopping.signal.aborted || this.client.isClosed;
   }
 
-  private async takeJobs(): Promise<void> {
-    const places = this.rules.concurrency - this.running.size;
-    if (places === 0) return this.untilJobEnds();
-    const session = await this.openSession();
-    const { signal, stopListening } = firstOf(this.stopping.signal, session.ended);
-    try {
-      const chosen = await persist(signal, () => this.freeJobs.take(places, signal));
-      const begun = await Promise.all(chosen.map((job) => this.start(session, job)));
-      this.freeJobs.onClaimed(begun.filter((isOurs) => !isOurs).length, chosen.length);
-    } catch (error) {
-      // The cluster knows that the lease is lost before the session does.
-      if (isGone(error)) this.session = undefined;
-      else if (!signal.aborted) throw error;
-    } finally {
-      stopListening();
-    }
+  /** Stops the worker, which then fails with this error. A call that its shutdown has cut short is no failure. */
+  private readonly onError = (error: unknown): void => {
+    const isCanceled = error instanceof EtcdError && error.code === StatusCode.Canceled;
+    if (!this.isStopping || !(isCanceled || isPassingOrNoSpace(error))) this.failure ??= error;
+    this.stop();
+  };
+
+  private persist<R>(signal: AbortSignal, work: () => Promise<R>): Promise<R> {
+    return persist(signal, work, isPassingOrNoSpace, this.rules.onRetry);
   }
 
-  private async openSession(): Promise<BaseSession> {
-    if (this.session === undefined || this.session.ended.aborted) {
-      const options = { ttl: this.rules.ttl, signal: this.stopping.signal };
-      this.session = await inNewSession(this.client, options, async (session) => session);
-      onAbort(this.session.ended, () => this.onJobEnd());
-    }
-    return this.session;
-  }
-
-  private untilJobEnds(): Promise<void> {
+  private untilWoken(): Promise<void> {
     return new Promise((resolve) => {
-      this.onJobEnd = resolve;
+      this.wake = resolve;
     });
   }
 
-  /** Returns whether no other worker was faster. */
-  private async start(session: BaseSession, free: FreeJob): Promise<boolean> {
-    const job = await ClaimedJob.claim(session, this.claims, free);
-    if (job === undefined) return false;
-    this.jobs.add(job);
-    this.running.add(job);
-    this.perform(job, session)
-      .catch((error: unknown) => {
-        // The job could not be ended, for another reason than an outage.
-        this.failure ??= error;
+  /** Resolves after the first progress, and goes on in the background until the worker stops. */
+  private startMovingDelayedJobs(): Promise<void> {
+    const { signal } = this.stopping;
+    return new Promise((onProgress) => {
+      const observer = {
+        onProgress,
+        onUnmovable: (job: StoredJob) => this.reader.addUnmovable(job),
+        onStray: (key: Uint8Array) => this.onStray(key),
+      };
+      const delayed = new DelayedJobs(this.client, this.keys, observer, signal);
+      const move = async (): Promise<void> => {
+        while (!this.isStopping) await this.persist(signal, () => delayed.pass());
         this.stop();
-      })
-      .finally(() => {
-        this.jobs.delete(job);
-        this.leavePlace(job);
-      });
-    return true;
+      };
+      void move().catch(this.onError).then(onProgress);
+    });
   }
 
-  /** Another job may begin. */
-  private leavePlace(job: ClaimedJob): void {
-    this.running.delete(job);
-    this.onJobEnd();
-  }
-
-  private async perform(job: ClaimedJob, session: BaseSession): Promise<void> {
-    const { codec, retries, retryAfterMs, onFailure } = this.rules;
-    const { id, revision, attempt } = job;
-    const { signal, stopListening } = firstOf(session.lost, this.late.signal);
-    let isFinished = false;
-    const finish = async (operations: readonly TxnOp[]): Promise<boolean> => {
-      isFinished = await job.completeWith(operations);
-      return isFinished;
-    };
+  private async takeJobs(): Promise<void> {
+    const slots = Math.min(this.rules.concurrency - this.running.size, CLAIMS_MAX);
+    if (slots === 0) return this.untilWoken();
+    if (this.isolation.isContended) return pause(ISOLATION_POLL_MS, this.stopping.signal);
+    const claims = await this.openClaims();
+    const { signal, stopListening } = firstOf(this.stopping.signal, claims.scope.session.ended);
     try {
-      if (attempt > retries + 1) throw new Error(`its workers ended ${attempt - 1} times while it ran`);
-      const value = readValue(codec, id, job.value);
-      await this.handler(value, { signal, id, revision, attempt, finish });
+      const chosen = await this.persist(signal, () => this.freeJobs.take(slots, claims, signal));
+      if (signal.aborted || this.isolation.isContended) return;
+      const started = await within(
+        Promise.all(chosen.map((job) => this.start(claims, job, signal))),
+        undefined,
+        signal,
+      );
+      this.freeJobs.onClaimed(started.filter((isOurs) => !isOurs).length, chosen.length);
     } catch (error) {
-      if (signal.aborted || isFinished) return;
-      onFailure(error, { id, attempt });
-      if (attempt > retries) await job.giveUp(errorText(error));
-      else await job.retryAfter(retryAfterMs(attempt));
-      return;
+      if (!signal.aborted) throw error;
     } finally {
       stopListening();
     }
-    // One request ends this job and claims the next one.
-    this.leavePlace(job);
-    if (!isFinished) await job.complete();
   }
 
-  /** Lets the running jobs end, and gives back those that take too long. */
-  private async leave(): Promise<void> {
-    let isLate = false;
-    const timer = setTimeout(() => {
-      isLate = true;
-      this.onJobEnd();
-    }, timerMs(this.rules.graceMs));
-    while (this.jobs.size > 0 && !isLate && !this.client.isClosed) await this.untilJobEnds();
-    clearTimeout(timer);
-    this.late.abort(new DOMException("the worker has stopped", "AbortError"));
-    await Promise.all(Array.from(this.jobs, (job) => job.giveBack()));
-    if (this.session !== undefined) await endSession(this.session);
+  private async openClaims(): Promise<Claims> {
+    if (this.claims !== undefined && !this.claims.scope.session.ended.aborted) return this.claims;
+    const { client, keys, txns, rules } = this;
+    const options = { ttl: rules.ttl, signal: this.stopping.signal, onRetry: rules.onRetry };
+    const keep = async (session: BaseSession): Promise<BaseSession> => session;
+    const session = await inNewSession(client, options, keep, endSession, isPassingOrNoSpace);
+    const scope: ClaimScope = {
+      session,
+      keys,
+      txns,
+      receiptSlots: new Set(),
+      persist: (work, signal = session.ended) => this.persist(signal, work),
+    };
+    this.claims = new Claims(scope, `${hostname()}:${process.pid}`, this.onError);
+    return this.claims;
   }
+
+  /** Claims a job and runs it in the background. Resolves with whether no other worker was faster. */
+  private start(claims: Claims, stored: StoredJob, signal: AbortSignal): Promise<boolean> {
+    const { session } = claims.scope;
+    return new Promise((onClaimed) => {
+      const claimAndPerform = async (): Promise<void> => {
+        const job = await claims.claim(stored, signal);
+        const performed = job && this.perform(job, session).finally(() => claims.forget(job));
+        onClaimed(job !== undefined);
+        await performed;
+      };
+      const task = claimAndPerform()
+        .catch((error: unknown) => this.onJobError(error, stored, session))
+        .finally(() => {
+          this.tasks.delete(task);
+          onClaimed(false);
+        });
+      this.tasks.add(task);
+    });
+  }
+
+  private async perform(job: ClaimedJob, session: BaseSession): Promise<void> {
+    if (this.isStopping) return job.giveBack();
+    const run = new JobRun(job, this.rules, this.handler);
+    void run.slotFree.then(() => {
+      this.running.delete(run);
+      this.wake();
+    });
+    this.running.add(run);
+    const stopListening = onAbort(session.ended, () =>
+      run.interrupt(session.lost.reason ?? session.ended.reason),
+    );
+    try {
+      await run.perform(this.isolation, this.onError);
+    } catch (error) {
+      if (isTooLarge(error)) await job.giveBack();
+      throw error;
+    } finally {
+      stopListening();
+    }
+  }
+
+  private onJobError(error: unknown, job: StoredJob, session: BaseSession): void {
+    if (session.ended.aborted) return;
+    // The cluster knows that the lease is lost before the session does.
+    if (isGone(error)) session.orphan();
+    else if (isTooLarge(error)) {
+      this.reader.ignore(job);
+      warnOnce(
+        "ETCD_JOB_TOO_LARGE",
+        `This worker skips ${shown(Buffer.from(job.key))}, which exceeds a size limit: ${errorText(error)}`,
+      );
+    } else this.onError(error);
+  }
+
+  private onStray(key: Uint8Array): void {
+    if (this.hasSeenStray) return;
+    this.hasSeenStray = true;
+    warnOnce(
+      "ETCD_STRAY_KEY",
+      `Workers skip ${shown(key)}, which is not a job. Delete it, or move it out of the queue's prefix.`,
+    );
+  }
+
+  /** Lets the running jobs end, gives back those that take too long, and revokes the lease. */
+  private async leave(): Promise<void> {
+    await this.untilTasksEnd(this.rules.graceMs);
+    for (const run of this.running) run.abandon();
+    const deadline = performance.now() + RELEASE_MS;
+    await this.untilTasksEnd(RELEASE_MS);
+    if (this.claims !== undefined) await endSession(this.claims.scope.session, deadline);
+  }
+
+  private async untilTasksEnd(ms: number): Promise<void> {
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise((resolve) => {
+      timer = setTimeout(resolve, timerMs(ms));
+      void Promise.all(this.tasks).then(resolve);
+    });
+    clearTimeout(timer);
+  }
+}
+
+function shown(key: Uint8Array): string {
+  return `the key ${printable(key.subarray(0, SHOWN_KEY_BYTES))}`;
 }

@@ -1,0 +1,92 @@
+// Finds out which job crashes its process. All jobs of a process lose their claims together, so the number of
+// lost claims alone would condemn the bystanders too. A job is therefore given up for crashes only after it has
+// lost a claim while no other job was running in its process.
+//
+// This is a readers-writer lock over all workers of one client. Ordinary jobs share it, and a suspect, which has
+// used up its retries through crashes, gets it exclusively. Both waits are bounded, so that a job that hangs
+// cannot stop the others.
+
+import type { BaseClient } from "../../base-client.js";
+import { onAbort } from "../../within.js";
+
+/** How long a suspect waits for the running jobs to end. After that it runs beside them, which proves nothing. */
+export const ISOLATION_MS = 30_000;
+
+const ISOLATIONS = new WeakMap<BaseClient, Isolation>();
+
+/** The permission for one job to run. */
+export interface Turn {
+  /** Whether no other job runs until `share` or `end` is called. */
+  readonly isExclusive: boolean;
+  /** Lets other jobs run beside this one. */
+  share(): void;
+  end(): void;
+}
+
+interface Waiter {
+  wantsExclusive: boolean;
+  admit(): void;
+}
+
+export class Isolation {
+  private running = 0;
+  private exclusive: Waiter | undefined;
+  private readonly waiters = new Set<Waiter>();
+
+  static of(client: BaseClient): Isolation {
+    const isolation = ISOLATIONS.get(client) ?? new Isolation();
+    ISOLATIONS.set(client, isolation);
+    return isolation;
+  }
+
+  /** Whether a job that is claimed now would have to wait. */
+  get isContended(): boolean {
+    return this.exclusive !== undefined || this.waiters.size > 0;
+  }
+
+  /** Waits in line. Returns undefined if `signal` is aborted first. */
+  enter(wantsExclusive: boolean, signal: AbortSignal): Promise<Turn | undefined> {
+    if (signal.aborted) return Promise.resolve(undefined);
+    return new Promise((resolve) => {
+      const leaveLine = (turn: Turn | undefined): void => {
+        this.waiters.delete(waiter);
+        clearTimeout(timer);
+        stopListening();
+        resolve(turn);
+      };
+      const waiter: Waiter = { wantsExclusive, admit: () => leaveLine(this.begin(waiter)) };
+      const stopInsisting = (): void => {
+        waiter.wantsExclusive = false;
+        this.admitWaiters();
+      };
+      const timer = wantsExclusive ? setTimeout(stopInsisting, ISOLATION_MS) : undefined;
+      const stopListening = onAbort(signal, () => {
+        leaveLine(undefined);
+        this.admitWaiters();
+      });
+      this.waiters.add(waiter);
+      this.admitWaiters();
+    });
+  }
+
+  private begin(waiter: Waiter): Turn {
+    this.running++;
+    if (waiter.wantsExclusive) this.exclusive = waiter;
+    const share = (): void => {
+      if (this.exclusive === waiter) this.exclusive = undefined;
+      this.admitWaiters();
+    };
+    const end = (): void => {
+      this.running--;
+      share();
+    };
+    return { isExclusive: waiter.wantsExclusive, share, end };
+  }
+
+  private admitWaiters(): void {
+    for (const waiter of this.waiters) {
+      if (this.exclusive !== undefined || (waiter.wantsExclusive && this.running > 0)) return;
+      waiter.admit();
+    }
+  }
+}

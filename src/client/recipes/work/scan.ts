@@ -1,0 +1,44 @@
+// Lists the keys of a long range. etcd counts every key of a range whatever the limit is, so pages of a fixed
+// size cost quadratic time. These pages grow with the number of keys that remain.
+
+import type { KeyValue } from "#proto";
+import type { BaseClient } from "../../base-client.js";
+import type { BytesLike } from "../../check.js";
+import { OPEN_END } from "../../range.js";
+
+/** Keys of the first page, which is short so that work on it begins soon. */
+const PAGE_KEYS_MIN = 256;
+/** About 2 MB of keys. */
+const PAGE_KEYS_MAX = 25_000;
+
+/** How many of `count` remaining keys to read at a time. */
+export function pageKeys(count: number): number {
+  return Math.min(Math.max(Math.ceil(count / 4), PAGE_KEYS_MIN), PAGE_KEYS_MAX);
+}
+
+export interface KeyPage {
+  /** Without values. */
+  readonly kvs: readonly KeyValue[];
+  /** The store's revision when the page was read. */
+  readonly revision: number;
+}
+
+/** Yields at least one page. Without `options.revision`, each page shows the latest revision. */
+export async function* scan(
+  client: BaseClient,
+  { start, end }: { readonly start: BytesLike; readonly end: BytesLike },
+  { signal, revision }: { readonly signal: AbortSignal | undefined; readonly revision?: number },
+): AsyncGenerator<KeyPage, void> {
+  for (let [key, limit] = [start, PAGE_KEYS_MIN]; ; ) {
+    const page = await client.kv.get(key, { rangeEnd: end, keysOnly: true, limit, revision, signal });
+    yield { kvs: page.kvs, revision: page.header.revision };
+    if (!page.more) return;
+    key = keyAfter(page.kvs[page.kvs.length - 1].key);
+    limit = pageKeys(page.count);
+  }
+}
+
+/** The smallest key that is greater than `key`. */
+export function keyAfter(key: BytesLike): Uint8Array {
+  return Buffer.concat([typeof key === "string" ? Buffer.from(key) : key, OPEN_END]);
+}
