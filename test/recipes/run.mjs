@@ -1,0 +1,48 @@
+#!/usr/bin/env node
+// npm run test:recipes -- --seeds 1-5000 [--models queue,lock] [--trace] [--library FILE]
+//
+// Runs the model-based tests of the client's recipes on a virtual clock.
+//
+//   --seeds A-B     these seeds; a single number N means 1-N (default 200)
+//   --models a,b    of queue, lock, semaphore, election, registry, view, update and stm (default: all)
+//   --trace         prints every fault and every revision
+//   --library FILE  tests another build of the client, such as dist/client/index.js of an earlier release
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
+import { rolldown } from "rolldown";
+
+const { values } = parseArgs({
+  options: {
+    seeds: { type: "string", default: "200" },
+    models: { type: "string" },
+    trace: { type: "boolean" },
+    library: { type: "string" },
+  },
+});
+
+const otherLibrary = {
+  name: "other-library",
+  resolveId: (id) => (id === "#client" ? { id: resolve(values.library), external: true } : null),
+};
+
+// The tests replace the global timers, so they need a process of their own, and Node 20 cannot run TypeScript.
+const directory = mkdtempSync(join(tmpdir(), "recipes-"));
+const file = join(directory, "main.mjs");
+let main;
+try {
+  const bundle = await rolldown({
+    input: join(import.meta.dirname, "main.ts"),
+    platform: "node",
+    resolve: { conditionNames: ["source", "node", "import", "default"] },
+    plugins: values.library === undefined ? [] : [otherLibrary],
+  });
+  await bundle.write({ file, codeSplitting: false });
+  ({ main } = await import(pathToFileURL(file).href));
+} finally {
+  rmSync(directory, { recursive: true });
+}
+process.exitCode = await main(values);
