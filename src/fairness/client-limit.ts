@@ -1,0 +1,86 @@
+// A limit for one client, as `etcdctl throttle` and the flag --client-limits describe it.
+
+import { quoteText, ValueError } from "#base";
+
+/** In place of a user or an address: each one has this limit, unless it has its own. */
+export const ANY_CLIENT = "*";
+
+export interface ClientLimit {
+  /** Exactly one of the two is not empty. */
+  readonly user: string;
+  readonly address: string;
+  /** On each member; 0 means no limit. The bytes are those of requests and of unary responses. */
+  readonly requestsPerSecond: number;
+  readonly bytesPerSecond: number;
+}
+
+const NAME_CHARS_MAX = 256;
+const UNITS: Readonly<Record<string, number>> = {
+  "": 1,
+  b: 1,
+  kb: 1e3,
+  mb: 1e6,
+  gb: 1e9,
+  kib: 2 ** 10,
+  mib: 2 ** 20,
+  gib: 2 ** 30,
+};
+
+/** Names the client of a limit, as in `user=alice`. Two limits with the same target replace each other. */
+export function targetOf({ user, address }: Pick<ClientLimit, "user" | "address">): string {
+  return user === "" ? `address=${address}` : `user=${user}`;
+}
+
+/** An IP address as a member sees it, however it was written. Undefined for anything else, except "local" and "*". */
+export function normalAddress(text: string): string | undefined {
+  if (text === ANY_CLIENT || text === "local") return text;
+  const plain = text.replace(/^\[(.*)\]$/, "$1").replace(/^::ffff:(?=\d+\.)/i, "");
+  const isV4 = /^(?:(?:0|[1-9]\d{0,2})\.){3}(?:0|[1-9]\d{0,2})$/.test(plain);
+  if (!isV4 && !/^[\da-f:]*:[\da-f:]*$/i.test(plain)) return undefined;
+  const url = isV4 ? `http://${plain}` : `http://[${plain}]`;
+  return URL.canParse(url) ? new URL(url).hostname.replace(/[[\]]/g, "") : undefined;
+}
+
+/** Why a limit is not valid. @param needsRate false for one that is being lifted */
+export function limitFault(limit: ClientLimit, needsRate: boolean): string | undefined {
+  const { user, address, requestsPerSecond, bytesPerSecond } = limit;
+  if ((user === "") === (address === "")) return "name either a user or an address";
+  if (user.length + address.length > NAME_CHARS_MAX)
+    return `the name is longer than ${NAME_CHARS_MAX} characters`;
+  if (user === "" && normalAddress(address) === undefined)
+    return `${quoteText(address)} is not an IP address; write it without a port, as "etcdctl top --clients" shows it`;
+  if (![requestsPerSecond, bytesPerSecond].every((rate) => Number.isFinite(rate) && rate >= 0))
+    return "a rate must be a number that is not negative";
+  if (needsRate && requestsPerSecond + bytesPerSecond === 0)
+    return "give a rate of requests or of bytes above 0";
+  return undefined;
+}
+
+/** A number of bytes with an optional unit, as in 500KB or 2MiB. @throws ValueError */
+export function parseBytes(text: string): number {
+  const [, number, unit = ""] = /^(\d+(?:\.\d+)?) ?([a-z]*)$/.exec(text.trim().toLowerCase()) ?? [];
+  if (number === undefined || !Object.hasOwn(UNITS, unit))
+    throw new ValueError(`${quoteText(text)} is not a number of bytes, such as 500KB or 2MiB`);
+  return Number(number) * UNITS[unit];
+}
+
+/** Reads one item of --client-limits, as in `user=backup;requests=100;bytes=2MB`. @throws ValueError */
+export function parseLimit(text: string): ClientLimit {
+  const fields = new Map<string, string>();
+  for (const part of text.split(";").filter((one) => one.trim() !== "")) {
+    const [, name, value] = /^\s*(user|address|requests|bytes)\s*=\s*(.*?)\s*$/s.exec(part) ?? [];
+    if (name === undefined)
+      throw new ValueError(`expected user=, address=, requests= or bytes=, not ${quoteText(part)}`);
+    if (fields.has(name)) throw new ValueError(`${name}= is given twice; separate limits with commas`);
+    fields.set(name, value);
+  }
+  const limit = {
+    user: fields.get("user") ?? "",
+    address: fields.get("address") ?? "",
+    requestsPerSecond: Number(fields.get("requests") ?? 0),
+    bytesPerSecond: parseBytes(fields.get("bytes") ?? "0"),
+  };
+  const fault = limitFault(limit, true);
+  if (fault !== undefined) throw new ValueError(fault);
+  return { ...limit, address: normalAddress(limit.address) ?? "" };
+}

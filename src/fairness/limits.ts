@@ -1,0 +1,60 @@
+// The constants of fair scheduling and of per-client accounting. Costs are in bytes: see `costOf`.
+
+import { assert } from "#base";
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/** The fixed cost of a request. A cluster spends about as much CPU time on an empty put as on this many more bytes. */
+export const REQUEST_COST = 2 * KIB;
+/** For ranking clients: a millisecond of CPU time weighs as much as a hundred small requests. */
+export const COST_PER_CPU_MS = 100 * REQUEST_COST;
+/** How much a connection is served in one go. Responses that leave together share a system call. */
+export const QUANTUM = 128 * KIB;
+/** How far a client that asks for less than its share may fall behind the others. It may use that as a burst. */
+export const CREDIT = 2 * QUANTUM;
+
+/** The window on top of what the measured latency calls for. It keeps the pipeline busy between two batches. */
+export const WINDOW_MIN = MIB;
+export const WINDOW_MAX = 64 * MIB;
+/** The window holds this many times what is completed in one unloaded round trip. The fixed part of a round trip (fsync and
+ *  network) then takes at most a quarter of the time, and a light client waits for less than the whole window. */
+export const WINDOW_GAIN = 4;
+/** The window is this many times larger while there is no light client. */
+export const ALONE_FACTOR = 8;
+/** A connection is light company if it asks for this many times less than the average one during an epoch. */
+export const LIGHT_RATIO = 4;
+export const COMPANY_EPOCH_MS = 1000;
+/** How long light company is remembered. */
+export const COMPANY_MEMORY_MS = 10_000;
+/** How often the unloaded latency is measured again while clients wait. */
+export const PROBE_INTERVAL_MS = 5000;
+/** Requests that may wait at one gate, and their cost. Beyond that, only a connection with nothing waiting is accepted. */
+export const WAITING_COST_MAX = 256 * MIB;
+
+/** Calls that may wait for one throttle, and the bytes of their requests. Both are below what one connection may have in
+ *  flight, so that the member goes on reading a throttled connection, and with it the lease renewals on it. */
+export const THROTTLE_QUEUE_CALLS = 1000;
+export const THROTTLE_QUEUE_BYTES = 2 * MIB;
+/** A throttled client may use up this much of its rate at once. */
+export const THROTTLE_BURST_MS = 100;
+/** Throttles that may be in force at once. */
+export const THROTTLES_MAX = 256;
+
+/** Clients in the usage table. Further ones share one entry. */
+export const USAGE_CLIENTS_MAX = 16_384;
+/** Rows (a method and a key prefix) per client, and in the whole table. Beyond that, a client's calls share one row. */
+export const USAGE_ROWS_PER_CLIENT_MAX = 24;
+export const USAGE_ROWS_MAX = 32_768;
+/** Rates are averages over one to two of these periods. */
+export const USAGE_PERIOD_MS = 2000;
+/** Bytes of a key prefix in the usage table. */
+export const PREFIX_BYTES_MAX = 64;
+
+assert(2 * QUANTUM <= WINDOW_MIN && WINDOW_MIN < WINDOW_MAX, "a window holds several quanta");
+assert(WINDOW_MAX < WAITING_COST_MAX, "more may wait than is in flight");
+
+/** The cost of a request with a message of this size. */
+export function costOf(bytes: number): number {
+  return REQUEST_COST + bytes;
+}

@@ -1,0 +1,74 @@
+// Rate limits: how they are written, and how they slow a client down.
+
+import { expect, test } from "vitest";
+import { SeededRandom } from "#base";
+import { seeds } from "#testing";
+import { parseLimit } from "./client-limit.js";
+import { THROTTLE_BURST_MS, THROTTLE_QUEUE_CALLS } from "./limits.js";
+import { RateLimiter } from "./rate-limiter.js";
+
+test.each([
+  ["user=backup;requests=100;bytes=2MB", { user: "backup", requestsPerSecond: 100, bytesPerSecond: 2e6 }],
+  [" address = 10.0.0.7 ; bytes = 1.5 kib ;", { address: "10.0.0.7", bytesPerSecond: 1536 }],
+  ["address=[2001:DB8:0::1];requests=0.5", { address: "2001:db8::1", requestsPerSecond: 0.5 }],
+  ["address=::ffff:10.0.0.7;requests=1", { address: "10.0.0.7" }],
+  ["user=*;requests=1", { user: "*", address: "" }],
+])("reads %j", (text, limit) => {
+  expect(parseLimit(text)).toMatchObject(limit);
+});
+
+test.each([
+  ["requests=1", "either a user or an address"],
+  ["user=a;address=10.0.0.1;requests=1", "either a user or an address"],
+  ["user=a", "give a rate"],
+  ["user=a;requests=many", "must be a number"],
+  ["user=a;requests=-1", "not negative"],
+  ["user=a;bytes=2 megs", "such as 500KB"],
+  ["user=a;rate=1", "expected user="],
+  ["user=a;requests=1;user=b", "separate limits with commas"],
+  ["address=10.0.0.1:2379;requests=1", "without a port"],
+  ["address=10.0.0.300;requests=1", "not an IP address"],
+  ["address=db.example.com;requests=1", "not an IP address"],
+])("rejects %j", (text, reason) => {
+  expect(() => parseLimit(text)).toThrow(reason);
+});
+
+test.each(seeds(0, 10))("a flood is served in order, at the lower of the two rates (seed %i)", (seed) => {
+  const random = new SeededRandom(seed);
+  const limit = { requestsPerSecond: 20 + random.below(2000), bytesPerSecond: 1e4 + random.below(1e6) };
+  const bytes = 1 + random.below(1000);
+  const limiter = new RateLimiter(limit);
+  const started: number[] = [];
+  let sent = 0;
+  for (let nowMs = 0; nowMs < 10_000; nowMs += 1 + random.below(5)) {
+    limiter.release(nowMs);
+    while (limiter.waiting < 50) {
+      const id = sent++;
+      const start = (): void => void started.push(id);
+      if (limiter.tryStart(bytes, nowMs)) start();
+      else limiter.enqueue({ bytes, isAbandoned: false, start });
+    }
+  }
+  const perSecond = Math.min(limit.requestsPerSecond, limit.bytesPerSecond / bytes);
+  expect(started.every((id, i) => id === i)).toBe(true);
+  expect(started.length).toBeGreaterThan(9.9 * perSecond);
+  expect(started.length).toBeLessThanOrEqual((10 + THROTTLE_BURST_MS / 1000) * perSecond + 1);
+});
+
+test("a large response delays the next call", () => {
+  const limiter = new RateLimiter({ requestsPerSecond: 0, bytesPerSecond: 1000 });
+  limiter.chargeBytes(5000, 0);
+  expect([limiter.tryStart(1, 4000), limiter.tryStart(1, 5000)]).toEqual([false, true]);
+});
+
+test("only a full queue rejects, and calls that were given up make room", () => {
+  const limiter = new RateLimiter({ requestsPerSecond: 1, bytesPerSecond: 0 });
+  const calls = Array.from({ length: THROTTLE_QUEUE_CALLS + 1 }, () => ({
+    bytes: 1,
+    isAbandoned: false,
+    start() {},
+  }));
+  expect(calls.filter((call) => !limiter.enqueue(call))).toHaveLength(1);
+  calls[0].isAbandoned = true;
+  expect(limiter.enqueue(calls[THROTTLE_QUEUE_CALLS])).toBe(true);
+});

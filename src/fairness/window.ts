@@ -1,0 +1,77 @@
+// How much work may be in flight: enough to keep disks and network busy, and no more, because the excess would only
+// queue where nothing can overtake it. The window is derived from measurements, as in TCP BBR (Cardwell et al., 2016):
+//
+//   window = WINDOW_MIN + WINDOW_GAIN * throughput * unloaded latency
+//
+// The unloaded latency is the lowest one of the last two probe intervals. Under constant load every sample would include
+// the queue that the window itself allows, and the window would grow without end. So each interval starts with a probe:
+// the window closes for about one round trip. Intervals follow the wall clock, so that all members probe together.
+
+import { ALONE_FACTOR, PROBE_INTERVAL_MS, QUANTUM, WINDOW_GAIN, WINDOW_MAX, WINDOW_MIN } from "./limits.js";
+
+/** A probe lasts this many times the loaded latency: enough for the pipeline to drain and for one batch to enter alone. */
+const PROBE_LATENCIES = 1.5;
+
+export class AdaptiveWindow {
+  /** There is no light client, so throughput is all that counts (company.ts). */
+  isAlone = false;
+  private sharedSize = WINDOW_MIN;
+  private interval = Number.NaN;
+  private lowestMs = Number.POSITIVE_INFINITY;
+  private lowestBeforeMs = Number.POSITIVE_INFINITY;
+  private probeEndMs = Number.NEGATIVE_INFINITY;
+  /** The mean latency of the last round. A round ends when a whole window has been completed. */
+  private loadedMs = 0;
+  private roundCost = 0;
+  private roundCostMs = 0;
+  private roundPeak = 0;
+
+  /** @param wallOffsetMs the wall clock minus the clock whose times the methods get */
+  constructor(
+    private readonly wallOffsetMs: number,
+    private readonly maximum = WINDOW_MAX,
+  ) {}
+
+  /** The cost that may be in flight, outside of probes. */
+  get size(): number {
+    return Math.min(this.maximum, this.isAlone ? ALONE_FACTOR * this.sharedSize : this.sharedSize);
+  }
+
+  /** The cost that may be in flight now. */
+  limit(nowMs: number): number {
+    return nowMs < this.probeEndMs ? Math.min(QUANTUM, this.size) : this.size;
+  }
+
+  /**
+   * Records completed work.
+   * @param inFlight the cost in flight, including this work
+   * @param hasBacklog whether work is waiting for the window
+   */
+  observe(cost: number, latencyMs: number, inFlight: number, hasBacklog: boolean, nowMs: number): void {
+    const interval = Math.floor((nowMs + this.wallOffsetMs) / PROBE_INTERVAL_MS);
+    if (interval !== this.interval) this.beginInterval(interval, hasBacklog, nowMs);
+    if (latencyMs < this.lowestMs) this.lowestMs = latencyMs;
+    if (inFlight > this.roundPeak) this.roundPeak = inFlight;
+    this.roundCost += cost;
+    this.roundCostMs += cost * latencyMs;
+    if (this.roundCost >= this.size) this.endRound();
+  }
+
+  private beginInterval(interval: number, hasBacklog: boolean, nowMs: number): void {
+    this.interval = interval;
+    this.lowestBeforeMs = this.lowestMs;
+    this.lowestMs = Number.POSITIVE_INFINITY;
+    if (hasBacklog) this.probeEndMs = nowMs + PROBE_LATENCIES * this.loadedMs;
+  }
+
+  /** By Little's law, the throughput is the cost in flight divided by its latency. */
+  private endRound(): void {
+    this.loadedMs = this.roundCostMs / this.roundCost;
+    const unloadedMs = Math.min(this.lowestMs, this.lowestBeforeMs);
+    const unloadedShare = unloadedMs < this.loadedMs ? unloadedMs / this.loadedMs : 1;
+    this.sharedSize = WINDOW_MIN + WINDOW_GAIN * this.roundPeak * unloadedShare;
+    this.roundCost = 0;
+    this.roundCostMs = 0;
+    this.roundPeak = 0;
+  }
+}
