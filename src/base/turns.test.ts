@@ -43,13 +43,13 @@ function turns(): string[] {
 test("one step in each turn, of one task after the other; the rest waits for an end", () => {
   const lane = new Lane(clock, { tasks: 2, budget: 100 });
   lane.add(task("a", 3));
-  expect(lane.hasRoom).toBe(true);
+  expect(lane.hasRoomFor(task("new", 1))).toBe(true);
   lane.add(task("b", 1));
-  expect(lane.hasRoom).toBe(false);
+  expect(lane.hasRoomFor(task("new", 1))).toBe(false);
   lane.add(task("c", 2));
   lane.add(task("d", 1));
   expect(turns()).toEqual(["a:100", "b:100", "a:100", "c:100", "a:100", "c:100", "d:100"]);
-  expect(lane.hasRoom).toBe(true);
+  expect(lane.hasRoomFor(task("new", 1))).toBe(true);
 });
 
 test("a task that is added again keeps its place, and comes back after its end", () => {
@@ -60,4 +60,12 @@ test("a task that is added again keeps its place, and comes back after its end",
   expect(turns()).toEqual(["first:1", "first:1", "second:1"]);
   lane.add(second);
   expect(turns()).toEqual(["second:1"]);
+});
+
+test("the only task of an owner does not wait for the backlog of another, nor does it widen the lane for that", () => {
+  const lane = new Lane(clock, { tasks: 1, budget: 1 });
+  const [greedy, light] = [{}, {}];
+  for (const name of ["a", "b"]) lane.add({ ...task(name, 3), owner: greedy });
+  lane.add({ ...task("light", 1), owner: light });
+  expect(turns()).toEqual(["a:1", "light:1", "a:1", "a:1", "b:1", "b:1", "b:1"]);
 });

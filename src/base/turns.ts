@@ -6,6 +6,8 @@
 import type { Clock } from "./ports.js";
 
 export interface Task {
+  /** Whom it works for, if the lane is to be fair between owners. */
+  readonly owner?: object | undefined;
   /** Processes up to about `budget` keys or records. Returns true if there is more work to do now. */
   step(budget: number): boolean;
 }
@@ -13,6 +15,7 @@ export interface Task {
 export interface LaneLimits {
   /**
    * The number of tasks that run round-robin. Further tasks wait in FIFO order until one of these finishes.
+   * As many again may run that are their owner's only task, so that they do not wait for others' backlog.
    */
   readonly tasks: number;
   /** The budget that is passed to each step. */
@@ -23,6 +26,8 @@ export class Lane {
   /** The running tasks. The first one gets the next step. */
   private readonly sharing = new Set<Task>();
   private readonly waiting = new Set<Task>();
+  /** How many tasks each owner has here. */
+  private readonly owners = new Map<object, number>();
   private isScheduled = false;
   private readonly runTurn = (): void => this.turn();
 
@@ -32,8 +37,9 @@ export class Lane {
   ) {}
 
   /** True if a task that is added now would start without waiting for another one to finish. */
-  get hasRoom(): boolean {
-    return this.sharing.size < this.limits.tasks;
+  hasRoomFor({ owner }: Task): boolean {
+    const isOnlyOne = owner !== undefined && !this.owners.has(owner);
+    return this.sharing.size < (isOnlyOne ? 2 : 1) * this.limits.tasks;
   }
 
   /**
@@ -41,9 +47,17 @@ export class Lane {
    * does not change its position.
    */
   add(task: Task): void {
-    if (this.hasRoom) this.sharing.add(task);
-    else if (!this.sharing.has(task)) this.waiting.add(task);
+    if (this.sharing.has(task) || this.waiting.has(task)) return;
+    (this.hasRoomFor(task) ? this.sharing : this.waiting).add(task);
+    this.count(task, 1);
     this.schedule();
+  }
+
+  private count({ owner }: Task, by: 1 | -1): void {
+    if (owner === undefined) return;
+    const count = (this.owners.get(owner) ?? 0) + by;
+    if (count === 0) this.owners.delete(owner);
+    else this.owners.set(owner, count);
   }
 
   private turn(): void {
@@ -51,8 +65,9 @@ export class Lane {
     const [task] = this.sharing;
     const hasMore = task.step(this.limits.budget);
     this.sharing.delete(task);
+    if (!hasMore) this.count(task, -1);
     const [next] = hasMore ? [task] : this.waiting;
-    if (next === undefined) return this.schedule();
+    if (next === undefined || (!hasMore && this.sharing.size >= this.limits.tasks)) return this.schedule();
     this.waiting.delete(next);
     this.sharing.add(next);
     this.schedule();

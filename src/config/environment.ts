@@ -19,6 +19,8 @@ export interface Bounds {
   readonly walSegmentBytes?: number;
   /** Bytes that a member may hold in memory for a disk that is behind. */
   readonly diskBacklogBytes?: number;
+  /** The cost of the writes, and of the reads, that may be in flight. */
+  readonly windowMax?: number;
   readonly watchQueueResponses?: number;
   /** Watch responses above this size go out in fragments to clients that asked for them. */
   readonly watchFragmentBytes?: number;

@@ -66,6 +66,8 @@ const MEMBER = {
   maxRequestBytes: ["max-request-bytes", "uint", 1.5 * 1024 * 1024, "Largest request, in bytes. 0: the default.", { zero: "default" }],
   /** HTTP/2 streams one client connection may have open; 0: the default. */
   maxConcurrentStreams: ["max-concurrent-streams", "uint32", 0xffffffff, "Calls that a client connection may have open. 0: the default."],
+  /** Permanent rate limits, each like `user=backup;requests=100;bytes=2MB`. */
+  clientLimits: ["client-limits", "list", [], "Rate limits on this member, each like `user=NAME;requests=100;bytes=2MB` or `address=IP;...`, per second. `*` matches each user or address.", { isNew: true }],
   /** Clients that ping more often than this are sent away. */
   grpcKeepaliveMinTimeMs: ["grpc-keepalive-min-time", "duration", 5 * SECOND, "Shortest interval allowed between a client's pings."],
   /** Pause between the server's own pings of a client; 0 sends none. */

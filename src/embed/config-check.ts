@@ -2,7 +2,7 @@
 // command line; the order is etcd's, so that of several mistakes both name the same one.
 
 import { isIP } from "node:net";
-import type { LogLevel } from "#base";
+import { errorText, type LogLevel } from "#base";
 import {
   ConfigError,
   type EtcdConfig,
@@ -15,6 +15,7 @@ import {
   type TransportSecurity,
   withDefaults,
 } from "#config";
+import { parseLimit } from "#fairness";
 import { suiteOptions } from "#rpc";
 import { parseBucketUrl } from "./backups/backup-bucket.js";
 import { checkRotated, parseRotation } from "./log-file.js";
@@ -51,6 +52,11 @@ export function checkConfig(given: Partial<EtcdConfig>): void {
     `--compact-hash-check-time must be >0 (set to ${compactHashCheckTimeMs}ms)`,
   );
   checkBackups(config);
+  for (const text of config.clientLimits)
+    orConfigError(
+      () => parseLimit(text),
+      (error) => `invalid --client-limits ${JSON.stringify(text)}: ${errorText(error)}`,
+    );
   demand(
     !config.enableConsole || config.enableGrpcGateway,
     "--enable-console needs --enable-grpc-gateway, from which the page gets its data",

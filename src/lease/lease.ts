@@ -16,6 +16,8 @@ export class Lease {
   isExpired = false;
   /** Primary only: when the next checkpoint is due. */
   checkpointMs = FOREVER;
+  /** Counts the leases of the client that asked this member for the lease. Not replicated, and not stored. */
+  grantee: { leases: number } | undefined = undefined;
   private keySet: Set<string> | undefined = undefined;
 
   constructor(

@@ -111,6 +111,7 @@ export class Lessor {
    */
   restore(): void {
     this.demote();
+    for (const { grantee } of this.leases.values()) if (grantee !== undefined) grantee.leases--;
     this.leases.clear();
     this.backend.scan("lease", (_key, value) => {
       const lease = decodeLease(value, this.options.ttlMin);
@@ -146,6 +147,7 @@ export class Lessor {
     const lease = this.leases.get(id);
     if (lease === undefined) return undefined;
     this.leases.delete(id);
+    if (lease.grantee !== undefined) lease.grantee.leases--;
     this.expiry.forget(lease);
     this.backend.delete("lease", leaseKey(id));
     this.revokedTotal++;

@@ -212,3 +212,33 @@ function readHeader(data: Uint8Array, start: number, end: number, into: ParsedRe
 function int32At(data: Uint8Array, at: number): number {
   return data[at] | (data[at + 1] << 8) | (data[at + 2] << 16) | (data[at + 3] << 24);
 }
+
+/**
+ * A field of the header that etcd does not know and skips. Members build the header themselves, so unlike a field of the
+ * operation, it cannot come from a client, not even by way of a Go member.
+ */
+const EXTENSION_TAG = 1000 * 8 + 2;
+
+/** Bytes to append to the `caller` of `wrapRequest`. */
+export function encodeHeaderExtension(content: Uint8Array): Uint8Array {
+  const out = new WireWriter(content.length + 8);
+  out.varint(EXTENSION_TAG);
+  out.varint(content.length);
+  out.raw(content);
+  return out.finish();
+}
+
+/** The content of an entry's header extension, if it has one. */
+export function headerExtension(data: Uint8Array): Uint8Array | undefined {
+  const found = fieldOf(data, HEADER_FIELD * 8 + 2);
+  return found === undefined ? undefined : fieldOf(found, EXTENSION_TAG);
+}
+
+function fieldOf(message: Uint8Array, wanted: number): Uint8Array | undefined {
+  const r = new WireReader().reset(message, 0, message.length);
+  for (let tag = r.tag(); tag > 0; tag = r.tag()) {
+    if (tag === wanted) return r.bytes();
+    r.skip(tag);
+  }
+  return undefined;
+}

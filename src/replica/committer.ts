@@ -27,6 +27,7 @@ import {
   COMMIT_INTERVAL_MS,
   COMMIT_INTERVALS_MAX,
   COMMIT_WORTHWHILE_BYTES,
+  DATABASE_STALL_MS,
 } from "./limits.js";
 import type { Quota } from "./quota.js";
 
@@ -98,7 +99,12 @@ export class Committer {
   /** Whether what was applied reaches the disk about as fast as it comes. */
   get keepsUp(): boolean {
     const { pendingWrites, pendingBytes } = this.backend;
-    return pendingWrites <= BACKEND_BACKLOG_MAX && pendingBytes <= BACKEND_BACKLOG_BYTES_MAX;
+    return pendingWrites <= BACKEND_BACKLOG_MAX && pendingBytes <= 2 * BACKEND_BACKLOG_BYTES_MAX;
+  }
+
+  /** Whether heavy clients should wait for the commit in progress, so that light ones never find `keepsUp` false. */
+  get isCongested(): boolean {
+    return this.backend.pendingBytes > BACKEND_BACKLOG_BYTES_MAX && this.pendingMs < DATABASE_STALL_MS;
   }
 
   /** The memory taken by applied changes that are not durable in the database yet. */

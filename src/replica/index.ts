@@ -12,3 +12,4 @@ export { Replica } from "./replica.js";
 export type { ApplyOutcomes, Delays } from "./statistics.js";
 export { ReplicaStatistics } from "./statistics.js";
 export { OutcomeCallbacks, Waiter } from "./waiters.js";
+export { createGate } from "./write-gate.js";

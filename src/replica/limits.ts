@@ -55,11 +55,13 @@ export const COMMIT_INTERVALS_MAX = 10;
 export const BACKEND_REST_MS = 4000;
 export const BACKEND_REST_BYTES = 4 * 1024 * 1024;
 /** Operations that may await their commit to the backend, and their bytes, before a leader lets proposals wait. A commit has about half of the bytes, and
- *  the log's syncs wait for the disk to take them. */
+ *  the log's syncs wait for the disk to take them. Light clients wait only at twice the bytes (write-gate.ts). */
 export const BACKEND_BACKLOG_MAX = 200_000;
 export const BACKEND_BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
 /** The most that a member holds in memory for a disk that is behind (disk-backlog.ts). */
 export const DISK_BACKLOG_BYTES_MAX = 128 * 1024 * 1024;
+/** How often a leader checks whether its database has caught up, while heavy clients wait for that. */
+export const CONGESTION_POLL_MS = 2;
 /** What an entry or a write counts in that backlog, in addition to its payload. */
 export const QUEUED_ITEM_BYTES = 256;
 /** A leader stops waiting for its database when a WAL write that a quorum already has, or a commit of the

@@ -37,6 +37,7 @@ import { SpilledLog } from "./spilled-log.js";
 import type { ReplicaStatistics } from "./statistics.js";
 import { NOTICE_MS, Succession } from "./succession.js";
 import type { Waiter } from "./waiters.js";
+import { WriteGate } from "./write-gate.js";
 
 const NO_OBSERVER: ReplicaObserver = {
   onApplied: () => {},
@@ -60,6 +61,8 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     announce: (snapshot, hardState) => this.snapshots.announce(snapshot, hardState),
     install: (snapshot) => this.installSnapshot(snapshot),
   };
+  /** Takes the messages of other members, and passes them on to the driver. */
+  readonly writeGate: WriteGate;
   private readonly applying: ApplyLoop;
   private readonly images: ImageReceiver;
   private readonly succession: Succession;
@@ -99,6 +102,15 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.proposals = new Proposals(this.node, statistics, environment);
     this.snapshots = new LogSnapshots(origin, state, spilled, this, environment);
     this.driver = new RaftDriver(this.node, storage, wal, this, environment);
+    const isVoterOrLearner = (id: MemberId): boolean =>
+      isVoter(this.confState, id) || this.confState.learners.includes(id);
+    this.writeGate = new WriteGate(
+      this.node,
+      this.committer,
+      isVoterOrLearner,
+      (m) => this.driver.receive(m),
+      environment,
+    );
     this.applying = new ApplyLoop(state, this, environment);
     this.images = new ImageReceiver(origin, environment);
     this.succession = new Succession(this.driver, localId, config.electionTimeoutMs);
@@ -127,6 +139,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.ticks.stop();
     this.snapshots.stop();
     this.proposals.stop();
+    this.writeGate.stop();
     this.reads.failAll(ErrStopped);
   }
 
@@ -333,6 +346,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     if (this.reads.confirmedCount > 0) this.reads.onApplied(this.committer.appliedIndex);
     this.driver.backlog.onApplied(this.committer.appliedIndex);
     this.committer.onApplied();
+    this.writeGate.onApplied(this.committer.appliedIndex);
     this.snapshots.onApplied(entries);
   }
 
@@ -404,6 +418,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.proposals.expire();
     if (this.isOverrun) this.reads.failAll(ErrDiskBehind);
     this.reads.expire(nowMs);
+    this.writeGate.tick(nowMs);
     if (this.reads.waitingForAnswer) this.driver.schedule();
     this.observer.onTick(nowMs);
   }

@@ -62,12 +62,17 @@ export const BUDGETS = {
    *  not read from. Where it has to be read, because its replies wait for a window, its own window is not granted again. */
   queuedCalls: 4_096,
   queuedCallBytes: 4 * MIB,
-  /** Calls of one connection that are with their handlers, and the bytes of their messages; then those over all connections.
-   *  A connection with no call there may always send one. */
+  /** Calls of one connection that are with their handlers, and the bytes of their messages; then those over all connections. */
   callsInFlight: 1_024,
   callBytesInFlight: 4 * MIB,
   callsInFlightTotal: 65_536,
   callBytesInFlightTotal: 32 * MIB,
+  /** A connection with fewer calls and bytes than this in flight may send another call, whatever the totals are. */
+  callsReserved: 8,
+  callBytesReserved: 16 * KIB,
+  /** Calls of urgent methods that one connection may have ahead of its queue, and the size of each. */
+  urgentCalls: 16,
+  urgentCallBytes: KIB,
 
   // -- rates, per connection ---------------------------------------------------------------------------------------
 
@@ -145,7 +150,9 @@ export const BUDGETS = {
   dispatchQuantumMs: 1,
   /** A chunk from this size on was not all that the socket had: the record of TLS is the smallest full read. */
   largeChunkBytes: 16 * KIB,
-  dispatchTurnMs: 5,
+  dispatchTurnMs: 2,
+  /** A connection with no more calls than this has them handled on arrival, even when the turn's time is used up. */
+  lightCalls: 4,
 
   // -- output buffers ------------------------------------------------------------------------------------------------
 

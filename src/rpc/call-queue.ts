@@ -5,6 +5,7 @@
 
 import { copyBytes, isAlone, Ring } from "#base";
 import { BUDGETS } from "./budgets.js";
+import type { CallMeter } from "./call-meter.js";
 import type { ConnectionGroup } from "./connection-group.js";
 
 /** What the queue needs of a call. */
@@ -12,27 +13,32 @@ interface QueuedCall {
   pending: Uint8Array | undefined;
   readonly messageBytes: number;
   readonly ended: boolean;
+  readonly method: { readonly isUrgent: boolean };
+  readonly meter: CallMeter | undefined;
   dispatch(): void;
 }
 
 export class CallQueue {
   readonly calls = new Ring<QueuedCall>(4);
+  /** Calls of the chunk being read that overtake `calls`. */
+  urgent: QueuedCall[] = [];
   /** Bytes of the messages that wait, and how many calls at the front own their message. */
   private bytes = 0;
   private owned = 0;
   /** Calls with the handlers, and the bytes of their messages. */
   private callsInFlight = 0;
   private bytesInFlight = 0;
+  private urgentInFlight = 0;
 
   /** True when the connection should not be read from, and gets no new window, until calls have left the queue. */
   isFull = false;
 
   constructor(private readonly group: ConnectionGroup) {}
 
-  /** True when one more call may go to its handler. A connection without any may always send one. */
+  /** True when one more call may go to its handler. A connection with few small calls does not depend on the totals. */
   get hasRoom(): boolean {
     return (
-      this.callsInFlight === 0 ||
+      (this.callsInFlight < BUDGETS.callsReserved && this.bytesInFlight < BUDGETS.callBytesReserved) ||
       (this.callsInFlight < BUDGETS.callsInFlight &&
         this.bytesInFlight < BUDGETS.callBytesInFlight &&
         this.group.callsInFlight < BUDGETS.callsInFlightTotal &&
@@ -41,6 +47,18 @@ export class CallQueue {
   }
 
   push(call: QueuedCall): void {
+    if (call.method.isUrgent && this.mayOvertake(call)) this.urgent.push(call);
+    else this.append(call);
+  }
+
+  /** Urgent calls have an allowance of their own. A flood of them queues like any other. */
+  private mayOvertake({ messageBytes }: QueuedCall): boolean {
+    if (messageBytes > BUDGETS.urgentCallBytes) return false;
+    return this.urgentInFlight + this.urgent.length < BUDGETS.urgentCalls;
+  }
+
+  /** Puts a call at the end of the queue, urgent or not. */
+  append(call: QueuedCall): void {
     this.calls.push(call);
     this.bytes += call.messageBytes;
     this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
@@ -67,7 +85,8 @@ export class CallQueue {
   }
 
   /** A call goes to its handler (`by` 1), or one that did is over (-1). */
-  countInFlight(by: 1 | -1, { messageBytes }: QueuedCall): void {
+  countInFlight(by: 1 | -1, { messageBytes, method }: QueuedCall): void {
+    if (method.isUrgent) this.urgentInFlight += by;
     this.callsInFlight += by;
     this.bytesInFlight += by * messageBytes;
     this.group.callsInFlight += by;

@@ -56,6 +56,7 @@ beforeEach(async () => {
   onCostly = () => {};
   held = [];
   server.register("t.S", "Echo", "unary", (rpc, bytes) => rpc.reply(bytes));
+  server.register("t.S", "Ping", "unary", (rpc, bytes) => rpc.reply(bytes)).isUrgent = true;
   server.register("t.S", "Hold", "unary", (rpc) => void held.push(rpc));
   server.register("t.S", "Lock", "unary", (rpc) => void held.push(rpc), true);
   server.register("t.S", "Costly", "unary", (rpc, bytes) => {
@@ -130,8 +131,8 @@ test("connections with costly calls take turns with others", async () => {
     const before = costly;
     bystander.send(call(1 + 2 * i, "x", "/t.S/Echo"));
     expect(await answered(bystander, 1 + 2 * i)).toBe(true);
-    // Each connection may have had a call or two before the bystander's bytes were read.
-    expect(costly - before).toBeLessThan(3 * flooders.length);
+    // Not even one call of each connection comes first.
+    expect(costly - before).toBeLessThan(flooders.length);
   }
   for (const client of flooders) expect(await answered(client, 199)).toBe(true);
 });
@@ -172,21 +173,32 @@ test("a connection has a bounded number of calls with the handlers, and the othe
   expect(server.group.counters.cuts.size).toBe(0);
 });
 
-test("all connections together have a bounded number, and one without any may always send a call", async () => {
+test("all connections together have a bounded number, and one with few calls may always send another", async () => {
   const flooders = await Promise.all(Array.from({ length: 5 }, open));
   for (const client of flooders) client.send(all(1_500, (stream) => call(stream, "x", "/t.S/Hold")));
   await expect.poll(() => held.length).toBeGreaterThanOrEqual(BUDGETS.callsInFlightTotal);
   const bystander = await open();
-  bystander.send(call(1, "x", "/t.S/Echo"));
-  expect(await answered(bystander, 1)).toBe(true);
-  expect(held.length).toBeLessThanOrEqual(BUDGETS.callsInFlightTotal + flooders.length);
-  for (let replies = 0; replies < 5 * 1_500; ) {
+  bystander.send(call(1, "x", "/t.S/Hold"), call(3, "x", "/t.S/Echo"));
+  expect(await answered(bystander, 3)).toBe(true);
+  expect(held.length).toBeLessThanOrEqual(
+    BUDGETS.callsInFlightTotal + flooders.length * BUDGETS.callsReserved,
+  );
+  for (let replies = 0; replies < 5 * 1_500 + 1; ) {
     await expect.poll(() => held.length).toBeGreaterThan(0);
     for (const rpc of held.splice(0)) {
       rpc.fail(2, "done");
       replies++;
     }
   }
+});
+
+test("an urgent call overtakes the calls that wait on its connection", async () => {
+  const client = await open();
+  const count = BUDGETS.callsInFlight + 100;
+  client.send(all(count, (stream) => call(stream, "x", "/t.S/Hold")));
+  client.send(call(2 * count + 1, "x", "/t.S/Ping"));
+  expect(await answered(client, 2 * count + 1)).toBe(true);
+  expect(held.length).toBeLessThanOrEqual(BUDGETS.callsInFlight);
 });
 
 test("large messages with the handlers are bounded by their bytes", async () => {

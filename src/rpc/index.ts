@@ -3,6 +3,7 @@
 export { ADDRESSES } from "./addresses.js";
 export { BoundPort, type ListenAddress, listenOn } from "./bound-port.js";
 export { BUDGETS, HTTP_LIMITS } from "./budgets.js";
+export type { Attachment, CallMeter, ConnectionSlot } from "./call-meter.js";
 export { CallStatus, RpcStatusError } from "./call-status.js";
 export { commonNameIn, isValidFor, namesOf } from "./certificate-names.js";
 export { Usage } from "./certificate-path.js";

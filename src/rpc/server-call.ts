@@ -8,6 +8,7 @@
 import { assert, copyInto, EMPTY_BYTES, errorStack, errorText, Panic, WireError, writeUint32 } from "#base";
 import { messageTooLarge, type RpcError, StatusCode } from "#proto";
 import { BUDGETS } from "./budgets.js";
+import type { CallMeter, ConnectionSlot } from "./call-meter.js";
 import type { CallQueue } from "./call-queue.js";
 import type { Http2Connection } from "./connection.js";
 import { writeHeaders } from "./frame-writer.js";
@@ -66,6 +67,8 @@ export class Method {
   readonly takesOneMessage: boolean;
   /** True when the calls of the method count against `callsInFlight` of their connection. */
   readonly isBounded: boolean;
+  /** True when its calls overtake those that wait in the queue of their connection. */
+  isUrgent = false;
   readonly stats = new MethodStats();
   /** Set by the metrics to measure how long calls take. */
   timer: CallTimer | undefined = undefined;
@@ -105,7 +108,7 @@ function writeTemplate(out: Uint8Array, at: number, template: Uint8Array, stream
 }
 
 /** What a call needs of its connection. */
-interface CallOwner extends Http2Connection {
+interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly queue: CallQueue;
   readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
@@ -120,6 +123,12 @@ export class ServerCall extends GrpcStream {
   context: unknown = undefined;
   /** When the cluster had agreed on the request, on the server's clock; 0 before. Set by the handler, read by the metrics. */
   agreedMs = 0;
+  /** Set by the handler to learn what the call costs. */
+  meter: CallMeter | undefined = undefined;
+  /** Set by the handler for the log: what the request is about. */
+  subject: Uint8Array | undefined = undefined;
+  /** Bytes of the messages sent so far. */
+  sentBytes = 0;
   /** Callbacks of a streaming handler. A unary handler may set it to be called when the call is cancelled. */
   observer: CallObserver | undefined = undefined;
   /** The call's deadline on the server's clock; Infinity without one. */
@@ -166,6 +175,11 @@ export class ServerCall extends GrpcStream {
     return this.owner.remote;
   }
 
+  /** The same object for all calls of one connection. */
+  get connectionSlot(): ConnectionSlot {
+    return this.owner;
+  }
+
   /** The address at which the client has reached the server; undefined for a unix socket, and once the connection is lost. */
   get local(): { readonly host: string; readonly port: number } | undefined {
     const { localAddress: host, localPort: port } = this.owner.socket;
@@ -187,8 +201,7 @@ export class ServerCall extends GrpcStream {
     const { sender } = this.owner;
     const { out } = sender;
     const total = MESSAGE_PREFIX_BYTES + size;
-    this.method.stats.messagesSent++;
-    this.owner.group.counters.messageBytesSent += size;
+    this.countSent(size);
     if (this.headersSent || out.owesTableUpdate || total > sender.sendable(this)) {
       this.sendHeaders();
       this.writeMessage(message, start, end);
@@ -263,10 +276,16 @@ export class ServerCall extends GrpcStream {
       this.failTooLarge(size);
       return false;
     }
-    this.method.stats.messagesSent++;
-    this.owner.group.counters.messageBytesSent += size;
+    this.countSent(size);
     this.sendHeaders();
     return true;
+  }
+
+  private countSent(size: number): void {
+    this.method.stats.messagesSent++;
+    this.owner.group.counters.messageBytesSent += size;
+    this.sentBytes += size;
+    this.meter?.onSent(size);
   }
 
   /** False when the handler has to wait; onDrain follows. */
@@ -314,9 +333,17 @@ export class ServerCall extends GrpcStream {
     const early = this.early;
     this.early = undefined;
     for (let i = 0; early !== undefined && i < early.length && !this.ended; i++) {
-      this.notify("onMessage", early[i]);
+      this.deliverToStream(early[i]);
     }
     if (this.remoteClosed && !this.ended) this.notify("onHalfClose");
+  }
+
+  private deliverToStream(message: Uint8Array): void {
+    const { clock } = this.owner.group;
+    const beganMs = clock.now();
+    this.notify("onMessage", message);
+    this.meter?.onReceived(message.length);
+    this.meter?.onWorked(clock.now() - beganMs);
   }
 
   /** Calls the handler with the one message. */
@@ -391,7 +418,7 @@ export class ServerCall extends GrpcStream {
   protected override onMessage(message: Uint8Array): void {
     this.method.stats.messagesReceived++;
     if (!this.method.takesOneMessage) {
-      if (this.dispatched) return this.notify("onMessage", message);
+      if (this.dispatched) return this.deliverToStream(message);
       this.early ??= [];
       this.early.push(message);
       return;

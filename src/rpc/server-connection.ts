@@ -5,6 +5,7 @@ import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { Panic } from "#base";
 import { BUDGETS, DEFAULTS } from "./budgets.js";
+import type { Attachment } from "./call-meter.js";
 import { CallQueue } from "./call-queue.js";
 import { commonNameOf } from "./certificate-names.js";
 import { CLOSED_BY_US } from "./closed-streams.js";
@@ -73,6 +74,7 @@ export class ServerConnection extends Http2Connection {
   private headBytes = 0;
   /** Of the client's certificate, once it is asked for. A client inside this process has none to show, and is believed. */
   provedName: string | undefined = undefined;
+  attachment: Attachment | undefined = undefined;
   private readonly keepalive: Keepalive;
   private readonly heavyWatch = new StallWatch(BUDGETS.heavyStallMs);
   private readonly queueWatch = new QueueWatch();
@@ -219,13 +221,24 @@ export class ServerConnection extends Http2Connection {
 
   protected override onChunkEnd(): void {
     if (this.opening.length > 0) this.beginStreams();
-    if (this.queue.calls.length === 0) return;
+    const { queue } = this;
+    if (queue.urgent.length > 0) this.dispatchUrgent();
+    if (queue.calls.length === 0) return;
     // After a large chunk there is more to read, and resets of these calls may be in it.
     if (this.chunkBytes >= BUDGETS.largeChunkBytes) this.awaitTurn();
-    else if (!this.awaitsTurn && this.dispatchUntil(this.group.clock.now() + BUDGETS.dispatchQuantumMs)) {
-      this.group.dispatcher.add(this);
+    else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this, queue.calls.length);
+    if (queue.calls.length > 0) queue.ownMessages();
+  }
+
+  private dispatchUrgent(): void {
+    const { queue } = this;
+    const calls = queue.urgent;
+    queue.urgent = [];
+    for (const call of calls) {
+      if (call.pending === undefined || call.ended) continue;
+      if (this.sender.queuedBytes > BUDGETS.parkCallsBytes) queue.append(call);
+      else call.dispatch();
     }
-    if (this.queue.calls.length > 0) this.queue.ownMessages();
   }
 
   private beginStreams(): void {
@@ -241,17 +254,22 @@ export class ServerConnection extends Http2Connection {
     this.group.dispatcher.add(this);
   }
 
-  /** Calls the handlers of waiting calls until about `endMs`. @returns true when more could be called now */
-  dispatchUntil(endMs: number): boolean {
+  /** Calls the handlers of waiting calls for about one quantum. @returns true when more could be called now */
+  dispatchFrom(beginMs: number): boolean {
     const { queue, sender } = this;
+    const endMs = beginMs + BUDGETS.dispatchQuantumMs;
     this.awaitsTurn = true;
-    for (let hasTime = true; this.awaitsTurn; hasTime = this.group.clock.now() < endMs) {
+    for (let nowMs = beginMs; this.awaitsTurn; ) {
       // Not while the connection holds too much unread output, or too many of its calls are with their handlers, or more resets of the
       // waiting calls are to be read first.
       const mayCall = sender.queuedBytes <= BUDGETS.parkCallsBytes && queue.hasRoom && !this.restsFromReading;
       this.awaitsTurn = mayCall && !this.stopped && queue.calls.length > 0;
-      if (!this.awaitsTurn || !hasTime) break;
-      queue.shift()?.dispatch();
+      if (!this.awaitsTurn || nowMs >= endMs) break;
+      const call = queue.shift();
+      call?.dispatch();
+      const beforeMs = nowMs;
+      nowMs = this.group.clock.now();
+      call?.meter?.onWorked(nowMs - beforeMs);
     }
     // The queue may have room for more input.
     this.touch();
@@ -334,6 +352,7 @@ export class ServerConnection extends Http2Connection {
   }
 
   protected override onClosed(): void {
+    this.attachment?.onClosed();
     this.server.forget(this);
   }
 

@@ -2,11 +2,24 @@
 // replica/limits.ts or in rpc/budgets.ts is a defect.
 
 import { assert } from "#base";
+import { REQUEST_COST } from "#fairness";
 
 /** Renewals that one LeaseKeepAlive stream may have unanswered before it is ended. */
 export const KEEPALIVE_QUEUE_MAX = 10_000;
 /** Messages that a stream may send before this member can judge its token. */
 export const LATE_MESSAGES_MAX = 1000;
+
+/** What the read of one key, and that of a range, count in the fair queue of reads. An empty write counts REQUEST_COST. */
+export const READ_COST = REQUEST_COST / 2;
+export const RANGE_COST = 16 * REQUEST_COST;
+/** Bytes of a key, and of the end of a range, in the log line of a slow request. */
+export const LOGGED_KEY_BYTES_MAX = 127;
+/** The longest throttle. */
+export const THROTTLE_MS_MAX = 30 * 24 * 3600 * 1000;
+/** The rate limiter of a client is dropped when it has been idle for this long. */
+export const LIMITER_IDLE_MS = 60_000;
+/** Clients in one response of Clients.Top. */
+export const TOP_CLIENTS_MAX = 1000;
 
 /** A request limit above this gets a warning at start: large requests make every member slow. */
 export const RECOMMENDED_REQUEST_BYTES_MAX = 10 * 1024 * 1024;
@@ -47,6 +60,12 @@ export const SNAPSHOT_PAUSE_MS = 1;
 export const SNAPSHOT_PATIENCE_MS = 500;
 /** Responses that a watch client may leave unread while it sends requests; events alone stop far below. */
 export const WATCH_CONTROL_QUEUE_MAX = 200_000;
+/** The work of sending watch responses, where a short response costs 1: in one event-loop iteration, and for one stream before
+ *  the next one's turn. Each turn of a stream costs extra, for its system call, and so do the bytes of a response. */
+export const WATCH_TURN_COST = 4096;
+export const WATCH_QUANTUM = 512;
+export const WATCH_STREAM_COST = 32;
+export const WATCH_BYTES_PER_COST = 1024;
 
 assert(RANGE_SLICE_BYTES <= WHOLE_ANSWER_BYTES, "an answer that is sent in pieces took more than one slice");
 assert(RANGE_SLICE_KEYS >= 1, "a range must make progress");

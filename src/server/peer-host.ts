@@ -23,7 +23,7 @@ export function createPeerHost(
 ): PeerHost {
   const { members } = state;
   return {
-    receive: (message) => replica.driver.receive(message),
+    receive: (message) => replica.writeGate.receive(message),
     onSender: (address) => duties.votingRight.onSender(address),
     receiveImage: async (message, chunks) => {
       const v2Keys = state.discardsV2Keys ? [] : findV2Keys(message.snapshot?.data, [], clock.wallTime());

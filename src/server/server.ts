@@ -116,6 +116,7 @@ export class Server {
     this.state.watch.tick(nowMs);
     this.services.health.setOverrun(this.replica.isOverrun);
     this.duties.all.onTick(nowMs);
+    this.services.onTick(nowMs);
     this.onTurnEnd();
   }
 

@@ -128,6 +128,8 @@ export class Host {
         leaseCheckpointIntervalMs: plan.leaseCheckpointIntervalMs,
         keptHeadsBytes: KEPT_HEADS_BYTES,
         keptIndexKeys: 1,
+        // In these runs requests queue at the fair gates all the time.
+        ...(plan.seed % 3 === 0 ? { windowMax: 4096 } : {}),
         // In the other runs every member that lags needs an image.
         ...(plan.seed % 2 === 1 ? { spillFromBytes: 0 } : {}),
         raft: {

@@ -184,7 +184,7 @@ export class Network {
     const target = this.hosts.get(message.to)?.life;
     if (target === undefined) return;
     const arrived = new LinkCodec(message.from, message.to).carry(message);
-    const receive = (): void => target.server?.replica.driver.receive(arrived);
+    const receive = (): void => target.server?.replica.writeGate.receive(arrived);
     this.world.after(afterMs, EventKind.Message, receive, target);
   }
 

@@ -13,6 +13,7 @@ import {
   type EntryOutcome,
   ErrCorrupt,
   ErrLeaseNotFound,
+  headerExtension,
   type LogOperation,
   messageBytes,
   NO_LEASE,
@@ -25,6 +26,7 @@ import {
 } from "#proto";
 import { type Alarm, type Alarms, AlarmType } from "./alarms.js";
 import { logUserChange } from "./change-log.js";
+import type { Throttles } from "./throttles.js";
 import { applyV2Request, WRAPPED_V2_FIELD } from "./v2-request.js";
 
 /** The parts of the state that entries can change. */
@@ -37,6 +39,7 @@ export interface Applied {
   readonly logger: Logger;
   readonly members: Membership;
   readonly store: Store;
+  readonly throttles: Throttles;
   readonly watch: WatchHub;
 }
 
@@ -175,7 +178,12 @@ function checkpoint({ leases }: Applied, request: rpcpb.LeaseCheckpointRequest, 
   for (const { ID, remainingTTL } of request.checkpoints) leases.checkpoint(ID, clamp(remainingTTL), nowMs);
 }
 
-function alarm(state: Applied, request: rpcpb.AlarmRequest, { out }: Applying): void {
+function alarm(state: Applied, request: rpcpb.AlarmRequest, { entry, out, outcome }: Applying): void {
+  const throttle = headerExtension(entry.data);
+  if (throttle !== undefined) {
+    outcome.error = state.throttles.apply(throttle);
+    return;
+  }
   const changed = changeAlarms(state, request);
   if (out === undefined) return;
   const alarms = changed.map(({ memberId, type }) => ({ memberID: memberId, alarm: type }));

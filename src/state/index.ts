@@ -2,6 +2,7 @@
 
 export { type Alarm, Alarms, AlarmType } from "./alarms.js";
 export { GRPC_OVERHEAD_BYTES, State } from "./state.js";
+export type { Throttles } from "./throttles.js";
 export {
   mayBeWrappedV2,
   publisherIn,

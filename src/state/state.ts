@@ -32,6 +32,7 @@ import {
 import { Alarms } from "./alarms.js";
 import { applyMore, identityOf } from "./apply.js";
 import { logMember } from "./change-log.js";
+import { Throttles } from "./throttles.js";
 
 /**
  * The allowance on top of --max-request-bytes for gRPC's receive limit and for the fragment size of watch
@@ -43,6 +44,7 @@ export class State {
   readonly members: Membership;
   readonly leases: Lessor;
   readonly alarms: Alarms;
+  readonly throttles: Throttles;
   readonly store: Store;
   readonly watch: WatchHub;
   readonly auth: Auth;
@@ -75,6 +77,7 @@ export class State {
       storesCheckpoints: () => persistsCheckpoints || this.members.storesCheckpoints,
     });
     this.alarms = new Alarms(backend);
+    this.throttles = new Throttles(backend);
     this.store = new Store(backend, { leases: this.leases });
     this.watch = new WatchHub(this.store, {
       random,
@@ -96,6 +99,7 @@ export class State {
     this.leases.restore();
     this.store.restore(undefined, keptIndex);
     this.alarms.restore();
+    this.throttles.restore();
     this.auth.restore();
     this.watch.requeueAll();
   }

@@ -165,10 +165,11 @@ afterAll(async () => {
   copy?.remove();
 });
 
-test("not in the log", () => {
-  expect(sound.log).toContain("request stats");
-  expect(sound.found(sound.log)).toEqual([]);
-  expect(leaky.found(leaky.log)).toEqual([TOKEN, "a token"]);
+test("not in the log, except for the key of a slow request", () => {
+  const withoutSlowKeys = (log: string): string => log.replaceAll(`"request content":"key:\\"${KEY}\\""`, "");
+  expect(sound.found(sound.log)).toEqual([KEY]);
+  expect(sound.found(withoutSlowKeys(sound.log))).toEqual([]);
+  expect(leaky.found(withoutSlowKeys(leaky.log))).toEqual([TOKEN, "a token"]);
 });
 
 test("not in the metrics", () => {

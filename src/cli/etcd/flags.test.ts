@@ -9,6 +9,7 @@ import { ETCD_FLAGS } from "./flags.js";
 
 /** Flags that etcd does not have. */
 const OWN = [
+  "client-limits",
   ...[
     "backup-dir",
     "backup-url",

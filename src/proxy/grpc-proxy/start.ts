@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { toBinary } from "@bufbuild/protobuf";
 import { type Logger, SILENT } from "#base";
 import { Client, type ClientConfig } from "#client";
-import { electionpb, lockpb, messageBytes, rpcpb } from "#proto";
+import { clientspb, electionpb, lockpb, messageBytes, rpcpb } from "#proto";
 import { RpcListener, RpcServer, type RpcServerOptions, type ServerTls } from "#rpc";
 import { decode, forwarded } from "../call.js";
 import { parseAddress } from "../tcp-gateway.js";
@@ -167,6 +167,7 @@ function registerServices(server: RpcServer, client: Client, namespace: Namespac
   registerLease(server, client, namespace);
   forwardService(server, client, rpcpb.Maintenance);
   forwardService(server, client, rpcpb.Auth);
+  forwardService(server, client, clientspb.Clients);
   for (const service of [lockpb.Lock, electionpb.Election]) forwardService(server, client, service, [], true);
   return watch;
 }

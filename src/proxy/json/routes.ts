@@ -2,7 +2,7 @@
 // is the whole request message.
 
 import type { DescMethod } from "@bufbuild/protobuf";
-import { electionpb, lockpb, rpcpb } from "#proto";
+import { clientspb, electionpb, lockpb, rpcpb } from "#proto";
 
 const { method: KV } = rpcpb.KV;
 const { method: WATCH } = rpcpb.Watch;
@@ -58,6 +58,8 @@ const ROUTES: Readonly<Record<string, DescMethod>> = {
   "auth/role/delete": AUTH.roleDelete,
   "auth/role/grant": AUTH.roleGrantPermission,
   "auth/role/revoke": AUTH.roleRevokePermission,
+  "clients/top": clientspb.Clients.method.top,
+  "clients/throttle": clientspb.Clients.method.throttle,
   "lock/lock": LOCK.lock,
   "lock/unlock": LOCK.unlock,
   "election/campaign": ELECTION.campaign,

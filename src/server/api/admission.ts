@@ -1,8 +1,9 @@
-// What every call is checked for before its handler runs, by its row in the table of methods: whether a learner may answer it,
-// whether the client's metadata can be used, whether a client that requires a leader can have one, and whether this client may
-// call the method at all.
+// What happens to every call before its handler runs. It is attributed to its client, and waits if that client is throttled. Then
+// it is checked by its row in the table of methods: whether a learner may serve it, whether a client that requires a leader can
+// have one, and whether this client may call the method at all.
 
 import { copyBytes, errorText, Panic } from "#base";
+import type { RateLimiter } from "#fairness";
 import {
   ErrNoLeader,
   ErrNotSupportedForLearner,
@@ -14,6 +15,9 @@ import {
 import { ReadWaiter, type Replica } from "#replica";
 import type { CallObserver } from "#rpc";
 import type { Alarms } from "#state";
+import type { Clients } from "../clients/clients.js";
+import type { MeteredMethod } from "../clients/session.js";
+import type { Throttling } from "../clients/throttling.js";
 import { LATE_MESSAGES_MAX } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
 import { type Caller, failWith, type Unauthorized } from "./call.js";
@@ -41,8 +45,7 @@ export class VersionCount {
 export type Access = "open" | "user" | "root" | "request";
 
 /** What a call of a method is checked for. */
-export interface MethodRule {
-  readonly kind: "unary" | "serverStream" | "bidi";
+export interface MethodRule extends MeteredMethod {
   readonly access: Access;
   /** Whether a learner answers it: from its own state, perhaps stale. Of ranges only the serializable ones. */
   readonly onLearners: boolean;
@@ -60,6 +63,8 @@ export class Admission {
     private readonly replica: Replica,
     private readonly authorizer: Authorizer,
     private readonly alarms: Alarms,
+    private readonly clients: Clients,
+    private readonly throttling: Throttling,
   ) {}
 
   /** Calls the handler of a method, unless the call is refused.
@@ -74,10 +79,35 @@ export class Admission {
       (method.grows && this.alarms.noSpace),
   ): CallObserver | undefined {
     if (isLate) return this.enterLater(method, handler, call, copyBytes(message));
+    const session = this.clients.attribute(call, method, message);
+    const limiter = method.isUrgent ? undefined : this.throttling.delayOf(session, message.length);
+    if (limiter === undefined) return this.run(method, handler, call, message);
+    return this.enterThrottled(limiter, method, handler, call, copyBytes(message));
+  }
+
+  private run<Call extends Unauthorized<unknown>>(
+    method: MethodRule,
+    handler: Handler<Call>,
+    call: Call,
+    message: Uint8Array,
+  ): CallObserver | undefined {
     const refusal = this.check(call, method);
     if (refusal === undefined) return handler(call, message);
     failWith(call, refusal);
     return undefined;
+  }
+
+  private enterThrottled<Call extends Unauthorized<unknown>>(
+    limiter: RateLimiter,
+    method: MethodRule,
+    handler: Handler<Call>,
+    call: Call,
+    message: Uint8Array,
+  ): CallObserver {
+    const late = new LateCall(call, () => this.run(method, handler, call, message));
+    if (!this.throttling.delay(limiter, call, message.length, () => late.onReady()))
+      late.onFailed(ErrRequestTooManyRequests);
+    return late;
   }
 
   /** Separate from `enter`, so that the usual call creates no closure. */
@@ -116,8 +146,8 @@ export class Admission {
 }
 
 /**
- * A call that this member cannot judge yet, because another one may have changed what it depends on: its token, or the NOSPACE alarm. It
- * begins when the member has caught up. What its client sends until then waits here.
+ * A call whose handler runs later: its client is throttled, or this member must first catch up with a change of its token or of
+ * the NOSPACE alarm. What the client sends until then waits here.
  */
 export class LateCall extends ReadWaiter implements CallObserver {
   private observer: CallObserver | undefined;

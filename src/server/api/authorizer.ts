@@ -17,13 +17,15 @@ import {
   type RpcError,
 } from "#proto";
 import type { Replica, Waiter } from "#replica";
+import type { Scheduler } from "../clients/scheduler.js";
 import { type Caller, failWith, type Unauthorized } from "./call.js";
-import { bindToCall, metadataOf } from "./client-metadata.js";
+import { metadataOf } from "./client-metadata.js";
 
 export class Authorizer {
   constructor(
     readonly auth: Auth,
     private readonly replica: Replica,
+    private readonly scheduler: Scheduler,
     private readonly clock: Clock,
     /** Whether a client certificate says who a user is (--client-cert-auth). */
     private readonly clientCertAuth: boolean,
@@ -101,12 +103,10 @@ export class Authorizer {
   }
 
   /** Sends a request through the log, where its user is judged. */
-  propose(caller: Unauthorized<unknown>, operation: LogOperation, body: Uint8Array, waiter: Waiter): void {
-    bindToCall(waiter, caller);
-    if (!this.auth.enabled) return this.replica.propose(operation, body, waiter);
-    const identity = this.identify(caller);
+  propose(call: Unauthorized<unknown>, operation: LogOperation, body: Uint8Array, waiter: Waiter): void {
+    const identity = this.identify(call);
     if (identity === undefined) waiter.onFailed(ErrInvalidAuthToken);
-    else this.replica.propose(operation, body, waiter, identity.caller);
+    else this.scheduler.propose(call, operation, body, waiter, identity.caller);
   }
 
   private judge(caller: Caller, check: (user: Identity) => RpcError | undefined): RpcError | undefined {

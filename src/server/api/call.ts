@@ -4,7 +4,7 @@
 import { type DescMessage, fromBinary, type MessageShape } from "@bufbuild/protobuf";
 import { errorText, WireError } from "#base";
 import { type Outcome, type RpcError, withoutMisreadFields } from "#proto";
-import type { CallObserver, Metadata } from "#rpc";
+import type { CallMeter, CallObserver, ConnectionSlot, Metadata } from "#rpc";
 
 /** What is known of the client of a call. */
 export interface Caller {
@@ -15,6 +15,11 @@ export interface Caller {
   readonly commonName?: string | undefined;
   /** The client's address, as `host:port`. */
   readonly remote?: string;
+  /** Shared by the calls of one connection. Calls without one count as calls of a single connection. */
+  readonly connectionSlot?: ConnectionSlot;
+  /** Set by `Clients.attribute` before the handler runs, as is `subject`. */
+  meter?: CallMeter | undefined;
+  subject?: Uint8Array | undefined;
 }
 
 /** A call of a method whose request decides who may make it. Its handler can refuse it, but not answer it before the Authorizer

@@ -40,6 +40,7 @@ import {
 import { OutcomeCallbacks, ReadCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
 import type { Duties } from "../duties/create-duties.js";
+import { RANGE_COST, READ_COST } from "../limits.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
 import { answerRange } from "./range/message-answer.js";
 import { Ranges } from "./range/ranges.js";
@@ -77,7 +78,7 @@ export class KvService {
     if (this.responder.replica.isLearner) return failWith(call, ErrNotSupportedForLearner);
     // The message is gone after this call; the read may have to wait.
     const kept = decodeRangeRequest(copyBytes(message));
-    this.responder.read(call, kept, this.serveRange);
+    this.responder.read(call, kept, this.serveRange, kept.rangeEnd.length > 0 ? RANGE_COST : READ_COST);
   };
 
   /** Answers from local state: a single key at once, a range in slices if it is long. A limit does not make it short: the values may be
@@ -107,7 +108,7 @@ export class KvService {
   private openRangeStream(call: Unauthorized<StreamCall>, request: RangeRequest): CallObserver {
     const answer = new StreamAnswer(this.ranges, call, request, this.environment.config.maxRequestBytes);
     if (request.serializable) answer.begin();
-    else this.responder.read(call, answer, beginStream);
+    else this.responder.read(call, answer, beginStream, RANGE_COST);
     return answer;
   }
 
@@ -179,7 +180,11 @@ export class KvService {
       this.budget.end(cost);
     };
     this.budget.add(cost, () =>
-      this.responder.replica.read(new ReadCallbacks(onReady, onFailed, true, read.requiresLeader)),
+      this.responder.scheduler.read(
+        call,
+        new ReadCallbacks(onReady, onFailed, true, read.requiresLeader),
+        READ_COST,
+      ),
     );
   }
 

@@ -7,6 +7,7 @@ import type { DescMessage } from "@bufbuild/protobuf";
 import { EMPTY_BYTES } from "#base";
 import { type LogOperation, Operation } from "#proto";
 import type { CallObserver, RpcServer } from "#rpc";
+import { subjectKindOf } from "../clients/subject.js";
 import type { Access, Handler, MethodRule } from "./admission.js";
 import type { SharingCall, UnaryCall, Unauthorized } from "./call.js";
 import { reflect } from "./reflection.js";
@@ -20,7 +21,6 @@ export type BidiMethod = (call: SharingCall) => CallObserver | undefined;
 
 interface Row<Kind extends MethodRule["kind"], Method> extends MethodRule {
   readonly service: string;
-  readonly name: string;
   readonly kind: Kind;
   readonly handler: (services: Services) => Method;
 }
@@ -42,6 +42,11 @@ const LEASE = "etcdserverpb.Lease";
 const MAINTENANCE = "etcdserverpb.Maintenance";
 const AUTH = "etcdserverpb.Auth";
 const HEALTH = "grpc.health.v1.Health";
+/** etcd does not have this service. */
+const CLIENTS = "etcdtspb.Clients";
+
+/** The services and methods whose calls are urgent: see `MeteredMethod.isUrgent`. */
+const URGENT = new Set([MAINTENANCE, CLUSTER, HEALTH, CLIENTS, "LeaseKeepAlive", "Authenticate"]);
 
 /** A call as the handler of a method with this access gets it. */
 type CallFor<A extends Access, Call> = A extends "request" ? Unauthorized<Call> : Call;
@@ -63,7 +68,9 @@ function rowsOf<Call, Result>(kind: MethodRow["kind"]) {
         ? (call: Unauthorized<Call>, message: Uint8Array) => void admission.enter(row, method, call, message)
         : (call: Unauthorized<Call>, message = EMPTY_BYTES) => admission.enter(row, method, call, message);
     };
-    const row = { service, name, kind, access, ...traits, handler } as MethodRow;
+    const isUrgent = URGENT.has(service) || URGENT.has(name);
+    const subject = subjectKindOf(name);
+    const row = { service, name, kind, access, ...traits, isUrgent, subject, handler } as MethodRow;
     return row;
   };
 }
@@ -121,6 +128,8 @@ export const METHODS: readonly MethodRow[] = [
   authEntry("RoleDelete", Operation.AuthRoleDelete, VOTERS),
   authEntry("RoleGrantPermission", Operation.AuthRoleGrantPermission, VOTERS),
   authEntry("RoleRevokePermission", Operation.AuthRoleRevokePermission, VOTERS),
+  unary(CLIENTS, "Top", "user", LOCAL, (s) => (call, m) => s.clientsService.top(call, m)),
+  unary(CLIENTS, "Throttle", "root", VOTERS, (s) => (call, m) => s.clientsService.throttle(call, m)),
   unary(HEALTH, "Check", "open", VOTERS, (s) => (call, m) => s.health.check(call, m)),
   unary(HEALTH, "List", "open", VOTERS, (s) => (call, m) => s.health.list(call, m)),
   serverStream(HEALTH, "Watch", "open", VOTERS, (s) => (call, m) => s.health.watch(call, m)),
@@ -135,8 +144,8 @@ function reflectLater() {
 
 /** Offers every method of the table on `server`. */
 export function registerMethods(server: RpcServer, services: Services): void {
-  for (const { service, name, kind, handler } of METHODS)
-    server.register(service, name, kind, handler(services));
+  for (const { service, name, kind, isUrgent, handler } of METHODS)
+    server.register(service, name, kind, handler(services)).isUrgent = isUrgent;
 }
 
 /** "/service/name", as in the :path of a call. */

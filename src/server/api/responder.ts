@@ -6,6 +6,8 @@ import { WireWriter } from "#base";
 import type { Store } from "#mvcc";
 import type { EntryOutcome, LogOperation, RpcError } from "#proto";
 import { ReadWaiter, type Replica, Waiter } from "#replica";
+import type { Scheduler } from "../clients/scheduler.js";
+import { READ_COST } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
 import { failWith, type UnaryCall, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
@@ -25,6 +27,7 @@ export class Responder {
     private readonly store: Pick<Store, "currentRevision">,
     readonly authorizer: Authorizer,
     readonly replica: Replica,
+    readonly scheduler: Scheduler,
   ) {
     const { clusterId, localId } = replica.origin;
     const w = new WireWriter(32);
@@ -64,13 +67,15 @@ export class Responder {
     call.reply(out.view());
   }
 
-  /** Serves the call once this member's state is as new as the cluster's was when the call came. */
+  /** Serves the call once this member's state is as new as the cluster's was when the call came.
+   *  @param cost the call's weight in the fair queue of reads */
   read<Call extends Unauthorized<unknown>, Request>(
     call: Call,
     request: Request,
     serve: (call: Call, request: Request) => void,
+    cost = READ_COST,
   ): void {
-    this.replica.read(new PendingRead(call, request, serve));
+    this.scheduler.read(call, new PendingRead(call, request, serve), cost);
   }
 
   /** Sends a request through the log, and answers with what applying it gives. The request is encoded anew and not the client's own

@@ -4,10 +4,14 @@ import type { Environment } from "#config";
 import type { Replica } from "#replica";
 import type { State } from "#state";
 import type { PasswordHasher } from "../auth/password-hash.js";
+import { Clients } from "../clients/clients.js";
+import { Scheduler } from "../clients/scheduler.js";
+import { Throttling } from "../clients/throttling.js";
 import type { Duties } from "../duties/create-duties.js";
 import { Admission } from "./admission.js";
 import { AuthService } from "./auth.js";
 import { Authorizer } from "./authorizer.js";
+import { ClientsService } from "./clients.js";
 import { ClusterService } from "./cluster.js";
 import { HealthService } from "./health.js";
 import { KvService } from "./kv.js";
@@ -19,6 +23,10 @@ import { WatchService } from "./watch.js";
 
 export class Services {
   readonly admission: Admission;
+  readonly clients: Clients;
+  readonly scheduler: Scheduler;
+  readonly throttling: Throttling;
+  readonly clientsService: ClientsService;
   readonly health: HealthService;
   readonly kv: KvService;
   readonly lease: LeaseService;
@@ -36,10 +44,14 @@ export class Services {
   ) {
     const { clock, config, logger } = environment;
     const { alarms, auth, leases, members, store } = state;
-    const authorizer = new Authorizer(auth, replica, clock, config.clientTls.clientCertAuth);
-    const responder = new Responder(store, authorizer, replica);
+    const scheduler = new Scheduler(replica, leases, environment);
+    const authorizer = new Authorizer(auth, replica, scheduler, clock, config.clientTls.clientCertAuth);
+    const responder = new Responder(store, authorizer, replica, scheduler);
     const leaderGuard = new LeaderGuard(replica, clock, config.electionTimeoutMs);
-    this.admission = new Admission(replica, authorizer, alarms);
+    this.scheduler = scheduler;
+    this.clients = new Clients(authorizer, clock);
+    this.throttling = new Throttling(state.throttles, environment);
+    this.admission = new Admission(replica, authorizer, alarms, this.clients, this.throttling);
     this.health = new HealthService(logger);
     this.kv = new KvService(store, responder, duties, environment);
     this.lease = new LeaseService(leases, responder, duties, leaderGuard, clock);
@@ -47,10 +59,24 @@ export class Services {
     this.cluster = new ClusterService(members, responder, duties, environment);
     this.auth = new AuthService(state, responder, passwords, environment);
     this.maintenance = new MaintenanceService(state, responder, duties, this.health, environment);
+    this.clientsService = new ClientsService(
+      this.clients,
+      this.throttling,
+      this.watch,
+      responder,
+      environment,
+    );
+  }
+
+  onTick(nowMs: number): void {
+    this.scheduler.onTick(nowMs);
+    this.throttling.onTick();
+    this.clients.usage.tick(nowMs);
   }
 
   /** Ends the streams that clients keep open for as long as they run: a server that stops must not wait for them. */
   endStreams(): void {
+    this.throttling.stop();
     this.health.endAll();
     this.watch.endAll();
     this.lease.endAll();

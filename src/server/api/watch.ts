@@ -1,9 +1,11 @@
-// etcdserverpb.Watch: one session per stream. The hub decides what a client gets; a session only moves encoded responses
-// to the transport while the transport takes them. A client that does not read fills its own queue in the hub and
-// nothing else.
+// etcdserverpb.Watch: one session per stream. The hub decides what a client gets; a session only moves encoded responses to
+// the transport while the transport takes them. A client that does not read fills its own queue in the hub and nothing else.
+//
+// Sessions with output are served round robin, and only for a bounded amount of work per event-loop iteration. So one write
+// with a hundred thousand watchers does not hold up other requests.
 
 import { ANONYMOUS, type Identity } from "#auth";
-import { type Clock, exponentialBounds, Histogram, Lane, type Task, WireWriter } from "#base";
+import { type Clock, exponentialBounds, Histogram, Lane, Ring, type Task, WireWriter } from "#base";
 import { CATCH_UP_RECORDS, SMALLEST_KEY, type WatchHub, type WatchSpec, WatchStream } from "#mvcc";
 import {
   ErrInvalidAuthToken,
@@ -13,9 +15,15 @@ import {
   STATUS_NAMES,
 } from "#proto";
 import type { CallObserver } from "#rpc";
-import { WATCH_CONTROL_QUEUE_MAX } from "../limits.js";
+import {
+  WATCH_BYTES_PER_COST,
+  WATCH_CONTROL_QUEUE_MAX,
+  WATCH_QUANTUM,
+  WATCH_STREAM_COST,
+  WATCH_TURN_COST,
+} from "../limits.js";
 import { type Authorizer, authorizedEach } from "./authorizer.js";
-import { failWith, type SharingCall, type Unauthorized } from "./call.js";
+import { type Caller, failWith, type SharingCall, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
 import type { LeaderGuard } from "./leader-guard.js";
 import { CreateRequest, decodeWatchRequest } from "./watch-request.js";
@@ -27,7 +35,9 @@ export class WatchService {
   /** The rights by which the watchers were last checked. */
   private checkedEpoch = 0;
   /** Sessions with output that was not pumped yet. */
-  private ready: WatchSession[] = [];
+  private readonly ready = new Ring<WatchSession>();
+  /** What is left of WATCH_TURN_COST in this event-loop iteration. */
+  private budget = WATCH_TURN_COST;
   private readonly sessions = new Set<WatchSession>();
   /** Time taken to hand one stream what it has. */
   readonly pumps = new Histogram(exponentialBounds(0.001, 2, 14));
@@ -36,6 +46,7 @@ export class WatchService {
   private pumpScheduled = false;
   private readonly runPump = (): void => {
     this.pumpScheduled = false;
+    this.budget = WATCH_TURN_COST;
     this.pump();
   };
   private readonly history: Lane;
@@ -65,6 +76,11 @@ export class WatchService {
     return session;
   }
 
+  /** Each open stream, with its number of watchers. */
+  *streams(): Iterable<readonly [Caller, number]> {
+    for (const { call, stream } of this.sessions) yield [call, stream.watchers.size];
+  }
+
   forget(session: WatchSession): void {
     this.sessions.delete(session);
     this.leaderGuard.remove(session);
@@ -75,9 +91,14 @@ export class WatchService {
     for (const session of [...this.sessions]) session.end(ErrStopped);
   }
 
-  /** The session, which had no output, has some now. */
+  /** The session has output, and its transport may have room for it. */
   onReady(session: WatchSession): void {
-    this.ready.push(session);
+    if (!session.isReady) this.ready.push(session);
+    session.isReady = true;
+    this.schedulePump();
+  }
+
+  private schedulePump(): void {
     if (this.pumpScheduled) return;
     this.pumpScheduled = true;
     this.clock.setNext(this.runPump);
@@ -87,19 +108,26 @@ export class WatchService {
   pump(): void {
     if (this.sessions.size + this.ready.length === 0) return;
     this.hub.flush();
-    while (this.ready.length > 0) {
-      const sessions = this.ready;
-      this.ready = [];
-      let began = this.clock.now();
-      for (const session of sessions) {
-        session.pump();
-        const now = this.clock.now();
-        this.pumps.observe((now - began) / 1000);
-        began = now;
-      }
-    }
+    if (this.ready.length > 0) this.serveReady();
     // A stream that was drained has room for history again.
     this.scheduleSync();
+  }
+
+  private serveReady(): void {
+    const { clock, ready } = this;
+    for (let beganMs = clock.now(); this.budget > 0 && ready.length > 0; ) {
+      const session = ready.shift()!;
+      session.isReady = false;
+      const cost = session.pump(WATCH_QUANTUM);
+      if (cost >= WATCH_QUANTUM) this.onReady(session);
+      this.budget -= WATCH_STREAM_COST + cost;
+      const nowMs = clock.now();
+      this.pumps.observe((nowMs - beganMs) / 1000);
+      session.call.meter?.onWorked(nowMs - beganMs);
+      beganMs = nowMs;
+    }
+    // The next iteration renews the budget.
+    this.schedulePump();
   }
 
   /** After a change of users, roles or permissions: ends the watchers whose user may no longer read their keys, before they get
@@ -123,13 +151,15 @@ function reasonOf({ code, message }: RpcError): string {
 }
 
 class WatchSession implements CallObserver {
-  private readonly stream: WatchStream;
+  readonly stream: WatchStream;
+  /** It is in the queue of the service. */
+  isReady = false;
   private blocked = false;
   /** Who created the watchers. */
   private identity: Identity = ANONYMOUS;
 
   constructor(
-    private readonly call: SharingCall,
+    readonly call: SharingCall,
     hub: WatchHub,
     nowMs: number,
     private readonly service: WatchService,
@@ -160,16 +190,21 @@ class WatchSession implements CallObserver {
 
   onDrain(): void {
     this.blocked = false;
-    this.pump();
-    this.service.scheduleSync();
+    this.service.onReady(this);
+    this.service.pump();
   }
 
-  pump(): void {
-    while (!this.blocked && !this.stream.closed) {
+  /** Sends responses until they have cost `costMax`, none is left, or the transport is full. @returns their cost */
+  pump(costMax: number): number {
+    const { call, stream } = this;
+    let cost = 0;
+    while (cost < costMax && !this.blocked && !stream.closed) {
       scratch.reset();
-      if (!this.stream.next(scratch)) return;
-      if (!this.call.sendWithBody(scratch.buf, 0, scratch.length, this.stream.body)) this.blocked = true;
+      if (!stream.next(scratch)) break;
+      cost += 1 + (scratch.length + stream.body.length) / WATCH_BYTES_PER_COST;
+      if (!call.sendWithBody(scratch.buf, 0, scratch.length, stream.body)) this.blocked = true;
     }
+    return cost;
   }
 
   private create(spec: WatchSpec): void {

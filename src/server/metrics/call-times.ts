@@ -6,6 +6,8 @@ import { STATUS_NAMES, StatusCode } from "#proto";
 import type { Delays } from "#replica";
 import type { CallTimer, Method, RpcServer, ServerCall } from "#rpc";
 import { READONLY_TXN } from "../api/kv.js";
+import { sessionOf } from "../clients/session.js";
+import { describeSubject } from "../clients/subject.js";
 import type { HistogramSample } from "./registry.js";
 
 /** Buckets of grpc_server_handling_seconds, as every exporter has them. */
@@ -83,6 +85,7 @@ export class CallTimes {
         "time spent": `${tookMs.toFixed(3)}ms`,
         "expected-duration": `${this.warningMs}ms`,
         remote: call.remote,
+        ...detailsOf(call),
         "grpc-code": STATUS_NAMES[code],
         ...(call.agreedMs === 0 ? {} : { steps: stepsOf(call, tookMs) }),
         ...(causes === "" ? {} : { meanwhile: causes }),
@@ -98,6 +101,17 @@ export class CallTimes {
   ranges(): HistogramSample[] {
     return occurred(this.rangeTimes);
   }
+}
+
+/** Who asked for what, with the field names of etcd. Keys are logged, values never. */
+function detailsOf(call: ServerCall): Record<string, unknown> {
+  const user = sessionOf(call)?.user ?? "";
+  return {
+    ...(user === "" ? {} : { user }),
+    "request size": call.messageBytes,
+    "response size": call.sentBytes,
+    ...(call.subject === undefined ? {} : { "request content": describeSubject(call.subject) }),
+  };
 }
 
 /** What etcd calls the requests of a method, if it measures them. */

@@ -13,6 +13,7 @@ import type { Compact } from "../duties/compact.js";
 import type { HealthChecks } from "../http/health.js";
 import type { Server } from "../server.js";
 import { CallTimes, labelsOf } from "./call-times.js";
+import { clientMetrics } from "./clients.js";
 import type { MaintenanceStatistics } from "./maintenance-statistics.js";
 import type { HistogramSample, MetricRows, Metrics, Sample } from "./registry.js";
 
@@ -39,6 +40,7 @@ export function registerMetrics(
     networkMetrics(server, peers),
     rpcMetrics(rpc, times, config.metrics === "extensive"),
     requestMetrics(services, times),
+    clientMetrics(services),
     ABSENT,
   ];
   for (const rows of all) metrics.add(rows);

@@ -88,8 +88,9 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("every method has requests", () => {
-  expect(METHODS.map(nameOf).filter((name) => REQUESTS[name] === undefined)).toEqual([]);
+test("every method of etcd has requests", () => {
+  const ofEtcd = METHODS.filter(({ service }) => !service.startsWith("etcdtspb."));
+  expect(ofEtcd.map(nameOf).filter((name) => REQUESTS[name] === undefined)).toEqual([]);
 });
 
 test.runIf(have("reference"))(

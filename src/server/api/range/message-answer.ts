@@ -17,8 +17,8 @@ const LENT_BYTES_MIN = 64 * 1024;
 /** Answers a call that is permitted: at once if one slice is enough. */
 export function answerRange(ranges: Ranges, call: UnaryCall, request: RangeRequest): void {
   const answer = new MessageAnswer(ranges, call, request);
-  if (!answer.step(RANGE_SLICE_KEYS)) return;
-  if (!ranges.building.hasRoom) answer.giveUp();
+  if (!answer.advance(RANGE_SLICE_KEYS)) return;
+  if (!ranges.building.hasRoomFor(answer)) answer.giveUp();
   ranges.building.add(answer);
 }
 

@@ -33,12 +33,26 @@ export abstract class RangeAnswer implements Task, CallObserver {
     this.epoch = ranges.responder.authorizer.epoch;
   }
 
+  get owner(): object | undefined {
+    return this.client.connectionSlot;
+  }
+
   /** Begins to read. What is read goes where `write` finds it. */
   protected abstract open(): RangeSource;
   /** Takes the slice that was read. @returns whether the client has room for another one */
   protected abstract write(isLast: boolean): boolean;
 
+  /** A step in a later event-loop iteration, whose time nobody else charges to the client. */
   step(keysMax: number): boolean {
+    const { clock } = this.ranges;
+    const beganMs = clock.now();
+    const hasMore = this.advance(keysMax);
+    this.client.meter?.onWorked(clock.now() - beganMs);
+    return hasMore;
+  }
+
+  /** Reads and writes one slice. @returns whether more can be done now */
+  advance(keysMax: number): boolean {
     if (this.isOver || this.client.cancelled) return this.end();
     this.source ??= this.open();
     const isLast = this.source.step(keysMax, this.sliceBytes);

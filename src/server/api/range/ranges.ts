@@ -1,4 +1,5 @@
-// What the answers to all ranges share. At most RANGES_AT_ONCE answers are built at a time; the others wait, and hold nothing but their
+// What the answers to all ranges share. At most RANGES_AT_ONCE answers are built at a time, and as many again for
+// connections that have no other; the others wait, and hold nothing but their
 // request. Those that are sent hold one slice in turn, however many clients read slowly.
 
 import { type Clock, Lane, Pool, WireWriter } from "#base";
@@ -16,7 +17,7 @@ export class Ranges {
   constructor(
     readonly store: Store,
     readonly responder: Pick<Responder, "authorizer" | "begin">,
-    clock: Clock,
+    readonly clock: Clock,
   ) {
     this.buffers = new AnswerBuffers(clock);
     this.building = new Lane(clock, { tasks: RANGES_AT_ONCE, budget: RANGE_SLICE_KEYS });

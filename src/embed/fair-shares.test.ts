@@ -1,0 +1,61 @@
+// Fair shares and slow-request log lines, as clients of real members see them. Order is measured in revisions, not in time.
+
+import { afterEach, expect, test } from "vitest";
+import { Etcd } from "./etcd.js";
+import { ZapShapedLogger } from "./logger.js";
+
+const open: { stop(): Promise<void> }[] = [];
+
+afterEach(async () => {
+  for (const one of open.splice(0)) await one.stop();
+});
+
+test.each(["leader", "follower"])(
+  "a put overtakes the backlog that other connections have at the %s",
+  async (role) => {
+    const cluster = await Etcd.cluster(3, { memory: true });
+    open.push(cluster);
+    const endpoints = [cluster.endpoints[((await cluster.leader()) + Number(role === "follower")) % 3]];
+    const [light, ...greedy] = Array.from({ length: 9 }, () => cluster.client({ endpoints }));
+    for (const client of [light, ...greedy]) await client.kv.put("warm", "up");
+    const value = Buffer.alloc(50_000);
+    const flood = greedy.flatMap((client) =>
+      Array.from({ length: 60 }, () => client.kv.put("greedy", value, { timeoutMs: 100_000 })),
+    );
+    await Promise.race(flood);
+    const { header } = await light.kv.put("light", "x");
+    const last = Math.max(...(await Promise.all(flood)).map((response) => response.header.revision));
+    expect(last - header.revision).toBeGreaterThan(flood.length / 4);
+  },
+);
+
+test("the log line of a slow request names user, range and sizes, but no value", async () => {
+  const lines: string[] = [];
+  const logger = new ZapShapedLogger("warn", "json", { write: (line) => void lines.push(line) });
+  const own = { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"], bcryptCost: 4 };
+  const etcd = await Etcd.start({ ...own, warningUnaryRequestDurationMs: 1e-6 }, { memory: true, logger });
+  open.push(etcd);
+  const { auth } = etcd.client();
+  await auth.addUser("root", "pw");
+  await auth.grantRole("root", "root");
+  await auth.enable();
+  const { kv } = etcd.client({ username: "root", password: "pw" });
+  await kv.put("/billing/1", "a secret".repeat(10));
+  await kv.get("/billing/", { prefix: true });
+  const [put, range] = lines
+    .filter((line) => line.includes("etcdserverpb.KV"))
+    .map((line) => JSON.parse(line));
+  expect(put).toMatchObject({ user: "root", "request content": 'key:"/billing/1"', "request size": 94 });
+  expect(range).toMatchObject({
+    msg: "request stats",
+    "request content": 'key:"/billing/" range_end:"/billing0"',
+  });
+  expect(range["response size"]).toBeGreaterThan(90);
+  expect(lines.join()).not.toContain("a secret");
+});
+
+test("a wrong --client-limits stops the start", async () => {
+  await expect(Etcd.start({ clientLimits: ["user=a;requests=lots"] }, { memory: true })).rejects.toThrow(
+    'invalid --client-limits "user=a;requests=lots": a rate must be a number',
+  );
+});

@@ -1,0 +1,148 @@
+// The gate in front of the Raft log (fairness/gate.ts). The writes of this member's clients pass it, and on the leader so
+// do the proposals that followers forward: each follower competes as one client. An etcd-ts follower limits what it
+// forwards by its own gate, but a Go follower forwards everything at once.
+//
+// What the member proposes itself, such as the revocation of an expired lease, does not pass the gate and so goes first.
+
+import { type Clock, Ring } from "#base";
+import type { Environment } from "#config";
+import { AdaptiveWindow, costOf, Flow, Gate, Party, type Work } from "#fairness";
+import { EntryType, type MemberId, MessageType, type RaftMessage } from "#proto";
+import type { RawNode } from "#raft";
+import { CONGESTION_POLL_MS, REQUEST_TIMEOUT_MS } from "./limits.js";
+
+/** A forwarded message that has entered the log, or is about to. */
+interface Appended {
+  readonly lastIndex: number;
+  readonly cost: number;
+  readonly enteredMs: number;
+}
+
+/** A gate with a window of its own, which opens when its backlog has not moved for an election timeout. */
+export function createGate({
+  bounds,
+  clock,
+  config,
+}: Pick<Environment, "bounds" | "clock" | "config">): Gate {
+  const window = new AdaptiveWindow(clock.wallTime() - clock.now(), bounds?.windowMax);
+  return new Gate(window, config.electionTimeoutMs);
+}
+
+export class WriteGate {
+  readonly gate: Gate;
+  private readonly clock: Clock;
+  private readonly followers = new Map<MemberId, Flow>();
+  private readonly appended = new Ring<Appended>();
+  /** Released while entries were being applied, when Raft must not be called. */
+  private released: RaftMessage[] = [];
+  private isPaused = false;
+  private isStopped = false;
+
+  /** @param deliver hands a message to Raft */
+  constructor(
+    private readonly node: Pick<RawNode, "isLeader" | "last">,
+    private readonly database: { readonly isCongested: boolean },
+    private readonly isMember: (id: MemberId) => boolean,
+    private readonly deliver: (message: RaftMessage) => void,
+    environment: Pick<Environment, "bounds" | "clock" | "config">,
+  ) {
+    this.clock = environment.clock;
+    this.gate = createGate(environment);
+  }
+
+  /** Takes a message from another member. All but forwarded writes are delivered at once. */
+  receive(message: RaftMessage): void {
+    // The reader has to wait until its member has applied what is committed.
+    if (message.type === MessageType.ReadIndex) this.gate.company.noteBystander();
+    if (!this.isForwardedWrite(message)) return this.deliver(message);
+    const flow = this.flowOf(message.from);
+    const cost = costOfMessage(message);
+    if (this.gate.tryEnter(flow, cost)) {
+      if (this.released.length === 0) this.append(message);
+      else this.released.push(message);
+      return;
+    }
+    const { clock } = this;
+    const arrivedMs = clock.now();
+    const work: Work = {
+      cost,
+      // The follower has reported a timeout by then, and the write could overwrite a later one.
+      get isAbandoned() {
+        return clock.now() - arrivedMs >= REQUEST_TIMEOUT_MS;
+      },
+      drop: () => {},
+      start: () => {
+        if (this.released.push(message) === 1) clock.setNext(() => this.appendReleased());
+      },
+    };
+    // If the backlog is full the message is lost, as it may be in the network, and its requests time out.
+    this.gate.enqueue(flow, work, arrivedMs);
+  }
+
+  onApplied(appliedIndex: number): void {
+    const { appended } = this;
+    if (!this.isPaused && this.isCongested) this.followCongestion();
+    if (appended.length === 0) return;
+    const nowMs = this.clock.now();
+    while (appended.length > 0 && appended.peek()!.lastIndex <= appliedIndex) {
+      const { cost, enteredMs } = appended.shift()!;
+      this.gate.leave(cost, enteredMs, nowMs);
+    }
+  }
+
+  /** Gives up the forwarded messages that Raft has dropped or that were lost with the leadership. */
+  tick(nowMs: number): void {
+    const { appended } = this;
+    const latestMs = this.node.isLeader && !this.isStopped ? nowMs - REQUEST_TIMEOUT_MS : nowMs;
+    while (appended.length > 0 && appended.peek()!.enteredMs <= latestMs)
+      this.gate.abort(appended.shift()!.cost, nowMs);
+    this.gate.tick(nowMs);
+  }
+
+  /** The member stops. What still waits is rejected by the stopped replica. */
+  stop(): void {
+    this.isStopped = true;
+    this.followCongestion();
+    this.tick(this.clock.now());
+  }
+
+  private get isCongested(): boolean {
+    return this.database.isCongested && this.node.isLeader && !this.isStopped;
+  }
+
+  /** Pauses the gate until the database has caught up. */
+  private followCongestion(): void {
+    this.isPaused = this.isCongested;
+    this.gate.setPaused(this.isPaused, this.clock.now());
+    if (this.isPaused) this.clock.setTimer(CONGESTION_POLL_MS, () => this.followCongestion());
+  }
+
+  private isForwardedWrite({ type, from, entries }: RaftMessage): boolean {
+    if (type !== MessageType.Prop || !this.node.isLeader || !this.isMember(from)) return false;
+    return entries.length > 0 && entries[0].type === EntryType.Normal;
+  }
+
+  private flowOf(id: MemberId): Flow {
+    const flow = this.followers.get(id) ?? new Flow(new Party());
+    this.followers.set(id, flow);
+    return flow;
+  }
+
+  private appendReleased(): void {
+    // Delivering may apply entries, and release further messages behind these.
+    for (const message of this.released) this.append(message);
+    this.released = [];
+  }
+
+  private append(message: RaftMessage): void {
+    const lastIndex = this.node.last.index + message.entries.length;
+    this.appended.push({ lastIndex, cost: costOfMessage(message), enteredMs: this.clock.now() });
+    this.deliver(message);
+  }
+}
+
+function costOfMessage({ entries }: RaftMessage): number {
+  let cost = 0;
+  for (const { data } of entries) cost += costOf(data.length);
+  return cost;
+}

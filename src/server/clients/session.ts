@@ -1,0 +1,115 @@
+// One user on one connection, and the meters of its calls. A connection usually has one session; that of a proxy has one
+// for each user whose token it passes on.
+
+import { latin1Text } from "#base";
+import { type ClientUsage, Flow, Party, type RateLimiter, type UsageRow, type UsageTable } from "#fairness";
+import type { CallMeter } from "#rpc";
+import type { Caller } from "../api/call.js";
+import type { SubjectKind } from "./subject.js";
+
+/** The address of clients inside the process and behind a Unix socket. */
+export const LOCAL = "local";
+/** Meters that a session keeps, so that most calls find their row without building a string. */
+const METERS_KEPT = 8;
+
+/** What accounting and throttling need to know about a method. */
+export interface MeteredMethod {
+  readonly name: string;
+  readonly kind: "unary" | "serverStream" | "bidi";
+  /** Whether its calls keep the cluster and its clients' leases alive. They overtake other calls and are never throttled. */
+  readonly isUrgent: boolean;
+  /** Where its request has the key that it is about. */
+  readonly subject: SubjectKind;
+}
+
+/** Who gets a fair share: a user, or the address of clients without a user. */
+export class Principal {
+  readonly writes = new Party();
+  readonly reads = new Party();
+  sessions = 0;
+
+  constructor(readonly name: string) {}
+}
+
+export class Session {
+  readonly writes: Flow;
+  readonly reads: Flow;
+  /** The limit that applies, as of `limitsVersion`. Both belong to throttling.ts. */
+  limiter: RateLimiter | undefined = undefined;
+  limitsVersion = 0;
+  private readonly meters: Meter[] = [];
+  private nextReplaced = 0;
+
+  constructor(
+    readonly user: string,
+    readonly address: string,
+    readonly principal: Principal,
+    readonly usage: ClientUsage,
+    readonly table: UsageTable,
+    readonly clock: { now(): number },
+  ) {
+    this.writes = new Flow(principal.writes);
+    this.reads = new Flow(principal.reads);
+  }
+
+  /** The meter for calls of this method whose key prefix is `bytes[start, start + length)`. */
+  meterOf(method: MeteredMethod, bytes: Uint8Array, start: number, length: number): Meter {
+    const { meters } = this;
+    for (let i = 0; i < meters.length; i++) {
+      if (meters[i].method === method && isText(meters[i].prefix, bytes, start, length)) return meters[i];
+    }
+    const meter = new Meter(this, method, latin1Text(bytes.subarray(start, start + length)));
+    meters[this.nextReplaced] = meter;
+    this.nextReplaced = (this.nextReplaced + 1) % METERS_KEPT;
+    return meter;
+  }
+}
+
+/** Adds what calls cost to their row of the usage table. */
+export class Meter implements CallMeter {
+  private row: UsageRow;
+
+  constructor(
+    readonly session: Session,
+    readonly method: MeteredMethod,
+    readonly prefix: string,
+  ) {
+    this.row = session.table.row(session.usage, method.name, prefix);
+  }
+
+  onReceived(bytes: number): void {
+    const { current } = this.liveRow();
+    current.requests++;
+    current.receivedBytes += bytes;
+  }
+
+  onSent(bytes: number): void {
+    this.liveRow().current.sentBytes += bytes;
+    const { limiter, clock } = this.session;
+    if (limiter !== undefined && this.method.kind !== "bidi" && !this.method.isUrgent)
+      limiter.chargeBytes(bytes, clock.now());
+  }
+
+  onWorked(ms: number): void {
+    this.liveRow().current.cpuMs += ms;
+  }
+
+  private liveRow(): UsageRow {
+    const { session } = this;
+    // A write may be applied after its connection has closed, when the client is no longer in the table.
+    if (this.row.isRetired && session.usage.connections > 0)
+      this.row = session.table.row(session.usage, this.method.name, this.prefix);
+    return this.row;
+  }
+}
+
+/** The session of a call that has passed Admission. */
+export function sessionOf({ meter }: Caller): Session | undefined {
+  return meter instanceof Meter ? meter.session : undefined;
+}
+
+function isText(text: string, bytes: Uint8Array, start: number, length: number): boolean {
+  if (text.length !== length) return false;
+  for (let i = 0; i < length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false;
+  return true;
+}

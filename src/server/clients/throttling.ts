@@ -1,0 +1,164 @@
+// Applies the limits of `etcdctl throttle` and of --client-limits to calls. One limit applies to a session: the first that exists
+// of that for its user, for its address, for every user, and for every address. A throttle replaces the permanent limit for
+// the same client until it expires. Hot: without limits a call costs one comparison.
+
+import type { Clock, Logger, Timer } from "#base";
+import type { Environment } from "#config";
+import { ANY_CLIENT, type ClientLimit, parseLimit, RateLimiter, targetOf } from "#fairness";
+import type { Throttles } from "#state";
+import { LIMITER_IDLE_MS } from "../limits.js";
+import { LOCAL, type Session } from "./session.js";
+
+export interface LimitInForce extends ClientLimit {
+  /** Milliseconds since 1970; 0 for a permanent limit. */
+  readonly expiresMs: bigint;
+}
+
+const NO_LIMIT = { requestsPerSecond: 0, bytesPerSecond: 0 };
+
+export class Throttling {
+  /** Calls that had to wait, and calls that were rejected, since the start. */
+  delayed = 0;
+  rejected = 0;
+  /** By target. */
+  private inForce = new Map<string, LimitInForce>();
+  /** By the user or address that they slow down. Idle ones are dropped. */
+  private readonly limiters = new Map<string, RateLimiter>();
+  private readonly timers = new Map<RateLimiter, Timer>();
+  /** Changes whenever a session has to look up its limiter again. */
+  private version = 1;
+  private readonly permanent: readonly LimitInForce[];
+  private seen: Throttles["limits"] | undefined;
+  private nextExpiryMs = Number.POSITIVE_INFINITY;
+  private isStopped = false;
+  private readonly clock: Clock;
+  private readonly logger: Logger;
+
+  constructor(
+    private readonly throttles: Pick<Throttles, "limits">,
+    { clock, config, logger }: Pick<Environment, "clock" | "config" | "logger">,
+  ) {
+    this.clock = clock;
+    this.logger = logger;
+    this.permanent = (config.clientLimits ?? []).map((text) => ({ ...parseLimit(text), expiresMs: 0n }));
+    this.refresh();
+  }
+
+  get limits(): readonly LimitInForce[] {
+    this.refresh();
+    return [...this.inForce.values()];
+  }
+
+  /** The limiter at which a call of this size has to wait. Undefined if it may start now; it is charged for then. */
+  delayOf(session: Session, bytes: number): RateLimiter | undefined {
+    if (this.seen !== this.throttles.limits) this.refresh();
+    if (session.limitsVersion !== this.version) {
+      session.limitsVersion = this.version;
+      session.limiter = this.limiterOf(session);
+    }
+    const { limiter } = session;
+    return limiter === undefined || limiter.tryStart(bytes, this.clock.now()) ? undefined : limiter;
+  }
+
+  /** Calls `start` when the limit allows it, unless the call is cancelled by then. @returns false if the queue is full */
+  delay(
+    limiter: RateLimiter,
+    call: { readonly cancelled: boolean },
+    bytes: number,
+    start: () => void,
+  ): boolean {
+    const isQueued = limiter.enqueue({
+      bytes,
+      get isAbandoned() {
+        return call.cancelled;
+      },
+      start,
+    });
+    if (isQueued) this.delayed++;
+    else this.rejected++;
+    if (!this.timers.has(limiter)) this.schedule(limiter);
+    return isQueued;
+  }
+
+  onTick(): void {
+    this.refresh();
+    const idleSinceMs = this.clock.now() - LIMITER_IDLE_MS;
+    for (const [client, limiter] of this.limiters) {
+      if (limiter.waiting > 0 || limiter.readyMs > idleSinceMs) continue;
+      this.limiters.delete(client);
+      this.version++;
+    }
+  }
+
+  /** The server stops: waiting calls go on at once, so that they do not hold it up. */
+  stop(): void {
+    this.isStopped = true;
+    this.seen = undefined;
+    this.refresh();
+  }
+
+  private limiterOf({ user, address }: Session): RateLimiter | undefined {
+    if (this.inForce.size === 0) return undefined;
+    const byUser = user === "" ? [] : [targetOf({ user, address: "" })];
+    const clients = [...byUser, targetOf({ user: "", address })];
+    // The Lock and Election services call from the local address on behalf of all their clients.
+    const byWildcard = address === LOCAL ? byUser : clients;
+    const client =
+      clients.find((one) => this.inForce.has(one)) ?? byWildcard.find((one) => this.limitOf(one));
+    if (client === undefined) return undefined;
+    const limiter = this.limiters.get(client) ?? new RateLimiter(this.limitOf(client)!);
+    this.limiters.set(client, limiter);
+    return limiter;
+  }
+
+  /** @param client as `targetOf` names it */
+  private limitOf(client: string): LimitInForce | undefined {
+    return this.inForce.get(client) ?? this.inForce.get(client.replace(/=.*/s, `=${ANY_CLIENT}`));
+  }
+
+  private refresh(): void {
+    const wallMs = this.clock.wallTime();
+    if (this.seen === this.throttles.limits && wallMs < this.nextExpiryMs) return;
+    this.seen = this.throttles.limits;
+    const live = this.seen.filter(({ expiresMs }) => expiresMs > wallMs);
+    this.nextExpiryMs = Math.min(...live.map(({ expiresMs }) => Number(expiresMs)));
+    const before = this.inForce;
+    const all = this.isStopped ? [] : [...this.permanent, ...live];
+    this.inForce = new Map(all.map((limit) => [targetOf(limit), limit]));
+    this.version++;
+    if (!this.isStopped) this.logChanges(before);
+    for (const [client, limiter] of this.limiters) {
+      const limit = this.limitOf(client) ?? NO_LIMIT;
+      if (limit === limiter.limit) continue;
+      limiter.change(limit);
+      this.schedule(limiter);
+    }
+  }
+
+  private logChanges(before: ReadonlyMap<string, LimitInForce>): void {
+    for (const client of before.keys())
+      if (!this.inForce.has(client)) this.logger.info("client is no longer throttled", { client });
+    for (const [client, limit] of this.inForce) {
+      if (before.get(client) === limit) continue;
+      this.logger.info("client is throttled", {
+        client,
+        "requests-per-second": limit.requestsPerSecond,
+        "bytes-per-second": limit.bytesPerSecond,
+        until: limit.expiresMs === 0n ? "permanent" : new Date(Number(limit.expiresMs)).toISOString(),
+      });
+    }
+  }
+
+  /** Sets the limiter's timer for its next waiting call. */
+  private schedule(limiter: RateLimiter): void {
+    const { clock, timers } = this;
+    clock.clearTimer(timers.get(limiter));
+    timers.delete(limiter);
+    if (limiter.waiting === 0) return;
+    const release = (): void => {
+      limiter.release(clock.now());
+      this.schedule(limiter);
+    };
+    timers.set(limiter, clock.setTimer(Math.max(1, limiter.readyMs - clock.now()), release));
+  }
+}
