@@ -14,6 +14,7 @@ import {
   signInByCertificate,
   signOut,
 } from "./api.js";
+import { clientsView } from "./clients.js";
 import { cluster } from "./cluster.js";
 import { button, fill, form, h, messageOf } from "./dom.js";
 import { FindingsList, findingsNow } from "./findings.js";
@@ -32,6 +33,7 @@ const VIEWS: Readonly<Record<string, { readonly title: string; readonly view: Vi
   keys: { title: "Keys", view: keysView },
   watch: { title: "Changes", view: watchView },
   leases: { title: "Leases", view: leasesView },
+  clients: { title: "Clients", view: clientsView },
   users: { title: "Users", view: usersView },
 };
 

@@ -43,6 +43,16 @@ describe.runIf(have("chromium"))("without users", () => {
     expect(complaints).toEqual([]);
   });
 
+  test("the clients with what they do", async () => {
+    await put("/jobs/mail/1", "");
+    const page = await open(member.endpoint, "#/clients");
+    await page.getByRole("heading", { name: "Member default" }).waitFor();
+    await put("/jobs/mail/2", "");
+    await page.getByRole("row", { name: /127\.0\.0\.1/ }).waitFor();
+    await page.getByRole("row", { name: /Put \/jobs\/mail\// }).waitFor();
+    expect(complaints).toEqual([]);
+  });
+
   test("keys in folders and pages, values as what they are, and the history of a key", async () => {
     const page = await open(member.endpoint, "#/keys");
     await page.getByRole("button", { name: "/many/ 150" }).click();

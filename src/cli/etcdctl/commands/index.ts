@@ -36,6 +36,7 @@ const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
     ["snapshot", "Manages etcd node snapshots", async () => (await import("./snapshot.js")).SNAPSHOT],
     ["doctor", "Says what is wrong with the cluster, and what mends it", async () => (await import("./doctor.js")).DOCTOR],
     ["top", "Shows the load of every member, again and again", async () => (await import("./top.js")).TOP],
+    ["throttle", "Limits the request rate of a user or an address on all members", async () => (await import("./throttle.js")).THROTTLE],
     ["console", "Shows the cluster in a browser of this machine", async () => (await import("./console.js")).CONSOLE],
     ["backup", "Lists the backups that members have saved, and fetches them", async () => (await import("./backup.js")).BACKUP],
     ["certificates", "Creates and renews TLS certificates and their CAs", async () => (await import("./certificates.js")).CERTIFICATES],

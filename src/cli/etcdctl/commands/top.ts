@@ -6,20 +6,30 @@ import { behindOf, type ClusterFacts, figureOf, type MemberFacts, size } from "#
 import { badArgs } from "../../command/command.js";
 import { flag, SECOND } from "../../flags/index.js";
 import { draw } from "../../print/tables.js";
+import { clientsText } from "../clients/print.js";
+import { MemberReports } from "../clients/reports.js";
 import type { Context, CtlCommand } from "../context.js";
 import { examine } from "../doctor/facts.js";
 
 export const TOP: CtlCommand = {
-  long: `Shows for every member: its role, how many log entries it is behind the furthest member, the size of its database and the part that holds data,
-writes and reads in a second, how long a sync of its log takes, and writes that wait for the other members. It runs until it is
-interrupted. Rates need the members' metrics, and are '-' without them. With --write-out=json each interval is a line.
+  long: `Shows for every member: its role, how many log entries it is behind the furthest member, the size of its database and how much
+of that is in use, writes and reads per second, the WAL fsync latency, and pending proposals. Rates need the members' metrics, and
+are '-' without them. It runs until it is interrupted. With --write-out=json each interval is one line.
+
+With --clients it shows who causes the load instead: for each member its heaviest clients, by user, address, method and key prefix.
+While authentication is on, only root sees other users. "etcdctl throttle" slows a client down.
 `,
   flags: [
-    flag("interval", 2 * SECOND, "time between two looks", { type: "duration" }),
+    flag("interval", 2 * SECOND, "time between two refreshes", { type: "duration" }),
     flag("count", 0, "how often to print (0: until it is interrupted)"),
+    flag("clients", false, "show the clients instead of the members"),
+    flag("limit", 10, "clients per member, with --clients", { type: "uint32" }),
   ],
   run: top,
 };
+
+/** Waits for the next refresh, and returns what to print. */
+type NextScreen = (intervalMs: number) => Promise<{ readonly json: unknown; readonly text: string }>;
 
 async function top(context: Context): Promise<undefined> {
   const { flags, streams, host } = context;
@@ -27,18 +37,37 @@ async function top(context: Context): Promise<undefined> {
   if (intervalMs <= 0) throw badArgs("--interval must be more than 0");
   const isJson = await context.wantsJson();
   const isTerminal = host.inheritsOutput === true && isatty(1);
-  let { facts: before, client } = await examine(context);
+  const next = flags.bool("clients") ? clientScreens(context) : await memberScreens(context);
   for (let printed = 0; printed < (flags.number("count") || Number.POSITIVE_INFINITY); printed++) {
+    const { json, text } = await next(intervalMs);
+    // The terminal is cleared from its first line on.
+    if (isJson) streams.out(`${JSON.stringify(json)}\n`);
+    else streams.out(`${isTerminal ? "\x1b[H\x1b[J" : ""}${text}`);
+    await streams.drained?.();
+  }
+}
+
+async function memberScreens(context: Context): Promise<NextScreen> {
+  let { facts: before, client } = await examine(context);
+  return async (intervalMs) => {
     await pause(intervalMs);
     const now = await examine(context, client);
     const loads = loadsOf(before, now.facts);
-    // The terminal is cleared from its first line on.
-    if (isJson) streams.out(`${JSON.stringify(loads)}\n`);
-    else streams.out(`${isTerminal ? "\x1b[H\x1b[J" : ""}${tableOf(loads)}`);
-    await streams.drained?.();
     before = now.facts;
     client = now.client;
-  }
+    return { json: loads, text: tableOf(loads) };
+  };
+}
+
+/** The members compute these rates themselves, so the first screen need not wait. */
+function clientScreens(context: Context): NextScreen {
+  let members: MemberReports | undefined;
+  return async (intervalMs) => {
+    if (members === undefined) members = await MemberReports.open(context);
+    else await pause(intervalMs);
+    const reports = await members.ask(context.flags.number("limit"));
+    return { json: reports, text: clientsText(reports) };
+  };
 }
 
 export interface Load {

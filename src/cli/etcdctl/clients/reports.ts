@@ -1,0 +1,133 @@
+// Asks every member who its clients are and which limits it enforces, for `top --clients` and `throttle`.
+
+import { utf8Text } from "#base";
+import { type Client, EtcdError } from "#client";
+import { withoutScheme } from "#diagnosis";
+import type { ClientLimit, Rates } from "#fairness";
+import { clientspb, StatusCode } from "#proto";
+import { ExitCode, ExitError } from "../../command/command.js";
+import type { Context } from "../context.js";
+
+export interface Activity extends Rates {
+  readonly method: string;
+  readonly keyPrefix: string;
+}
+
+/** The rates are per second. */
+export interface ReportedClient extends Rates {
+  readonly user: string;
+  readonly address: string;
+  readonly connections: number;
+  readonly watchers: number;
+  readonly leases: number;
+  readonly activities: readonly Activity[];
+}
+
+export interface ReportedLimit extends ClientLimit {
+  /** ISO 8601; undefined for a permanent limit. */
+  readonly until: string | undefined;
+}
+
+export interface Report {
+  /** The member's name, or its id if it has not started yet. */
+  readonly member: string;
+  /** Why the member has not reported; undefined if it has. */
+  readonly failure?: string;
+  /** How many clients it has in all. */
+  readonly count: number;
+  readonly clients: readonly ReportedClient[];
+  readonly limits: readonly ReportedLimit[];
+}
+
+export const UNSUPPORTED = "it is a Go etcd or an older etcd-ts, which neither reports nor throttles clients";
+
+interface Listed {
+  readonly id: bigint;
+  readonly name: string;
+  readonly endpoint: string | undefined;
+}
+
+export class MemberReports {
+  private constructor(
+    private readonly context: Context,
+    private readonly client: Client,
+    private readonly members: readonly Listed[],
+  ) {}
+
+  /** Connects to the given endpoints and to those that the members advertise. Behind NAT only the former may work. */
+  static async open(context: Context): Promise<MemberReports> {
+    const given = await context.endpoints();
+    const listing = { serializable: true, ...context.timeout };
+    const { members } = await (await context.client()).cluster.list(listing);
+    const listed = members.map(({ id, name, clientUrls }) => ({ id, name, endpoint: clientUrls.at(0) }));
+    const known = given.map(withoutScheme);
+    const others = listed
+      .flatMap(({ endpoint }) => endpoint ?? [])
+      .filter((one) => !known.includes(withoutScheme(one)));
+    return new MemberReports(context, await context.client([...given, ...new Set(others)]), listed);
+  }
+
+  /** One report per member, by name. @throws ExitError if no member reports */
+  async ask(limit: number): Promise<Report[]> {
+    const { client, context, members } = this;
+    const responses = new Map<bigint | undefined, clientspb.TopResponse>();
+    const failures = new Map<string, string>();
+    const askOne = async (endpoint: string): Promise<void> => {
+      try {
+        const response = await client.call(
+          clientspb.Clients.method.top,
+          { limit },
+          { ...context.timeout, endpoint },
+        );
+        responses.set(response.header?.memberId, response);
+      } catch (error) {
+        if (!(error instanceof EtcdError)) throw error;
+        failures.set(
+          withoutScheme(endpoint),
+          error.code === StatusCode.Unimplemented ? UNSUPPORTED : error.text,
+        );
+      }
+    };
+    await Promise.all(client.endpoints.map(askOne));
+    if (responses.size === 0)
+      throw new ExitError(ExitCode.Error, [...failures].map(([at, why]) => `${at}: ${why}`).join("; "));
+    const reports = members.map(({ id, name, endpoint = "" }): Report => {
+      const member = name || id.toString(16);
+      const response = responses.get(id);
+      if (response !== undefined) return reportOf(member, response);
+      const failure = failures.get(withoutScheme(endpoint)) ?? "it has no client URL of its own";
+      return { member, failure, count: 0, clients: [], limits: [] };
+    });
+    return reports.sort((a, b) => a.member.localeCompare(b.member));
+  }
+}
+
+function reportOf(member: string, { clients, count, limits }: clientspb.TopResponse): Report {
+  return { member, count, clients: clients.map(clientOf), limits: limits.map(limitOf) };
+}
+
+function clientOf(client: clientspb.Client): ReportedClient {
+  const { user, address, connections, watchers, leases } = client;
+  const activities = client.activities.map(({ method, keyPrefix, rates }) => ({
+    method,
+    keyPrefix: utf8Text(keyPrefix),
+    ...ratesOf(rates),
+  }));
+  return { user, address, connections, watchers, leases, ...ratesOf(client.rates), activities };
+}
+
+function ratesOf(rates: Rates | undefined): Rates {
+  const { requests = 0, receivedBytes = 0, sentBytes = 0, cpuMs = 0 } = rates ?? {};
+  return { requests, receivedBytes, sentBytes, cpuMs };
+}
+
+function limitOf({
+  user,
+  address,
+  requestsPerSecond,
+  bytesPerSecond,
+  expiresMs,
+}: clientspb.Limit): ReportedLimit {
+  const until = expiresMs === 0n ? undefined : new Date(Number(expiresMs)).toISOString();
+  return { user, address, requestsPerSecond, bytesPerSecond, until };
+}

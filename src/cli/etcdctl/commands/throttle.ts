@@ -1,0 +1,115 @@
+// etcdctl throttle user, address, list
+
+import { formatDuration, quoteText } from "#base";
+import { EtcdError } from "#client";
+import { type ClientLimit, limitFault, parseBytes } from "#fairness";
+import { clientspb, StatusCode } from "#proto";
+import { badArgs, ExitCode, ExitError } from "../../command/command.js";
+import { flag, SECOND } from "../../flags/index.js";
+import { failuresText, limitsTable, ratesText } from "../clients/print.js";
+import { MemberReports, UNSUPPORTED } from "../clients/reports.js";
+import type { Context, CtlCommand } from "../context.js";
+
+const FLAGS = [
+  flag("requests", 0, "requests per second on each member (0: no limit)", { type: "uint" }),
+  flag("bytes", 0, "bytes of requests and responses per second on each member, such as 2MB (0: no limit)", {
+    type: "uint",
+    parse: parseBytes,
+  }),
+  flag("for", 600 * SECOND, "how long the limit lasts", { type: "duration" }),
+  flag("lift", false, "remove the limit now"),
+];
+
+export const THROTTLE: CtlCommand = {
+  args: "<subcommand>",
+  long: `Limits a client on all members, for a given time. Its calls are slowed down, and fail with "too many requests" only when a thousand
+of them are waiting. Lease renewals, health checks and maintenance calls are never throttled. Only root may throttle.
+"etcdctl top --clients" shows who causes the load; the server flag --client-limits sets permanent limits.
+
+$ etcdctl throttle user batch --requests 100 --for 30m
+$ etcdctl throttle address 10.0.0.7 --bytes 2MB
+$ etcdctl throttle user batch --lift
+`,
+  children: [
+    {
+      name: "user",
+      args: "<name>",
+      short: "Limits a user, or the common name of a certificate",
+      flags: FLAGS,
+      run: (context) => throttle(context, "user"),
+    },
+    {
+      name: "address",
+      args: "<IP address>",
+      short: "Limits all connections from an IP address",
+      flags: FLAGS,
+      run: (context) => throttle(context, "address"),
+    },
+    { name: "list", short: "Lists the limits in force", run: list },
+  ],
+};
+
+async function throttle(context: Context, kind: "user" | "address"): Promise<undefined> {
+  const { flags, streams } = context;
+  const name = context.only(`throttle ${kind} needs one ${kind} as its argument`);
+  const isLifted = flags.bool("lift");
+  const limit: ClientLimit = {
+    user: kind === "user" ? name : "",
+    address: kind === "address" ? name : "",
+    requestsPerSecond: flags.number("requests"),
+    bytesPerSecond: flags.number("bytes"),
+  };
+  const hasRate = limit.requestsPerSecond + limit.bytesPerSecond > 0;
+  if (hasRate === isLifted)
+    throw badArgs("give --requests, --bytes or both to set a limit, or --lift alone to remove one");
+  const fault = limitFault(limit, !isLifted);
+  if (fault !== undefined) throw badArgs(fault);
+  const durationMs = isLifted ? 0 : Math.ceil(flags.ms("for"));
+  if (!isLifted && durationMs <= 0) throw badArgs("--for must be more than 0");
+  const isJson = await context.wantsJson();
+  await propose(context, limit, durationMs);
+  const client = `${kind} ${quoteText(name)}`;
+  if (isJson) streams.out(`${JSON.stringify({ ...limit, durationMs })}\n`);
+  else if (isLifted) streams.out(`The ${client} is not throttled any more.\n`);
+  else
+    streams.out(
+      `The ${client} is limited to ${ratesText(limit)} per member for ${formatDuration(durationMs * 1e6)}.\n`,
+    );
+  if (!isLifted) await warnOfGaps(context);
+}
+
+async function propose(context: Context, limit: ClientLimit, durationMs: number): Promise<void> {
+  try {
+    await context.call(await context.client(), clientspb.Clients.method.throttle, {
+      limit,
+      durationMs: BigInt(durationMs),
+    });
+  } catch (error) {
+    if (!(error instanceof EtcdError && error.code === StatusCode.Unimplemented)) throw error;
+    throw new ExitError(
+      ExitCode.Error,
+      `the member cannot do this: ${UNSUPPORTED}. Choose another with --endpoints`,
+    );
+  }
+}
+
+/** Names the members at which the client may still be unlimited. */
+async function warnOfGaps(context: Context): Promise<void> {
+  context.streams.err(failuresText(await (await MemberReports.open(context)).ask(1)));
+}
+
+async function list(context: Context): Promise<undefined> {
+  context.exactly(0, "throttle list takes no arguments");
+  const { streams } = context;
+  const isJson = await context.wantsJson();
+  const reports = await (await MemberReports.open(context)).ask(1);
+  if (isJson)
+    streams.out(
+      `${JSON.stringify(reports.map(({ member, failure, limits }) => ({ member, failure, limits })))}\n`,
+    );
+  else
+    streams.out(
+      reports.some(({ limits }) => limits.length > 0) ? limitsTable(reports) : "No client is limited.\n",
+    );
+  streams.err(failuresText(reports));
+}

@@ -1,0 +1,149 @@
+// Who causes the load: the heaviest clients of the member that serves this page. Under `etcdctl console` any member may respond,
+// so the page keeps the latest report of each.
+
+import { size } from "#diagnosis";
+import { ApiError, call, session } from "./api.js";
+import { cluster } from "./cluster.js";
+import { type Child, fill, h, plural, table } from "./dom.js";
+
+const CLIENTS_SHOWN = 50;
+const ACTIVITIES_SHOWN = 5;
+const REFRESH_MS = 2000;
+/** The report of a member is dropped when it is this old. */
+const STALE_MS = 15_000;
+
+/** Per second. The JSON API leaves out fields that are zero or empty. */
+interface Rates {
+  readonly requests?: number;
+  readonly received_bytes?: number;
+  readonly sent_bytes?: number;
+  readonly cpu_ms?: number;
+}
+
+interface Named {
+  readonly user?: string;
+  readonly address?: string;
+}
+
+interface Client extends Named {
+  readonly connections?: number;
+  readonly watchers?: number;
+  readonly leases?: number;
+  readonly rates?: Rates;
+  readonly activities?: readonly {
+    readonly method: string;
+    readonly key_prefix?: string;
+    readonly rates?: Rates;
+  }[];
+}
+
+interface Limit extends Named {
+  readonly requests_per_second?: number;
+  readonly bytes_per_second?: number;
+  readonly expires_ms?: string;
+}
+
+interface Report {
+  readonly header: { readonly member_id: string };
+  readonly clients?: readonly Client[];
+  readonly count?: number;
+  readonly limits?: readonly Limit[];
+}
+
+// biome-ignore format: one line
+const HEAD = ["User", "Address", "Connections", "Watchers", "Leases", "Method", "Key prefix", "Requests/s", "Received/s", "Sent/s", "CPU"];
+
+export async function clientsView(root: HTMLElement, signal: AbortSignal): Promise<undefined> {
+  const reports = new Map<string, { readonly report: Report; readonly atMs: number }>();
+  const names = await memberNames(signal);
+  const draw = async (): Promise<void> => {
+    const report = await call<Report>("clients/top", { limit: CLIENTS_SHOWN }, signal);
+    const id = report.header.member_id;
+    reports.set(names.get(id) ?? BigInt(id).toString(16), { report, atMs: Date.now() });
+    const fresh = [...reports].filter(([, { atMs }]) => Date.now() - atMs < STALE_MS);
+    fresh.sort(([a], [b]) => a.localeCompare(b));
+    fill(root, ...fresh.flatMap(([name, one]) => sectionOf(name, one.report)), footnote(fresh.length));
+  };
+  await draw();
+  const timer = setInterval(() => {
+    // Text that the user has selected, in order to copy an address, stays.
+    if (getSelection()?.isCollapsed === false) return;
+    draw().catch((error: unknown) => {
+      if (!signal.aborted && !(error instanceof ApiError)) throw error;
+    });
+  }, REFRESH_MS);
+  signal.addEventListener("abort", () => clearInterval(timer));
+}
+
+/** The names of the members, by their ids in decimal. */
+async function memberNames(signal: AbortSignal): Promise<Map<string, string | undefined>> {
+  type List = { readonly members: readonly { readonly ID: string; readonly name?: string }[] };
+  const { members } = await call<List>("cluster/member/list", {}, signal);
+  return new Map(members.map(({ ID, name }) => [ID, name]));
+}
+
+function sectionOf(member: string, { clients = [], count = 0, limits = [] }: Report): Child[] {
+  const shown = count > clients.length ? `, of which these are the ${clients.length} heaviest` : "";
+  return [
+    h("h2", {}, `Member ${member}`),
+    h("p", { class: "quiet" }, plural(count, "client") + shown),
+    h("div", { class: "scroll" }, table("", HEAD, h("tbody", {}, ...clients.flatMap(rowsOf)))),
+    ...limits.map((limit) => h("p", {}, limitText(limit))),
+  ];
+}
+
+/** The client's totals, then a row for each of its heaviest activities. */
+function rowsOf(client: Client): HTMLElement[] {
+  const { user = "–", address, connections = 0, watchers = 0, leases = 0, activities = [] } = client;
+  const totals = h(
+    "tr",
+    {},
+    h("th", { scope: "row" }, user),
+    h("td", { class: "number" }, address),
+    ...[connections, watchers, leases].map((count) => numberCell(count.toLocaleString("en"))),
+    h("td", { colspan: 2 }, activities.length === 0 ? "idle" : "all"),
+    ...rateCells(client.rates),
+  );
+  const details = activities.slice(0, ACTIVITIES_SHOWN).map(({ method, key_prefix = "", rates }) => {
+    const what = [h("td", {}, method), h("td", { class: "key" }, atob(key_prefix))];
+    return h("tr", { class: "quiet" }, h("td", { colspan: 5 }), ...what, ...rateCells(rates));
+  });
+  return [totals, ...details];
+}
+
+function rateCells({
+  requests = 0,
+  received_bytes = 0,
+  sent_bytes = 0,
+  cpu_ms = 0,
+}: Rates = {}): HTMLElement[] {
+  const count = requests.toLocaleString("en", { maximumFractionDigits: requests < 10 ? 1 : 0 });
+  return [count, size(received_bytes), size(sent_bytes), `${(cpu_ms / 10).toFixed(1)} %`].map(numberCell);
+}
+
+function numberCell(text: string): HTMLElement {
+  return h("td", { class: "number" }, text);
+}
+
+function limitText({ user, address, requests_per_second, bytes_per_second, expires_ms }: Limit): string {
+  const rates = [
+    ...(requests_per_second === undefined ? [] : [plural(requests_per_second, "request")]),
+    ...(bytes_per_second === undefined ? [] : [size(bytes_per_second)]),
+  ];
+  const until =
+    expires_ms === undefined
+      ? "by --client-limits"
+      : `until ${new Date(Number(expires_ms)).toLocaleString()}`;
+  const client = user === undefined ? `Address ${address}` : `User ${user}`;
+  return `${client} is limited to ${rates.join(" and ")} per second ${until}.`;
+}
+
+function footnote(membersShown: number): HTMLElement {
+  const texts = [
+    "Rates are averages over the last few seconds. To slow a client down, run etcdctl throttle.",
+    membersShown < cluster.members.length &&
+      "The other members have their own clients: etcdctl top --clients shows all.",
+    session !== undefined && "Only root sees the clients of other users.",
+  ];
+  return h("p", { class: "quiet" }, texts.filter((text) => text !== false).join(" "));
+}
