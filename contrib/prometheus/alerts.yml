@@ -384,6 +384,17 @@ groups:
           remedy: check for a slow disk, and for a client that writes too much
           command: etcdctl top
           guide: docs/operating.md#slow-members
+      - alert: EtcdGreedyClient
+        expr: etcd_server_busiest_client_load_ratio{job="etcd"} > 0.5 and on (instance) (etcd_server_busiest_client_cpu_ratio{job="etcd"} > 0.3 or etcd_server_fair_queue_requests{job="etcd"} > 100)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member is busy, and one client causes {{ $value | printf "%.0f" }} % of its load'
+          risk: that client's own requests queue, and its writes fill the database
+          remedy: find the client, and slow it down with etcdctl throttle unless the load is intended
+          command: etcdctl top --clients
+          guide: docs/operating.md#greedy-clients
       - alert: EtcdLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job="etcd"}[15m]) >= 4
         for: 5m

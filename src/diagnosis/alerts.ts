@@ -306,6 +306,14 @@ export const ALERTS: readonly Alert[] = [
     { count: WHOLE },
   ),
   alert(
+    "EtcdGreedyClient",
+    "instance",
+    "5m",
+    `etcd_server_busiest_client_load_ratio${ETCD} > 0.5 and on (instance) ` +
+      `(etcd_server_busiest_client_cpu_ratio${ETCD} > 0.3 or etcd_server_fair_queue_requests${ETCD} > 100)`,
+    { share: PERCENT },
+  ),
+  alert(
     "EtcdLeaderChanges",
     "instance",
     "5m",

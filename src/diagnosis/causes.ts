@@ -50,6 +50,7 @@ const SECTION = {
   corruption: "Members with different data",
   downgrades: "From etcd, and back",
   fullDisk: "A full disk",
+  greedyClients: "Greedy clients",
   lostQuorum: "Continue with a survivor",
   partitions: "Members that miss each other",
   replacement: "Replace a member",
@@ -282,6 +283,12 @@ export const CAUSES = {
     risk: "client requests time out",
     remedy: "check for a slow disk, and for a client that writes too much",
     command: "etcdctl top",
+  })),
+  EtcdGreedyClient: cause<"share">("greedy client", "warning", SECTION.greedyClients, ({ share }) => ({
+    cause: `the member is busy, and one client causes ${share} of its load`,
+    risk: "that client's own requests queue, and its writes fill the database",
+    remedy: "find the client, and slow it down with etcdctl throttle unless the load is intended",
+    command: "etcdctl top --clients",
   })),
   EtcdLeaderChanges: cause<"count">("leader changes", "warning", SECTION.slowMembers, ({ count }) => ({
     cause: `the member saw ${count} leader changes in 15 minutes`,

@@ -231,6 +231,12 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
   ["EtcdLearnerReady", "m3", cluster(member(1), member(3, {}, { isLearner: true })), /member promote 3$/m],
   ["EtcdFileDescriptors", "m3", third({ os_fd_used: 900 }), /90 %/],
   ["EtcdProposalsPending", "m3", third({ etcd_server_proposals_pending: 2000 }), /2000 writes are waiting/],
+  [
+    "EtcdGreedyClient",
+    "m3",
+    third({ etcd_server_busiest_client_load_ratio: 0.9, etcd_server_fair_queue_requests: 5000 }),
+    /one client causes 90 %/,
+  ],
   ["EtcdAddress", "m3", third({}, { clientUrls: ["http://localhost:2379"] }), /localhost/],
   [
     "EtcdDataDiffers",

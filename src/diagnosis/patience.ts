@@ -17,6 +17,7 @@ const TRANSIENT: ReadonlySet<CauseName> = new Set<CauseName>([
   "EtcdPeersMissing",
   "EtcdMemberLags",
   "EtcdProposalsPending",
+  "EtcdGreedyClient",
   "EtcdDowngradeUnfinished",
 ]);
 

@@ -139,6 +139,11 @@ const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Serie
   EtcdLearnerReady: [{}, {}, { etcd_server_is_learner: 1 }],
   EtcdFileDescriptors: [{}, {}, { os_fd_used: 900 }],
   EtcdProposalsPending: [{}, {}, { etcd_server_proposals_pending: 2000 }],
+  EtcdGreedyClient: [
+    { etcd_server_busiest_client_load_ratio: 1 },
+    {},
+    { etcd_server_busiest_client_load_ratio: 0.9, 'etcd_server_fair_queue_requests{type="write"}': 5000 },
+  ],
   EtcdLeaderChanges: [{}, {}, { etcd_server_leader_changes_seen_total: "0+1" }],
   EtcdProposalsFail: [{}, {}, { etcd_server_proposals_failed_total: "0+1" }],
   EtcdCallsFail: [

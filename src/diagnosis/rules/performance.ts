@@ -12,6 +12,10 @@ const ROUND_TRIP_SECONDS_MAX = 0.15;
 const OBSERVATIONS_MIN = 100;
 const DESCRIPTORS_SHARE_MAX = 0.8;
 const PENDING_PROPOSALS_MAX = 1000;
+/** A client is greedy if it causes most of the load, and either takes this much CPU time or makes requests queue. */
+const GREEDY_LOAD_SHARE = 0.5;
+const GREEDY_CPU_SHARE = 0.3;
+const GREEDY_QUEUED_REQUESTS = 100;
 
 export const PERFORMANCE_RULES = {
   EtcdSlowLog: perMember((member) => {
@@ -37,6 +41,14 @@ export const PERFORMANCE_RULES = {
   EtcdProposalsPending: perMember((member) => {
     const count = figureOf(member, "etcd_server_proposals_pending") ?? 0;
     return count > PENDING_PROPOSALS_MAX ? { params: { count: String(count) } } : undefined;
+  }),
+
+  EtcdGreedyClient: perMember((member) => {
+    const share = figureOf(member, "etcd_server_busiest_client_load_ratio") ?? 0;
+    const isCostly = (figureOf(member, "etcd_server_busiest_client_cpu_ratio") ?? 0) > GREEDY_CPU_SHARE;
+    const queues = samplesOf(member, "etcd_server_fair_queue_requests");
+    const isBusy = isCostly || queues.some(({ value }) => value > GREEDY_QUEUED_REQUESTS);
+    return isBusy && share > GREEDY_LOAD_SHARE ? { params: { share: percent(share) } } : undefined;
   }),
 
   EtcdFileDescriptors: perMember((member) => {
