@@ -15,7 +15,17 @@ const problems = [];
 const SIZE_EXCEPTIONS = new Map([]);
 const LINES_MAX = 800;
 
-const PURE = new Set(["config", "raft", "mvcc", "lease", "auth", "cluster", "state", "diagnosis", "fairness"]);
+const PURE = new Set([
+  "config",
+  "raft",
+  "mvcc",
+  "lease",
+  "auth",
+  "cluster",
+  "state",
+  "diagnosis",
+  "fairness",
+]);
 const PURE_BANS = [
   [/from "node:/, "imports from node:"],
   [/\bDate\b(?!\.\w+ is)/, "uses Date"],

@@ -177,6 +177,20 @@ describe("in front of a log", () => {
     expect(Math.min(...shares)).toBeGreaterThan(0.5 * Math.max(...shares));
   });
 
+  test("a window that has outgrown the demand shrinks again", () => {
+    const fast = { fsyncMs: 1, networkMs: 1, costPerMs: 100_000 };
+    const log = new ModelLog({ ...fast, networkMs: 80 });
+    const member = new ModelMember(log, newGate());
+    member.flood(10, 10, costOf(100_000));
+    member.trickle(100);
+    log.run(RUN_MS);
+    log.hardware = fast;
+    log.run(RUN_MS);
+    member.latenciesMs = [];
+    log.run(RUN_MS);
+    expect(median(member.latenciesMs)).toBeLessThan(allowedMs(fast));
+  });
+
   test("the window follows the network when it becomes slower, and again when it recovers", () => {
     const fast = { fsyncMs: 1, networkMs: 1, costPerMs: 100_000 };
     const log = new ModelLog(fast);

@@ -37,9 +37,9 @@ export class Gate {
   /** Lets work enter if it need not wait. The caller then starts it, and calls `leave` or `abort` at its end. */
   tryEnter(flow: Flow, cost: number): boolean {
     const { inFlight, queue } = this;
-    const { size } = this.window;
+    const { size, limit } = this.window;
     this.company.note(flow.demand, cost, inFlight >= WINDOW_MIN);
-    if (queue.length === 0 && inFlight < size && !this.isPaused) queue.forgive(flow);
+    if (queue.length === 0 && inFlight < limit && !this.isPaused) queue.forgive(flow);
     else if (inFlight < OVERDRAFT * size && queue.isLight(flow)) queue.charge(flow, cost);
     else return false;
     this.inFlight += cost;
@@ -58,7 +58,7 @@ export class Gate {
 
   /** Work that entered at `enteredMs` has succeeded. Waiting work may start within this call. */
   leave(cost: number, enteredMs: number, nowMs: number): void {
-    this.window.observe(cost, nowMs - enteredMs, this.inFlight, this.queue.length > 0, nowMs);
+    this.window.observe(cost, nowMs - enteredMs, this.inFlight, nowMs);
     this.abort(cost, nowMs);
   }
 
@@ -77,6 +77,7 @@ export class Gate {
   /** To be called a few times per second. */
   tick(nowMs: number): void {
     this.company.tick(nowMs);
+    this.window.advance(nowMs);
     this.window.isAlone = this.company.isAlone;
     this.release(nowMs);
   }
@@ -89,7 +90,7 @@ export class Gate {
     // Work that fails as soon as it starts comes back here.
     if (this.isReleasing) return;
     const isStalled = nowMs - this.progressMs >= this.stallMs;
-    const limit = isStalled ? Number.POSITIVE_INFINITY : this.isPaused ? 0 : this.window.limit(nowMs);
+    const limit = isStalled ? Number.POSITIVE_INFINITY : this.isPaused ? 0 : this.window.limit;
     if (this.inFlight >= limit) return;
     this.progressMs = nowMs;
     this.isReleasing = true;

@@ -19,9 +19,11 @@ export class AdaptiveWindow {
   private interval = Number.NaN;
   private lowestMs = Number.POSITIVE_INFINITY;
   private lowestBeforeMs = Number.POSITIVE_INFINITY;
+  private isProbing = false;
   private probeEndMs = Number.NEGATIVE_INFINITY;
   /** The mean latency of the last round. A round ends when a whole window has been completed. */
   private loadedMs = 0;
+  private lastPeak = 0;
   private roundCost = 0;
   private roundCostMs = 0;
   private roundPeak = 0;
@@ -38,18 +40,23 @@ export class AdaptiveWindow {
   }
 
   /** The cost that may be in flight now. */
-  limit(nowMs: number): number {
-    return nowMs < this.probeEndMs ? Math.min(QUANTUM, this.size) : this.size;
+  get limit(): number {
+    return this.isProbing ? Math.min(QUANTUM, this.size) : this.size;
+  }
+
+  /** Ends the probe when its time is over. */
+  advance(nowMs: number): void {
+    this.isProbing = nowMs < this.probeEndMs;
   }
 
   /**
    * Records completed work.
    * @param inFlight the cost in flight, including this work
-   * @param hasBacklog whether work is waiting for the window
    */
-  observe(cost: number, latencyMs: number, inFlight: number, hasBacklog: boolean, nowMs: number): void {
+  observe(cost: number, latencyMs: number, inFlight: number, nowMs: number): void {
     const interval = Math.floor((nowMs + this.wallOffsetMs) / PROBE_INTERVAL_MS);
-    if (interval !== this.interval) this.beginInterval(interval, hasBacklog, nowMs);
+    if (interval !== this.interval) this.beginInterval(interval, nowMs);
+    this.advance(nowMs);
     if (latencyMs < this.lowestMs) this.lowestMs = latencyMs;
     if (inFlight > this.roundPeak) this.roundPeak = inFlight;
     this.roundCost += cost;
@@ -57,11 +64,12 @@ export class AdaptiveWindow {
     if (this.roundCost >= this.size) this.endRound();
   }
 
-  private beginInterval(interval: number, hasBacklog: boolean, nowMs: number): void {
+  private beginInterval(interval: number, nowMs: number): void {
     this.interval = interval;
     this.lowestBeforeMs = this.lowestMs;
     this.lowestMs = Number.POSITIVE_INFINITY;
-    if (hasBacklog) this.probeEndMs = nowMs + PROBE_LATENCIES * this.loadedMs;
+    // A pipeline that never holds much needs no probe.
+    if (this.lastPeak >= WINDOW_MIN) this.probeEndMs = nowMs + PROBE_LATENCIES * this.loadedMs;
   }
 
   /** By Little's law, the throughput is the cost in flight divided by its latency. */
@@ -70,6 +78,7 @@ export class AdaptiveWindow {
     const unloadedMs = Math.min(this.lowestMs, this.lowestBeforeMs);
     const unloadedShare = unloadedMs < this.loadedMs ? unloadedMs / this.loadedMs : 1;
     this.sharedSize = WINDOW_MIN + WINDOW_GAIN * this.roundPeak * unloadedShare;
+    this.lastPeak = this.roundPeak;
     this.roundCost = 0;
     this.roundCostMs = 0;
     this.roundPeak = 0;
