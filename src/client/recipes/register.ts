@@ -27,6 +27,8 @@ export class Registration implements AsyncDisposable {
   private value: Uint8Array;
   /** The latest values before `value`. */
   private replaced: Uint8Array[] = [];
+  /** The revision of the latest update that the cluster has acknowledged. */
+  private updatedAt = 0;
   private lease: LeaseId | undefined;
   /** Sessions that are given up, on whose leases the key may still hang. */
   private former: BaseSession[] = [];
@@ -70,7 +72,12 @@ export class Registration implements AsyncDisposable {
     const { signal } = this.over;
     const write = async (): Promise<void> => {
       const written = this.value;
-      await this.client.kv.put(this.key, written, { lease: this.lease, repeatable: true, signal });
+      const { header } = await this.client.kv.put(this.key, written, {
+        lease: this.lease,
+        repeatable: true,
+        signal,
+      });
+      this.updatedAt = header.revision;
       // A newer update that was made meanwhile may have come before this.
       if (written !== this.value) await write();
     };
@@ -79,9 +86,11 @@ export class Registration implements AsyncDisposable {
     await persist(signal, write, (error) => isPassing(error) || isLost(error));
   }
 
-  /** A write that failed for the client can still take effect later, on top of a newer value. This undoes it. */
-  private onWrite({ value, lease }: KeyValue): void {
-    if (lease !== this.lease || equalBytes(value, this.value)) return;
+  /**
+   * A write that failed for the client can still take effect later, on top of a newer value. This undoes it.
+   */
+  private onWrite({ value, lease, modRevision }: KeyValue): void {
+    if (modRevision <= this.updatedAt || lease !== this.lease || equalBytes(value, this.value)) return;
     if (!this.replaced.some((replaced) => equalBytes(replaced, value))) return;
     const { signal } = this.over;
     const onRetry = guarded("onRetry", this.options.onRetry);
