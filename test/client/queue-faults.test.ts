@@ -1,4 +1,5 @@
-// Work queues against real members when something goes wrong. test/recipes covers combinations of these faults.
+// Work queues against real members when something goes wrong. test/recipes covers combinations of these
+// faults.
 
 import { describe, expect, test, vi } from "vitest";
 import { Client, type JobContext, op, whenAborted } from "#client";

@@ -25,6 +25,9 @@ export interface Options {
   readonly trace?: boolean;
 }
 
+/** Set by SIGINT or SIGTERM. The summary then covers the seeds that have run. */
+let isInterrupted = false;
+
 /** Returns the exit code. */
 export async function main(options: Options): Promise<number> {
   const { first, last } = seedRangeOf(options.seeds, 1);
@@ -38,15 +41,22 @@ export async function main(options: Options): Promise<number> {
   // Most errors are expected, and their stack traces take much of the time.
   if (options.trace !== true) Error.stackTraceLimit = 0;
   let failures = 0;
-  for (const name of names) failures += await runModel(name, first, last, options.trace === true);
-  return failures === 0 ? 0 : 1;
+  for (const signal of ["SIGINT", "SIGTERM"])
+    process.on(signal, () => {
+      isInterrupted = true;
+    });
+  for (const name of names)
+    if (!isInterrupted) failures += await runModel(name, first, last, options.trace === true);
+  if (isInterrupted) console.log("interrupted");
+  return failures === 0 && !isInterrupted ? 0 : 1;
 }
 
 /** Prints a summary, with the first seeds of each kind of violation. Returns the number of failed seeds. */
 async function runModel(name: string, first: number, last: number, isVerbose: boolean): Promise<number> {
   const counts = new Map<string, number>();
   const seedsByViolation = new Map<string, number[]>();
-  for (let seed = first; seed <= last; seed++) {
+  let seed = first;
+  for (; seed <= last && !isInterrupted; seed++) {
     const run = await runSeed(MODELS[name], seed, isVerbose);
     for (const [situation, count] of run.counts) counts.set(situation, (counts.get(situation) ?? 0) + count);
     if (run.violation === undefined) continue;
@@ -54,7 +64,7 @@ async function runModel(name: string, first: number, last: number, isVerbose: bo
     seedsByViolation.set(kind, [...(seedsByViolation.get(kind) ?? []), seed]);
   }
   const failures = [...seedsByViolation.values()].flat().length;
-  console.log(`${name}: ${failures} of ${last - first + 1} seeds failed`);
+  console.log(`${name}: ${failures} of ${seed - first} seeds failed`);
   console.log(
     `  seen: ${[...counts]
       .sort()

@@ -1,5 +1,6 @@
 // The connection between one simulated process and the server. Any request can be lost before it takes effect
-// or afterwards, or take effect long after the client has seen it fail. The process can die or pause at any call.
+// or afterwards, or take effect long after the client has seen it fail. The process can die or pause at any
+// call.
 
 import { copyBytes } from "#base";
 import { CallFailure } from "#client";

@@ -29,7 +29,8 @@ const otherLibrary = {
   resolveId: (id) => (id === "#client" ? { id: resolve(values.library), external: true } : null),
 };
 
-// The tests replace the global timers, so they need a process of their own, and Node 20 cannot run TypeScript.
+// The tests replace the global timers, so they need a process of their own, and Node 20 cannot run
+// TypeScript.
 const directory = mkdtempSync(join(tmpdir(), "recipes-"));
 const file = join(directory, "main.mjs");
 let main;

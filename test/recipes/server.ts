@@ -1,5 +1,5 @@
-// The cluster as a recipe sees it: the real MVCC store and watch hub, with leases, a request size limit and the
-// NOSPACE alarm, but without Raft, disks or sockets. Models observe every revision through `onCommit`.
+// The cluster as a recipe sees it: the real MVCC store and watch hub, with leases, a request size limit and
+// the NOSPACE alarm, but without Raft, disks or sockets. Models observe every revision through `onCommit`.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { copyBytes, latin1Text, WireWriter } from "#base";

@@ -1,5 +1,5 @@
-// Calls the application's callbacks from background tasks. No caller is there to catch an exception, and a bug
-// in a logging callback must not stop a worker, a view or a registration.
+// Calls the application's callbacks from background tasks. No caller is there to catch an exception, and a
+// bug in a logging callback must not stop a worker, a view or a registration.
 
 import { errorText } from "#base";
 import { warnOnce } from "../warn-once.js";
@@ -16,7 +16,9 @@ export function guarded<Args extends unknown[]>(
     );
 }
 
-/** The message of anything that JavaScript can throw, including values that cannot be converted to a string. */
+/**
+ * The message of anything that JavaScript can throw, including values that cannot be converted to a string.
+ */
 export function describeThrown(thrown: unknown): string {
   try {
     return errorText(thrown);

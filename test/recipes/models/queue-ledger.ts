@@ -1,5 +1,5 @@
-// The model of a work queue. It follows each job through the revisions of the store and checks that the job is
-// added once, is removed only for a reason, and is given up only through its own fault.
+// The model of a work queue. It follows each job through the revisions of the store and checks that the job
+// is added once, is removed only for a reason, and is given up only through its own fault.
 
 import type { Run } from "../run.js";
 import type { KeyChange } from "../server.js";

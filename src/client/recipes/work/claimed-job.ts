@@ -1,5 +1,6 @@
-// A job that a worker has claimed, and the ways in which it ends. Each is a transaction that requires the claim
-// and deletes it, so a worker that has lost the claim changes nothing, and a retried request has no second effect.
+// A job that a worker has claimed, and the ways in which it ends. Each is a transaction that requires the
+// claim and deletes it, so a worker that has lost the claim changes nothing, and a retried request has no
+// second effect.
 
 import { utf8Text } from "#base";
 import { StatusCode } from "#proto";

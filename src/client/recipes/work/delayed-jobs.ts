@@ -1,5 +1,6 @@
-// Moves delayed jobs to `waiting/` when they are due. Every worker does this in the background, so a large number
-// of due jobs does not hold up the jobs that are ready. A job keeps its priority and time when it moves.
+// Moves delayed jobs to `waiting/` when they are due. Every worker does this in the background, so a large
+// number of due jobs does not hold up the jobs that are ready. A job keeps its priority and time when it
+// moves.
 
 import type { KeyValue } from "#proto";
 import type { BaseClient } from "../../base-client.js";
@@ -16,7 +17,9 @@ import { keyAfter, scan } from "./scan.js";
 /** Jobs that one request moves, and the size at which a batch is split without trying. */
 const BATCH_JOBS = 64;
 const BATCH_BYTES = 512 * 1024;
-/** How far ahead to look for the next job. The near future is read first, as a long range takes long to count. */
+/**
+ * How far ahead to look for the next job. The near future is read first, as a long range takes long to count.
+ */
 const HORIZONS_MS = [1000, 60_000];
 /** Backoff after another worker has moved the same jobs, so that one of the two gets ahead. */
 const CONFLICT_MS = 100;

@@ -13,9 +13,15 @@ import { Producer } from "./producer.js";
 export interface EnqueueOptions<T = unknown> extends CallOptions {
   /** How the job is written. Default: `json()`. */
   codec?: Codec<T> | undefined;
-  /** Time before the job may begin. It is added to this machine's clock and compared with the workers' clocks. Default 0. */
+  /**
+   * Time before the job may begin. It is added to this machine's clock and compared with the workers' clocks.
+   * Default 0.
+   */
   delayMs?: number | undefined;
-  /** Names the job for `cancelJob`, and keeps other jobs with this key out until it has ended. Default: no key. */
+  /**
+   * Names the job for `cancelJob`, and keeps other jobs with this key out until it has ended. Default: no
+   * key.
+   */
   key?: string | undefined;
   /** From 0, which is first, to 9. Default 5. */
   priority?: number | undefined;

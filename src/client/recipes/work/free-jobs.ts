@@ -20,7 +20,10 @@ export class FreeJobs {
 
   constructor(private readonly reader: QueueReader) {}
 
-  /** Waits until there may be a job. Returns at most `slots` jobs, which other workers may have taken meanwhile. */
+  /**
+   * Waits until there may be a job. Returns at most `slots` jobs, which other workers may have taken
+   * meanwhile.
+   */
   async take(slots: number, own: OwnClaims, signal: AbortSignal): Promise<StoredJob[]> {
     if (performance.now() > this.oldAt || this.list.length === 0)
       await this.read(slots + this.spread + AHEAD, own, signal);
@@ -32,7 +35,10 @@ export class FreeJobs {
     return chosen;
   }
 
-  /** Workers that all claim the first jobs conflict. The more often that happens, the more jobs they choose from. */
+  /**
+   * Workers that all claim the first jobs conflict. The more often that happens, the more jobs they choose
+   * from.
+   */
   onClaimed(failed: number, tried: number): void {
     if (failed * 4 > tried) {
       this.spread = Math.min(2 * this.spread + tried, SPREAD_MAX);

@@ -1,15 +1,17 @@
 // Finds out which job crashes its process. All jobs of a process lose their claims together, so the number of
-// lost claims alone would condemn the bystanders too. A job is therefore given up for crashes only after it has
+// lost claims alone would blame the other jobs too. A job is therefore given up for crashes only after it has
 // lost a claim while no other job was running in its process.
 //
-// This is a readers-writer lock over all workers of one client. Ordinary jobs share it, and a suspect, which has
-// used up its retries through crashes, gets it exclusively. Both waits are bounded, so that a job that hangs
-// cannot stop the others.
+// This is a readers-writer lock over all workers of one client. Ordinary jobs share it, and a suspect, which
+// has used up its retries through crashes, gets it exclusively. Both waits are bounded, so that a job that
+// hangs cannot stop the others.
 
 import type { BaseClient } from "../../base-client.js";
 import { onAbort } from "../../within.js";
 
-/** How long a suspect waits for the running jobs to end. After that it runs beside them, which proves nothing. */
+/**
+ * How long a suspect waits for the running jobs to end. After that it runs beside them, which proves nothing.
+ */
 export const ISOLATION_MS = 30_000;
 
 const ISOLATIONS = new WeakMap<BaseClient, Isolation>();

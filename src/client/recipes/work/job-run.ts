@@ -40,7 +40,10 @@ export class JobRun<T> {
     this.controller.abort(reason);
   }
 
-  /** The worker has stopped, so the timeout of a handler that is still running must not keep the process alive. */
+  /**
+   * The worker has stopped, so the timeout of a handler that is still running must not keep the process
+   * alive.
+   */
   abandon(): void {
     this.interrupt(new DOMException("the worker has stopped", "AbortError"));
     clearTimeout(this.timer);
@@ -78,8 +81,8 @@ export class JobRun<T> {
   }
 
   /**
-   * Ends the isolation of a suspect that takes long, so that the other jobs can continue. The time doubles with
-   * each further crash, so a job that crashes late is caught eventually.
+   * Ends the isolation of a suspect that takes long, so that the other jobs can continue. The time doubles
+   * with each further crash, so a job that crashes late is caught eventually.
    */
   private shareLater(turn: Turn, onError: (error: unknown) => void): NodeJS.Timeout {
     const { job, rules } = this;

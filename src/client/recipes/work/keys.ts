@@ -1,10 +1,10 @@
-// The keys of a work queue. Their names carry the state, so `etcdctl get --prefix jobs/` shows the whole queue.
-// The values of jobs are what their codec wrote.
+// The keys of a work queue. Their names carry the state, so `etcdctl get --prefix jobs/` shows the whole
+// queue. The values of jobs are what their codec wrote.
 //
 //   waiting/PRIORITY/TIME/FAILURES/ID   a job that is ready or running; the first key is the next job
 //   delayed/TIME/PRIORITY/FAILURES/ID   a job whose time has not come yet
-//   running/ID                          the claim: which worker runs the job. It expires with the worker's lease
-//   started/ID                          its version counts the starts since the job last ended in an orderly way
+//   running/ID                          the claim of the worker that runs the job, under its lease
+//   started/ID                          its version counts the starts since the last orderly end
 //   alone/ID                            the latest start had its process to itself (isolation.ts)
 //   ids/ID                              keeps a second job with the same key out
 //   failed/TIME/PRIORITY/ID/error       why a job was given up, followed by either

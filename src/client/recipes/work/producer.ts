@@ -1,10 +1,11 @@
 // Adds a job at most once, although responses get lost. Sending the request again is not safe: a worker may
-// have finished the job in the meantime, which leaves no trace in the current keys. The history has that trace.
+// have finished the job in the meantime, which leaves no trace in the current keys. The history has that
+// trace.
 //
 // Every request requires that the queue's `fence` key has not been written since a recent revision. When a
 // request is in doubt, the producer writes that key, so the request can no longer take effect, and reads the
-// queue's history between the two revisions. If the job is not in there, it is safe to send the request again.
-// Requests of other producers that the fence rejects get a definite response, and are sent again too.
+// queue's history between the two revisions. If the job is not in there, it is safe to send the request
+// again. Requests of other producers that the fence rejects get a definite response, and are sent again too.
 
 import { utf8Text } from "#base";
 import { ErrPermissionDenied, type KeyValue, StatusCode } from "#proto";
@@ -113,7 +114,10 @@ export class Producer {
     }
   }
 
-  /** A user who may only write cannot read the history, so the request is retried only if the caller asks for it. */
+  /**
+   * A user who may only write cannot read the history, so the request is retried only if the caller asks for
+   * it.
+   */
   private async addUnfenced({ ticket, idKey, puts }: Addition, options: CallOptions): Promise<boolean> {
     if (idKey === undefined) return (await this.client.kv.txn({ success: puts }, options)).succeeded;
     const txn = { compare: [compare.createRevision(idKey, "=", 0)], success: puts, failure: [op.get(idKey)] };
@@ -169,7 +173,8 @@ export class Producer {
       }
       return undefined;
     } catch (error) {
-      // The callers report the error that has put them in doubt. This one would suggest that nothing was written.
+      // The callers report the error that has put them in doubt. This one would suggest that nothing was
+      // written.
       if (error instanceof EtcdError) return undefined;
       throw error;
     } finally {

@@ -123,7 +123,7 @@ export class QueueReader {
     wanted: number,
   ): StoredJob[] {
     const { keys } = this;
-    // A claim under the own lease that the worker does not know of comes from a request that took effect late.
+    // A claim under its lease that the worker does not know of comes from a request that took effect late.
     // Its job counts as free, and claiming it again adopts the claim.
     const taken = new Set(
       claims.filter(({ lease }) => lease !== own.lease).map(({ key }) => keys.claimedId(key)),
@@ -140,7 +140,9 @@ export class QueueReader {
     return free;
   }
 
-  /** Notes the ends of sections among the first keys of the queue, beginning after the jobs that are running. */
+  /**
+   * Notes the ends of sections among the first keys of the queue, beginning after the jobs that are running.
+   */
   private divide(kvs: readonly KeyValue[], length: number): void {
     this.length = length;
     // The keys are copied, so that the response can be freed.

@@ -17,7 +17,10 @@ export interface JobContext {
    * then on the handler's result is ignored, so returning early does not complete the job.
    */
   readonly signal: AbortSignal;
-  /** The fencing token: larger than that of every earlier start of the job. Let other resources reject a smaller one. */
+  /**
+   * The fencing token: larger than that of every earlier start of the job. Let other resources reject a
+   * smaller one.
+   */
   readonly revision: number;
   /** The key that the job was added with, or the one that the queue gave it. */
   readonly id: string;
@@ -40,9 +43,15 @@ export interface WorkOptions<T = unknown> {
   ttl?: number | undefined;
   /** Starts after the first one before a job is given up. Default 3. */
   retries?: number | undefined;
-  /** The backoff before the next start, given the failed ones. Default: a second, doubled each time, at most an hour. */
+  /**
+   * The backoff before the next start, given the failed ones. Default: a second, doubled each time, at most
+   * an hour.
+   */
   retryAfterMs?: ((failures: number) => number) | undefined;
-  /** A start that takes longer fails, and its signal is aborted. A function gives each job its own. Default: none. */
+  /**
+   * A start that takes longer fails, and its signal is aborted. A function gives each job its own. Default:
+   * none.
+   */
   jobTimeoutMs?: number | ((job: T) => number) | undefined;
   /** Time that running jobs get after `signal` was aborted. Then other workers run them. Default 10 000. */
   graceMs?: number | undefined;
@@ -74,7 +83,9 @@ export class PermanentJobError extends Error {
   override readonly name: string = "PermanentJobError";
 }
 
-/** A registered symbol also matches the errors of a second copy of this package, such as its CommonJS build. */
+/**
+ * A registered symbol also matches the errors of a second copy of this package, such as its CommonJS build.
+ */
 const PERMANENT = Symbol.for("etcd-ts.PermanentJobError");
 Object.defineProperty(PermanentJobError.prototype, PERMANENT, { value: true });
 

@@ -1,5 +1,5 @@
-// Sends a transaction whose caller must know whether an earlier attempt may have taken effect. The client's own
-// retries (`repeatable`) would hide that.
+// Sends a transaction whose caller must know whether an earlier attempt may have taken effect. The client's
+// own retries (`repeatable`) would hide that.
 
 import { StatusCode } from "#proto";
 import type { BaseClient } from "../../base-client.js";

@@ -1,8 +1,8 @@
-// Runs the jobs of a queue. Any number of workers share it: each looks for the first free jobs and claims them
-// under its lease. When a worker dies or freezes, its lease expires and its jobs are free again.
+// Runs the jobs of a queue. Any number of workers share it: each looks for the first free jobs and claims
+// them under its lease. When a worker dies or freezes, its lease expires and its jobs are free again.
 //
-// A worker waits out outages and NOSPACE alarms, and no single job or key stops it. It fails only on errors that
-// concern the whole worker, such as a missing permission or a wrong CA.
+// A worker waits out outages and NOSPACE alarms, and no single job or key stops it. It fails only on errors
+// that concern the whole worker, such as a missing permission or a wrong CA.
 
 import { hostname } from "node:os";
 import { errorText, printable } from "#base";
@@ -102,7 +102,9 @@ class Worker<T> {
     return this.stopping.signal.aborted || this.client.isClosed;
   }
 
-  /** Stops the worker, which then fails with this error. A call that its shutdown has cut short is no failure. */
+  /**
+   * Stops the worker, which then fails with this error. A call that its shutdown has cut short is no failure.
+   */
   private readonly onError = (error: unknown): void => {
     const isCanceled = error instanceof EtcdError && error.code === StatusCode.Canceled;
     if (!this.isStopping || !(isCanceled || isPassingOrNoSpace(error))) this.failure ??= error;
