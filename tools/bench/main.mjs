@@ -8,6 +8,7 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { measureBadDay, SCENARIOS } from "./bad-day.mjs";
 import { measureCatchUp } from "./catch-up.mjs";
 import { measureClients } from "./clients.mjs";
 import { measureCluster } from "./cluster.mjs";
@@ -30,8 +31,9 @@ import { measureWatch } from "./watch.mjs";
 const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,cold,kubernetes,large; clients includes queue
-                        (default: all but large, which needs 80 GB of disk)
+                        catch-up,cold,kubernetes,large,bad-day; clients includes queue
+                        (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
+  --scenarios LIST      of the bad-day section (default: all); calm always runs
   --quick               small sizes: to see that it works, not to learn figures
   --rounds N            rounds of each load (default 5)
   --scale-keys N        keys of the scale and restarts sections (default 1000000)
@@ -89,7 +91,10 @@ const SECTIONS = {
   cold: measureCold,
   kubernetes: measureKubernetes,
   large: measureLarge,
+  "bad-day": measureBadDay,
 };
+/** Sections that run only when they are named. */
+const ON_REQUEST = ["large", "bad-day"];
 /** Sections that compare clusters of three. */
 const OF_CLUSTERS = ["cluster", "catch-up"];
 
@@ -105,6 +110,7 @@ function options() {
       "scale-keys": string,
       revisions: string,
       objects: string,
+      scenarios: string,
       name: string,
       json: string,
       markdown: string,
@@ -118,9 +124,17 @@ function options() {
       help: { type: "boolean", short: "h", default: false },
     },
   });
-  const names = values.only?.split(",") ?? Object.keys(SECTIONS).filter((name) => name !== "large");
+  const names = values.only?.split(",") ?? Object.keys(SECTIONS).filter((name) => !ON_REQUEST.includes(name));
   for (const name of names) if (!(name in SECTIONS)) throw new Error(`no section "${name}"\n\n${USAGE}`);
   const sections = [...new Set(names.flatMap((name) => (name === "clients" ? [name, "queue"] : [name])))];
+  const scenarios = values.scenarios?.split(",") ?? Object.keys(SCENARIOS);
+  for (const name of scenarios)
+    if (!(name in SCENARIOS))
+      throw new Error(`no scenario "${name}"; there are ${Object.keys(SCENARIOS).join(", ")}`);
+  if (sections.includes("bad-day") && (process.getuid?.() !== 0 || values.other !== undefined))
+    throw new Error(
+      "the bad-day section mounts file systems and starts both clusters: run it as root, without --other",
+    );
   const keys = count(values["scale-keys"], values.quick ? 20_000 : 1_000_000);
   const name = values.name ?? `bench-${new Date().toISOString().slice(0, 19).replaceAll(":", "")}`;
   return {
@@ -130,6 +144,7 @@ function options() {
       ...(values.quick ? QUICK : FULL),
       rounds: count(values.rounds, values.quick ? 2 : 5),
       keys,
+      scenarios,
       revisions: count(values.revisions, keys / 2),
       objects: count(values.objects, values.quick ? 10_000 : 1_000_000),
     },
@@ -199,7 +214,7 @@ async function main() {
       other: `etcd ${await pair.other.version()}`,
     };
     console.log(`\n(${await calmDisk(folder)})`);
-    await SECTIONS[section](pair, report, given.sizes);
+    await SECTIONS[section](pair, report, given.sizes, join(folder, section), ports);
     for (const endpoint of pair.both) {
       await endpoint.stop();
       if (!given.keep) endpoint.removeData();

@@ -21,8 +21,11 @@ export class Members {
     this.certificate = undefined;
   }
 
-  /** Starts so many members and waits until each of them answers a linearizable get. */
-  async start(count, folder, ports) {
+  /**
+   * Starts `count` members and waits until each of them responds to a linearizable get.
+   * @param {(member: Endpoint) => string} directoryOf where a member keeps its data and its log
+   */
+  async start(count, folder, ports, directoryOf = () => folder) {
     mkdirSync(folder, { recursive: true });
     const places = [];
     for (let i = 0; i < count; i++)
@@ -32,8 +35,9 @@ export class Members {
     for (const { name, client, peer } of places) {
       const endpoint = new Endpoint(name, this.command);
       endpoint.port = client;
-      endpoint.logFile = join(folder, `${name}.log`);
-      endpoint.dataDir = join(folder, `${name}.etcd`);
+      const directory = directoryOf(endpoint);
+      endpoint.logFile = join(directory, `${name}.log`);
+      endpoint.dataDir = join(directory, `${name}.etcd`);
       endpoint.flags = [
         `--name=${name}`,
         `--data-dir=${endpoint.dataDir}`,
@@ -78,8 +82,8 @@ export class Members {
     for (const endpoint of this.all) endpoint.thaw();
   }
 
-  async stop() {
-    await Promise.all(this.all.map((endpoint) => endpoint.stop()));
+  async stop(signal = "SIGTERM") {
+    await Promise.all(this.all.map((endpoint) => endpoint.stop(signal)));
   }
 
   version() {

@@ -72,7 +72,7 @@ export class Report {
     };
     if (target !== undefined) {
       figure.target = target.text;
-      if (!target.relative || Number.isFinite(other)) figure.verdict = target.met(figure) ? "PASS" : "FAIL";
+      if (!target.relative || !Number.isNaN(other)) figure.verdict = target.met(figure) ? "PASS" : "FAIL";
     }
     this.figures.push(figure);
     const label = pad(`${name}, ${unit}`, 50);
@@ -171,6 +171,7 @@ export function commit(folder) {
 }
 
 function number(value, digits) {
+  if (value === Number.POSITIVE_INFINITY && digits === undefined) return "timeout";
   if (!Number.isFinite(value)) return "-";
   if (digits !== undefined) return value.toFixed(digits);
   if (Number.isInteger(value) || Math.abs(value) >= 1000) return String(Math.round(value));

@@ -1,0 +1,194 @@
+// The bad-day section: what a well-behaved application (bystander.mjs) sees while a disk is slow or hung, or while
+// another client is greedy. Every scenario gets new clusters of three members, each on a file system of its own.
+
+import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { BYSTANDER_KEY, Bystander } from "./bystander.mjs";
+import { bodyFile } from "./load.mjs";
+import { Members } from "./members.mjs";
+import { numberField, PUT, prefixEnd, putRequest, RANGE, rangeRequest } from "./messages.mjs";
+import { StallingDisk } from "./stalling-disk.mjs";
+import { atMost, NONE } from "./targets.mjs";
+
+const run = promisify(execFile);
+
+const SECONDS = 15;
+/** A greedy client first runs alone for this long, which gives the throughput that it should keep. */
+const ALONE_SECONDS = 5;
+/** The application's latency, as a multiple of that of its writes to the calm cluster. */
+const P50_FACTOR_MAX = 3;
+const P99_FACTOR_MAX = 6;
+const KEPT_PERCENT = { text: ">= 80 %", met: ({ ours }) => ours >= 80 };
+const NO_MORE = { text: "no more", relative: true, met: ({ ours, other }) => ours <= other };
+
+const PREFIX = Buffer.from("big/");
+const LIST = rangeRequest(PREFIX, { end: prefixEnd(PREFIX) });
+/** The key that was changed last: limit 1, in descending order of modification revision. */
+const SORTED_LIST = Buffer.concat([LIST, numberField(3, 1), numberField(5, 2), numberField(6, 3)]);
+const putOf = (bytes) => putRequest(Buffer.from("greedy"), randomBytes(bytes));
+
+export const SCENARIOS = {
+  calm: { fault: () => sleep(SECONDS * 1000) },
+  "slow-leader": { fault: ({ leader }) => stallRepeatedly(leader) },
+  "slow-follower": { fault: ({ follower }) => stallRepeatedly(follower) },
+  "slow-device": { isLayered: true, fault: ({ leader }) => stallRepeatedly(leader) },
+  "hung-leader": { fault: ({ leader }) => hang([leader], 12) },
+  "hung-follower": { fault: ({ follower }) => hang([follower], 12) },
+  "hung-all": { isOutage: true, fault: ({ all }) => hang(all, 8) },
+  "greedy-lists": { keys: [4000, 15_000], greedy: flooding(RANGE, LIST, 20, 5) },
+  "greedy-sorts": { keys: [200_000, 100], greedy: flooding(RANGE, SORTED_LIST, 20, 5) },
+  "greedy-writes": { greedy: flooding(PUT, putOf(100_000), 50, 10) },
+  "greedy-small-writes": { greedy: flooding(PUT, putOf(256), 200, 100) },
+  "greedy-watchers": { greedy: floodWatchers },
+};
+
+/** @param {import("./endpoints.mjs").Pair} pair its programs are measured, each in clusters of its own */
+export async function measureBadDay(pair, report, { scenarios }, folder, ports) {
+  report.begin("Bad day: an application's writes and reads beside a slow disk or a greedy client");
+  let calm;
+  for (const name of new Set(["calm", ...scenarios])) {
+    const results = await pair.each((program) =>
+      measure(SCENARIOS[name], program, join(folder, name), ports),
+    );
+    calm ??= results[0].writes;
+    addRows(report, name, results, calm);
+  }
+}
+
+function addRows(report, name, results, calm) {
+  const { isOutage, greedy } = SCENARIOS[name];
+  const row = (label, unit, of, target, more = {}) => {
+    const [ours, other] = results.map(of);
+    report.add({ name: `${name}: ${label}`, unit, better: "lower", ours, other, target, ...more });
+  };
+  const shown = { isShown: true };
+  for (const calls of ["writes", "reads"]) {
+    const hasTarget = name !== "calm" && !isOutage;
+    const target = (ms) => (hasTarget ? atMost(ms, "ms") : undefined);
+    const more = { isShown: calls === "writes" && !isOutage };
+    row(`${calls}, p50`, "ms", (result) => result[calls].p50, target(P50_FACTOR_MAX * calm.p50), more);
+    row(`${calls}, p99`, "ms", (result) => result[calls].p99, target(P99_FACTOR_MAX * calm.p99), more);
+  }
+  const showsLosses = { isShown: results.some(({ writes, leasesLost }) => writes.failed + leasesLost > 0) };
+  row("failed", "writes", ({ writes }) => writes.failed, isOutage ? NO_MORE : NONE, showsLosses);
+  row(
+    "failed",
+    "reads and renewals",
+    ({ reads, renewals }) => reads.failed + renewals.failed,
+    NONE,
+    showsLosses,
+  );
+  row("lost", "leases", ({ leasesLost }) => leasesLost, NONE, showsLosses);
+  row("held", "elections", ({ elections }) => elections, isOutage ? NONE : undefined, isOutage ? shown : {});
+  if (greedy === undefined) return;
+  row("greedy client", "per second", ({ rate }) => rate, undefined, { better: "higher" });
+  const kept = ({ rate, rateAlone }) => (100 * rate) / rateAlone;
+  row("greedy client keeps", "%", kept, KEPT_PERCENT, { better: "higher" });
+}
+
+async function measure({ fault, greedy, keys, isLayered = false }, { name, command }, folder, ports) {
+  const members = new Members(name, command);
+  const disks = new Map();
+  const cleanUp = () => {
+    members.kill();
+    for (const disk of disks.values()) disk.remove();
+  };
+  // Before the bench's own handler, which deletes the directories.
+  process.prependListener("exit", cleanUp);
+  let bystander;
+  try {
+    await members.start(3, folder, ports, (member) => {
+      disks.set(member, new StallingDisk(join(folder, member.name), isLayered));
+      return disks.get(member).path;
+    });
+    bystander = new Bystander(members.endpoints);
+    await bystander.warmUp();
+    const leader = await members.leader();
+    if (keys !== undefined) await fill(leader, ...keys);
+    if (greedy === undefined) {
+      const follower = disks.get(members.all.find((member) => member !== leader));
+      return await bystander.during(() =>
+        fault({ leader: disks.get(leader), follower, all: [...disks.values()] }),
+      );
+    }
+    const rateAlone = await greedy(leader, ALONE_SECONDS, folder);
+    // Lets the cluster finish what the client has left behind.
+    await bystander.warmUp();
+    let rate;
+    const seen = await bystander.during(async () => {
+      rate = await greedy(leader, SECONDS, folder);
+    });
+    return { ...seen, rate, rateAlone };
+  } finally {
+    bystander?.close();
+    await members.stop("SIGKILL");
+    process.removeListener("exit", cleanUp);
+    cleanUp();
+  }
+}
+
+async function stallRepeatedly(disk) {
+  for (const end = performance.now() + SECONDS * 1000; performance.now() < end; await sleep(30))
+    await disk.stall(400);
+}
+
+async function hang(disks, seconds) {
+  await Promise.all(disks.map((disk) => disk.stall(seconds * 1000)));
+  await sleep((SECONDS - seconds) * 1000);
+}
+
+async function fill(member, count, valueBytes) {
+  const client = await member.dial();
+  const value = randomBytes(valueBytes);
+  let next = 0;
+  const writer = async () => {
+    while (next < count) await client.unary(PUT, putRequest(Buffer.from(`${PREFIX}${next++}`), value));
+  };
+  await Promise.all(Array.from({ length: valueBytes > 1000 ? 16 : 500 }, writer));
+  client.close();
+}
+
+/** Returns a greedy client, which resolves to its successful requests per second. */
+function flooding(method, message, connections, streams) {
+  return async (member, seconds, folder) => {
+    const { stdout } = await run("h2load", [
+      ...`-D ${seconds} -c ${connections} -m ${streams} -H content-type:application/grpc -H te:trailers`.split(
+        " ",
+      ),
+      `--data=${bodyFile(join(folder, "body"), message)}`,
+      `${member.origin}${method}`,
+    ]);
+    // h2load takes a gRPC error for a success, but an error has no data.
+    const dataBytes = Number(stdout.match(/\((\d+)\) data/)[1]);
+    return dataBytes / (await responseBytes(member, method, message)) / seconds;
+  };
+}
+
+/** The size of a response with its gRPC header. A member that is still overloaded is asked again. */
+async function responseBytes(member, method, message, attempts = 10) {
+  const client = await member.dial();
+  try {
+    return 5 + (await client.unary(method, message)).length;
+  } catch (error) {
+    if (attempts === 1) throw error;
+    await sleep(500);
+    return await responseBytes(member, method, message, attempts - 1);
+  } finally {
+    client.close();
+  }
+}
+
+async function floodWatchers({ host, port }, seconds) {
+  const program = join(import.meta.dirname, "watcher-flood.mjs");
+  const { stdout } = await run(process.execPath, [
+    program,
+    host,
+    String(port),
+    BYSTANDER_KEY,
+    String(seconds),
+  ]);
+  return Number(stdout);
+}
