@@ -1,6 +1,6 @@
 // What the driver does without waiting for the disk, and what has to wait for it.
 
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { ConfState, Entry, EntryType, type HardState, MessageType, RaftMessage, Snapshot } from "#proto";
 import type { LogWriter } from "./append-queue.js";
 import {
@@ -11,6 +11,7 @@ import {
   REQUEST_TIMEOUT_MS,
   WAL_STALL_MS,
 } from "./limits.js";
+import { ReadCallbacks } from "./reads.js";
 import { HeldLog, PlayedReplica, requestOf, turn } from "./testkit.js";
 
 async function leader() {
@@ -261,6 +262,23 @@ describe("RaftDriver", () => {
     expect(await receive(DISK_BACKLOG_BYTES_MAX / 2, append(3, 3))).toEqual([1, true]);
     expect(await receive(0, append(2, 3))).toEqual([2, true]);
     expect(await receive(0, append(3, 3))).toEqual([3, false]);
+  });
+
+  test("a read that arrives during a ReadIndex round starts the next round as soon as that one ends", async () => {
+    const { driver, member, sent } = hungFollower();
+    const read = () => {
+      member.reads.add(new ReadCallbacks(vi.fn(), vi.fn()), 0);
+      driver.schedule();
+      return turn();
+    };
+    driver.receive(message(MessageType.Heartbeat));
+    await turn();
+    await read();
+    await read();
+    const [{ entries }] = sent(MessageType.ReadIndex);
+    driver.receive(Object.assign(message(MessageType.ReadIndexResp), { entries }));
+    await turn();
+    expect(sent(MessageType.ReadIndex)).toHaveLength(2);
   });
 
   test("a failed write stops the member, and what waits for it is rejected", async () => {

@@ -29,7 +29,7 @@ import type { ReplicaStatistics } from "./statistics.js";
 /** Where Raft's input comes from, and what becomes of its output. All methods are called in log order. */
 export interface DriverHost {
   readonly proposals: Pick<Proposals, "queued" | "give">;
-  readonly reads: Pick<LinearizableReads, "nextAttempt" | "onConfirmed">;
+  readonly reads: Pick<LinearizableReads, "needsAttempt" | "nextAttempt" | "onConfirmed">;
   readonly links: Pick<Links, "send" | "reaches">;
   readonly committer: Pick<Committer, "appliedIndex" | "keepsUp" | "bytes" | "pendingMs">;
   readonly installer: SnapshotInstaller;
@@ -190,7 +190,8 @@ export class RaftDriver implements AppendListener {
         host.onFirstTurn();
       }
       host.observer.onTurnEnd();
-      if (!this.forwarded.isEmpty && this.mayAppend && node.leader !== NO_MEMBER) this.schedule();
+      if (host.reads.needsAttempt) this.schedule();
+      else if (!this.forwarded.isEmpty && this.mayAppend && node.leader !== NO_MEMBER) this.schedule();
       else if (proposals.queued.length > 0 && this.canPropose) this.schedule();
     } catch (error) {
       this.onFailed(error);

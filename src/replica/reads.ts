@@ -99,6 +99,11 @@ export class LinearizableReads {
     return this.attempt;
   }
 
+  /** Whether reads wait for an attempt that can begin now. */
+  get needsAttempt(): boolean {
+    return this.queued.length > 0 && this.asked.length === 0;
+  }
+
   /** Raft could not take the attempt (no leader): it is tried again at the next retry. */
   get waitingForAnswer(): boolean {
     return this.asked.length > 0;
