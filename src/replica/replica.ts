@@ -78,6 +78,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   isOnlyVoter = false;
   /** When the last leader was lost, by `Clock.now`; undefined while there is one. */
   private leaderLostAt: number | undefined;
+  private lastLeaderTerm = Number.NaN;
   isStopped = false;
   /** The state in memory may have only some effects of an entry, so nothing more of it may be committed. */
   private abandoned = false;
@@ -304,6 +305,17 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     return this.node.isCutOff;
   }
 
+  /**
+   * Whether the election that is under way began while there still was a leader, which is how a leadership transfer
+   * looks. It takes milliseconds, and the cluster may have started it by itself, so calls wait for it.
+   */
+  get isChangingLeader(): boolean {
+    const { leaderLostAt, lastLeaderTerm } = this;
+    if (leaderLostAt === undefined || this.isCutOff || this.term !== lastLeaderTerm + 1) return false;
+    const { clock, config } = this.environment;
+    return clock.now() - leaderLostAt < config.electionTimeoutMs / 2;
+  }
+
   /** The disk is so far behind that this member no longer follows the leader (disk-backlog.ts). */
   get isOverrun(): boolean {
     return this.driver.backlog.isOverrun;
@@ -389,6 +401,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
       this.leaderLostAt = undefined;
     }
     if (isElected) {
+      this.lastLeaderTerm = this.term;
       this.statistics.leaderChanges++;
       this.proposals.onLeaderElected();
     }

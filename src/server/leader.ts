@@ -71,8 +71,7 @@ export class Leader implements Duty {
         ? here()
         : leader && this.whileItLeads(there(this.questions, leader.peerUrls)));
       if (outcome !== undefined && (outcome.ok || !PASSING.has(outcome.error))) return outcome;
-      if (replica.hasLeader) await sleep(clock, RETRY_MS);
-      else await this.whileItLeads(sleep(clock, LEADERLESS_RETRY_MS));
+      await this.whileItLeads(sleep(clock, replica.hasLeader ? RETRY_MS : LEADERLESS_RETRY_MS));
     } while (clock.now() < deadline);
     return { ok: false, error: replica.hasLeader ? ErrTimeout : ErrNoLeader };
   }
