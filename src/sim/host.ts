@@ -126,7 +126,8 @@ export class Host {
         watchQueueResponses: plan.watchQueueResponses,
         watchFragmentBytes: plan.watchFragmentBytes,
         leaseCheckpointIntervalMs: plan.leaseCheckpointIntervalMs,
-        keptHeadsBytes: KEPT_HEADS_BYTES,
+        // A worker thread writes that file. The simulation has none, so the write would block the member.
+        keptHeadsBytes: plan.latencyMaxMs > 0 ? undefined : KEPT_HEADS_BYTES,
         keptIndexKeys: 1,
         // In these runs requests queue at the fair gates all the time.
         ...(plan.seed % 3 === 0 ? { windowMax: 4096 } : {}),

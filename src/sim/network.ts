@@ -66,6 +66,7 @@ export class Network {
   /** Called with each message that a member sends, before any fault applies to it. */
   readonly listeners = new Set<SendListener>();
   private readonly random: SeededRandom;
+  private readonly connections = new WeakMap<Life, Map<Life, number>>();
   private readonly hosts = new Map<MemberId, Host>();
   /** Number of faults that block a link. */
   private readonly blocks = new Map<number, number>();
@@ -121,7 +122,12 @@ export class Network {
     const to = this.hosts.get(id);
     if (to?.life?.server === undefined) return undefined;
     if (this.isBlocked(life, to) || this.isBlocked(to, life)) return undefined;
-    return life.clock.now() - (this.world.now - Math.max(life.startedMs, to.life.startedMs));
+    // The value identifies a connection, so it must not change with the drift of the clock.
+    const connections = this.connections.get(life) ?? new Map<Life, number>();
+    this.connections.set(life, connections);
+    const ageMs = this.world.now - Math.max(life.startedMs, to.life.startedMs);
+    if (!connections.has(to.life)) connections.set(to.life, life.clock.now() - ageMs);
+    return connections.get(to.life);
   }
 
   /** Whether something small that one member sends to another one is lost. */

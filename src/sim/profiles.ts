@@ -144,6 +144,8 @@ const PROFILES: Readonly<Record<string, Profile>> = {
     snapshotCatchupEntries: 100,
     diskBacklogBytes: 128 * 1024 * 1024,
     quotaBytes: 0,
+    // Reads of database pages block the member, and come from the page cache.
+    diskWriteMs: 0.01,
     diskSyncMs: pick(random, [0.1, 0.5, 2]),
     netDelayMs: pick(random, [0.1, 0.5, 2]),
     netJitterMs: pick(random, [0.1, 1]),

@@ -30,7 +30,7 @@ export const PLANTED: readonly Planted[] = [
   { bug: bugNamed("readBeforeFirstCommitOfTerm"), bounds: { ...SERVING, timeouts: 1, writes: 1, reads: 1 } },
   {
     bug: bugNamed("receiptCountsAsDurable"),
-    bounds: { ...SERVING, pendingWrites: 2, timeouts: 1, writes: 1, beats: 1, crashes: 1 },
+    bounds: { ...SERVING, pendingWrites: 2, writes: 1, beats: 1, crashes: 1 },
   },
   { bug: bugNamed("learnerCounted"), bounds: { ...SERVING, ...WITH_LEARNER, timeouts: 1, writes: 1 } },
   {

@@ -1,6 +1,7 @@
 // What must hold in every state: a write that a client was told of is in the log of every later leader, a term has one leader, logs match, and
 // no member stops that has not forgotten anything.
 
+import { utf8Text } from "#base";
 import type { Cluster } from "./cluster.js";
 import { type State, TERMS } from "./layout.js";
 import type { Local } from "./steps.js";
@@ -14,6 +15,8 @@ export class Promises {
   /** @returns what is wrong */
   problemOf(state: State): string | undefined {
     const { cluster } = this;
+    const undurable = cluster.bounds.pendingWrites === undefined ? undefined : this.undurableWrite(state);
+    if (undurable !== undefined) return undurable;
     for (let i = 0; i < cluster.ids.length; i++) {
       const local = cluster.local(state, i);
       const { id, machine, isLeader } = local;
@@ -24,6 +27,23 @@ export class Promises {
         const difference = this.differenceOf(state[i], state[j]);
         if (difference !== "") return difference;
       }
+    }
+    return undefined;
+  }
+
+  /** Members that run ahead of their disks must still acknowledge only what a majority has on disk. */
+  private undurableWrite(state: State): string | undefined {
+    const { writes, read } = this.cluster.layout;
+    const disks = this.cluster.all(state).map(({ machine }) => machine.log.content.entries);
+    for (let at = writes; at < read; at++) {
+      if (state[at] === 0) continue;
+      const write = `w${at - writes + 1}`;
+      const index = Math.floor(state[at] / TERMS);
+      const holders = disks.filter(
+        (disk) => index <= disk.length && utf8Text(disk[index - 1].data) === write,
+      );
+      if (2 * holders.length <= disks.length)
+        return `write ${write} was acknowledged, but is on ${holders.length} of ${disks.length} disks`;
     }
     return undefined;
   }
