@@ -15,6 +15,7 @@ const HEAVY = [
   "test/e2e/damage.test.ts",
   "test/e2e/flags-raft.test.ts",
   "test/e2e/flags-tls.test.ts",
+  "test/e2e/hung-disk.test.ts",
   "test/e2e/life.test.ts",
   "test/e2e/operating.test.ts",
   "test/e2e/pages.test.ts",
