@@ -77,7 +77,7 @@ export class RangeReader implements Pin, RangeSource {
   /** @param holdsCompaction whether compaction waits for a read that is paused */
   constructor(
     private readonly state: StoreState,
-    private readonly holdsCompaction = true,
+    private holdsCompaction = true,
   ) {
     this.cursor = new KeyCursor(state.index);
   }
@@ -87,12 +87,18 @@ export class RangeReader implements Pin, RangeSource {
    * @param req must not be modified until the read is complete
    * @param current the revision to treat as the latest. Inside a transaction that has written, this is the
    *   transaction's own revision.
+   * @param oldest the oldest revision that is still complete
    */
-  open(req: RangeRequest, out: WireWriter, current: number): RpcError | undefined {
+  open(
+    req: RangeRequest,
+    out: WireWriter,
+    current: number,
+    oldest = this.state.compactedRevision,
+  ): RpcError | undefined {
     const { state } = this;
     if (req.revision > current) return ErrFutureRev;
     const revision = req.revision <= 0 ? current : req.revision;
-    if (revision < state.compactedRevision) return ErrCompacted;
+    if (revision < oldest) return ErrCompacted;
     this.req = req;
     this.out = out;
     this.pinnedRevision = revision;
@@ -137,6 +143,12 @@ export class RangeReader implements Pin, RangeSource {
     if (this.paused) return;
     this.paused = true;
     if (this.holdsCompaction) this.state.pin(this);
+  }
+
+  /** Stops holding up compaction. The read continues, unless a compaction has passed its revision. */
+  releaseCompaction(): void {
+    this.holdsCompaction = false;
+    this.state.unpin(this);
   }
 
   /** Releases the read, whether or not it is complete. The caller must call this if it abandons the read. */

@@ -14,7 +14,7 @@ import { HashCache, HashReader, type RevisionHash } from "./hash.js";
 import { KeyRevision } from "./keys/history.js";
 import { WRITE_LIMITS, type WriteLimits } from "./limits.js";
 import type { EventSink, Leases } from "./ports.js";
-import { ownedRange, RangeReader, readStored } from "./range.js";
+import { ownedRange, RangeReader, readStored, successorOf } from "./range.js";
 import { RangeStream } from "./range-stream.js";
 import { restoreState, saveIndex } from "./restore.js";
 import { type StoreCounters, StoreState } from "./state.js";
@@ -208,11 +208,24 @@ export class Store implements History {
   /**
    * Like `openRange`, for a read that is paced by a client. Compaction does not wait for it; a compaction
    * beyond its revision makes it fail with ErrCompacted.
-   * @param isRepeated true if this range was already read once and counted in the metrics
    */
-  openSlowRange(req: RangeRequest, out: WireWriter, isRepeated: boolean): RangeReader {
-    if (!isRepeated) this.state.counters.ranges++;
+  openSlowRange(req: RangeRequest, out: WireWriter): RangeReader {
+    this.state.counters.ranges++;
     return this.openReader(new RangeReader(this.state, false), req, out);
+  }
+
+  /**
+   * Reads a range once more at the same revision, even if a compaction was scheduled meanwhile. It must be called
+   * in the same turn in which the reader from `openRange` finished, while that compaction is still waiting.
+   */
+  reopenRange({ req, pinnedRevision }: RangeReader, out: WireWriter): RangeReader {
+    const reader = new RangeReader(this.state);
+    req.revision = pinnedRevision;
+    // A single key would be written to `out` at once, and the caller expects nothing there before the first step.
+    if (req.rangeEnd.length === 0) req.rangeEnd = successorOf(req.key);
+    reader.error = reader.open(req, out, this.state.currentRevision, pinnedRevision);
+    reader.pause();
+    return reader;
   }
 
   private openReader(reader: RangeReader, req: RangeRequest, out: WireWriter): RangeReader {

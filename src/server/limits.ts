@@ -36,6 +36,8 @@ export const RANGES_AT_ONCE = 3;
 export const ANSWER_BUFFERS_MAX = 16;
 /** An answer up to this size is built in memory; a longer one is sent in pieces. */
 export const WHOLE_ANSWER_BYTES = 8 * 1024 * 1024;
+/** How long a compaction waits for the client of such a longer response. */
+export const RANGE_HOLDS_COMPACTION_MS = 10_000;
 /** Bytes of a piece. Every long answer that is being sent holds at most one. */
 export const RANGE_PIECE_BYTES = 256 * 1024;
 /** A member with at least this many keys saves their index when it stops. A start rebuilds a smaller one in a few tenths of a second. */

@@ -285,7 +285,7 @@ export class Session implements EventSink {
     this.readerOut.reset();
     const request = parseRange(args);
     request.revision = revision;
-    this.reader = this.store.openSlowRange(request, this.readerOut, true);
+    this.reader = this.store.openSlowRange(request, this.readerOut);
     return resultText(this.reader.error);
   }
 

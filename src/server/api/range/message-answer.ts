@@ -1,10 +1,16 @@
 // The answer to a Range. Up to WHOLE_ANSWER_BYTES are built in memory. A longer one is read twice, because a gRPC message begins with its
 // length: here the lengths are added up, then a PiecesAnswer sends it.
 
-import { assert, WireWriter } from "#base";
+import { assert, type Timer, WireWriter } from "#base";
 import type { RangeReader } from "#mvcc";
 import type { RangeRequest } from "#proto";
-import { RANGE_PIECE_BYTES, RANGE_SLICE_BYTES, RANGE_SLICE_KEYS, WHOLE_ANSWER_BYTES } from "../../limits.js";
+import {
+  RANGE_HOLDS_COMPACTION_MS,
+  RANGE_PIECE_BYTES,
+  RANGE_SLICE_BYTES,
+  RANGE_SLICE_KEYS,
+  WHOLE_ANSWER_BYTES,
+} from "../../limits.js";
 import type { UnaryCall } from "../call.js";
 import { RangeAnswer, slice } from "./range-answer.js";
 import type { Ranges } from "./ranges.js";
@@ -79,34 +85,37 @@ class MessageAnswer extends RangeAnswer {
   }
 
   private sendInPieces(): void {
-    const { call, epoch, measured, out, ranges, reader, request } = this;
-    // The same revision again.
-    request.revision = reader!.pinnedRevision;
-    ranges.sending.add(new PiecesAnswer(ranges, call, request, epoch, out.finish(), measured));
+    const { call, epoch, measured, out, ranges, reader } = this;
+    const again = ranges.store.reopenRange(reader!, slice);
+    ranges.sending.add(new PiecesAnswer(ranges, call, again, epoch, out.finish(), measured));
   }
 }
 
 /**
- * The answer to a Range that is too long for memory. Its length is known, and it is read again in pieces as the transport takes them. A
- * compaction past its revision ends the call.
+ * The answer to a Range that is too long for memory. Its length is known, and it is read again in pieces as the transport takes them.
+ *
+ * A message cannot be cut short cleanly: Go's client reports "unexpected EOF" and does not retry. So compaction
+ * waits for the response, and fails it only if the client needs more than `RANGE_HOLDS_COMPACTION_MS`.
  */
 export class PiecesAnswer extends RangeAnswer {
   private bytesLeft: number;
+  private readonly holdTimer: Timer;
 
   /**
-   * @param request names the revision at which the range was measured
+   * @param reader reads into `slice`, at the revision at which the range was measured
    * @param epoch the rights by which it was permitted
    * @param length bytes after the header
    */
   constructor(
     ranges: Ranges,
     private readonly call: UnaryCall,
-    request: RangeRequest,
+    private readonly reader: RangeReader,
     epoch: number,
     header: Uint8Array,
     length: number,
   ) {
-    super(ranges, call, request, RANGE_PIECE_BYTES);
+    super(ranges, call, reader.req, RANGE_PIECE_BYTES);
+    this.holdTimer = ranges.clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => reader.releaseCompaction());
     this.epoch = epoch;
     this.bytesLeft = length;
     call.observer = this;
@@ -115,7 +124,13 @@ export class PiecesAnswer extends RangeAnswer {
   }
 
   protected open(): RangeReader {
-    return this.ranges.store.openSlowRange(this.request, slice, true);
+    return this.reader;
+  }
+
+  override giveUp(): void {
+    super.giveUp();
+    this.ranges.clock.clearTimer(this.holdTimer);
+    this.reader.close();
   }
 
   protected write(isLast: boolean): boolean {

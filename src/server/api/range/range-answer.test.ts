@@ -2,10 +2,10 @@
 // production.
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { concatBytes, copyBytes, utf8, utf8Text } from "#base";
 import { messageBytes, Operation, rpcpb } from "#proto";
-import type { CallObserver } from "#rpc";
+import { type CallObserver, NODE_CLOCK } from "#rpc";
 import { MemoryDisk } from "#storage";
 import { until } from "#testing";
 import { Life } from "../../testkit.js";
@@ -15,9 +15,11 @@ const PIECE_BYTES = 8 * 1024;
 const MESSAGE_BYTES = 20_000;
 /** A header and the totals may come on top. */
 const HEADER_BYTES = 64;
+const HOLD_MS = 999_999;
 
 vi.mock("../../limits.js", async (original) => ({
   ...(await original<typeof import("../../limits.js")>()),
+  RANGE_HOLDS_COMPACTION_MS: 999_999,
   RANGE_SLICE_KEYS: 7,
   RANGE_SLICE_BYTES: 16 * 1024,
   WHOLE_ANSWER_BYTES: 17 * 1024,
@@ -180,12 +182,37 @@ test("a limit that leaves all keys to look at does not hold up other requests", 
   expect(calls.map((call) => answerOf(call).kvs.length)).toEqual([1, 1, 20]);
 });
 
-test("a compaction past its revision ends an answer that is being sent", async () => {
+async function compactAll(): Promise<void> {
+  await life.put("k000");
+  await life.propose(Operation.Compaction, messageBytes(rpcpb.CompactionRequestSchema, { revision: 62n }));
+}
+
+const isCompacted = (): boolean => life.server.state.store.finishedCompactRevision === 62;
+
+test.each(["read", "cancelled"])("a compaction waits until a long response is %s", async (outcome) => {
   await fill(60, 3000);
   const call = ask(new SlowCall());
   await until(() => call.pieces.length >= 2, "the first piece");
-  await life.put("k000");
-  await life.propose(Operation.Compaction, messageBytes(rpcpb.CompactionRequestSchema, { revision: 62n }));
+  await compactAll();
+  expect(isCompacted()).toBe(false);
+  if (outcome === "cancelled") call.observer?.onCancel?.();
+  else {
+    await call.drain();
+    expect(answerOf(call).kvs.map(({ value }) => value.length)).toEqual(Array(60).fill(3000));
+  }
+  await until(isCompacted, "the compaction");
+});
+
+test("a compaction fails a response whose client takes too long", async () => {
+  await fill(60, 3000);
+  const setTimer = vi.spyOn(NODE_CLOCK, "setTimer");
+  onTestFinished(() => setTimer.mockRestore());
+  const call = ask(new SlowCall());
+  await until(() => call.pieces.length >= 2, "the first piece");
+  const [, expire] = setTimer.mock.calls.find(([ms]) => ms === HOLD_MS)!;
+  await compactAll();
+  expire();
+  await until(isCompacted, "the compaction");
   await call.drain();
   expect(call.error).toBe("etcdserver: mvcc: required revision has been compacted");
 });
@@ -206,6 +233,20 @@ test("ranges that wait after a first slice that was too long for memory are whol
   await Promise.all(calls.map((call) => call.drain()));
   for (const call of calls)
     expect(answerOf(call).kvs.map(({ value }) => value.length)).toEqual(Array(4).fill(18_500));
+});
+
+test("responses with one key that is too long for memory do not mix", async () => {
+  await fill(3, 18_500);
+  const keys = ["k000", "k001", "k002"];
+  const calls = keys.map((key) => ask(new SlowCall(), { key: utf8(key), rangeEnd: new Uint8Array(0) }));
+  await Promise.all(calls.map((call) => call.drain()));
+  expect(
+    calls.map((call) =>
+      answerOf(call)
+        .kvs.map(({ key }) => utf8Text(key))
+        .join(),
+    ),
+  ).toEqual(keys);
 });
 
 test("a cancelled client gets no further pieces", async () => {

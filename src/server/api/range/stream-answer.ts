@@ -49,7 +49,7 @@ export class StreamAnswer extends RangeAnswer {
     this.revision = store.currentRevision;
     return request.sortTarget === SortTarget.Key
       ? store.openRangeStream(request, messageBytes, slice)
-      : store.openSlowRange(request, slice, false);
+      : store.openSlowRange(request, slice);
   }
 
   protected write(isLast: boolean): boolean {
