@@ -44,13 +44,21 @@ async function post(
   return { status: response.statusCode ?? 0, body: JSON.parse(text) };
 }
 
+test.each([
+  ["//health?exclude=NOSPACE", "/health?exclude=NOSPACE"],
+  ["/v3//kv/range", "/v3/kv/range"],
+  ["///other.example/version", "/other.example/version"],
+])("%s is redirected to a path on the same member, as by etcd", async (path, location) => {
+  expect(await send(path, "{}")).toMatchObject({ statusCode: 307, headers: { location } });
+});
+
 test("a path may have its letters percent-encoded, and its slashes not", async () => {
   const statusOf = async (path: string) =>
     (await send(path, JSON.stringify({ key: base64("k") }))).statusCode;
   expect(await statusOf("/v3/kv/r%61nge")).toBe(200);
   expect(await statusOf("/%763/kv%2Frange")).toBe(404);
   expect(await statusOf("/v3/kv/%zz")).toBe(400);
-  const found = { "/%76ersion": 200, "/%2e%2e/version": 404, "//x/version": 404, "/health?exclude=%2e": 200 };
+  const found = { "/%76ersion": 200, "/%2e%2e/version": 404, "/x/version": 404, "/health?exclude=%2e": 200 };
   for (const [path, status] of Object.entries(found))
     expect((await send(path, "", { method: "GET" })).statusCode, path).toBe(status);
 });

@@ -94,7 +94,7 @@ export class HttpApi {
     routes: readonly Route[],
   ): Promise<void> {
     const url = parseUrl(request.url ?? "/");
-    const route = url === undefined ? undefined : routeOf(routes, url);
+    const route = url === undefined || url.pathname.includes("//") ? undefined : routeOf(routes, url);
     // A body that no route reads must not hold the connection.
     if (route?.readsBody !== true) request.resume();
     if (routes === this.all) {
@@ -103,6 +103,7 @@ export class HttpApi {
       if (request.method === "OPTIONS") return void response.end();
     }
     if (url === undefined) refuse(response, 400, "400 Bad Request");
+    else if (url.pathname.includes("//")) redirectToCleanPath(response, url);
     else if (route === undefined) refuse(response, 404, "404 page not found");
     else if (route.method !== undefined && request.method !== route.method) {
       response.setHeader("Allow", route.method);
@@ -131,6 +132,11 @@ export class HttpApi {
 
 export function routeOf(routes: readonly Route[], { pathname }: URL): Route | undefined {
   return routes.find(({ path }) => (path.endsWith("/") ? pathname.startsWith(path) : pathname === path));
+}
+
+/** Clients that append a path to an endpoint with a trailing slash send `//health`. etcd redirects them too. */
+function redirectToCleanPath(response: ServerResponse, { pathname, search }: URL): void {
+  response.writeHead(307, { Location: pathname.replaceAll(/\/+/g, "/") + search }).end();
 }
 
 function refuseHost(request: IncomingMessage, response: ServerResponse): void {
