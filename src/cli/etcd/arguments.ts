@@ -157,7 +157,13 @@ function configOf(values: FlagValues, fromFile: boolean): EtcdConfig {
 
 /** A member that listens on every address tells others the host's, unless it is told what to advertise. Returns whether peers get it. */
 function advertiseHost(config: EtcdConfig, values: FlagValues): boolean {
-  if (!values.has("advertise-client-urls") && config.advertiseClientUrls.length > 0) {
+  // etcd cannot tell the default URL from the same one given explicitly. Setups rely on its replacement, because
+  // remote clients that take their endpoints from the member list would otherwise dial localhost.
+  const isDefault = values.has("advertise-client-urls")
+    ? config.advertiseClientUrls.join() === defaultConfig().advertiseClientUrls.join() &&
+      config.listenClientUrls[0]?.startsWith("http://0.0.0.0:") === true
+    : config.advertiseClientUrls.length > 0;
+  if (isDefault) {
     config.advertiseClientUrls = advertisedUrls(config.listenClientUrls, config.advertiseClientUrls);
   }
   if (values.has("initial-advertise-peer-urls")) return false;

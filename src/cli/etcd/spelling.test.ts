@@ -1,7 +1,7 @@
 // Values as people type them, beside the one that they mean. etcd 3.7 takes them as well, or refuses them.
 
 import { describe, expect, test } from "vitest";
-import type { EtcdConfig } from "#embed";
+import { advertisedUrls, type EtcdConfig } from "#embed";
 import { parseArguments } from "./arguments.js";
 
 function configOf(args: readonly string[], env: Record<string, string> = {}): EtcdConfig {
@@ -73,4 +73,14 @@ describe("a refusal names the value:", () => {
   ])("%s", (flag, reason) => {
     expect(refusal(flag)).toBe(reason);
   });
+});
+
+test("the default client URL is replaced by the host's address even if it is given explicitly", () => {
+  const advertised = (listen: string, url: string): string[] =>
+    configOf([`--listen-client-urls=${listen}`, `--advertise-client-urls=${url}`]).advertiseClientUrls;
+  const [all, localhost] = ["http://0.0.0.0:2379", "http://localhost:2379"];
+  // A machine without a default route keeps the default.
+  expect(advertised(all, localhost)).toEqual(advertisedUrls([all], [localhost]));
+  expect(advertised(all, "http://127.0.0.1:2379")).toEqual(["http://127.0.0.1:2379"]);
+  expect(advertised("http://127.0.0.1:2379", localhost)).toEqual([localhost]);
 });
