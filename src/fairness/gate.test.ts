@@ -245,6 +245,15 @@ describe("with a full window", () => {
     expect(events).toEqual(["start a", "start b"]);
   });
 
+  test("the backlog enters at once when the gate is opened, and later work waits again", () => {
+    const { gate, flow, events, work } = blocked();
+    gate.enqueue(flow, work("a"), 0);
+    gate.open(1);
+    gate.enqueue(flow, work("b"), 2);
+    gate.tick(3);
+    expect(events).toEqual(["start a"]);
+  });
+
   test("a long backlog that fails as soon as it starts does not overflow the stack", () => {
     const { gate, flow, work } = blocked();
     const failing = { ...work("", 1000), start: () => gate.abort(1000, 1) };

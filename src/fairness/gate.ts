@@ -74,6 +74,12 @@ export class Gate {
     this.release(nowMs);
   }
 
+  /** Lets the whole backlog enter, because the pipeline is known to have stalled. */
+  open(nowMs: number): void {
+    this.progressMs = Number.NEGATIVE_INFINITY;
+    this.release(nowMs);
+  }
+
   /** To be called a few times per second. */
   tick(nowMs: number): void {
     this.company.tick(nowMs);

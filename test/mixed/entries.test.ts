@@ -9,6 +9,7 @@ import { EMPTY_BYTES, utf8 } from "#base";
 import { Etcd } from "#embed";
 import {
   ConfChangeType,
+  clientspb,
   decodeConfChange,
   decodeEntry,
   type Entry,
@@ -153,6 +154,8 @@ async function changeKeysAndLeases(client: TestClient): Promise<void> {
   await client.must(KV.method.compact, { revision: header?.revision });
   await client.must(Lease.method.leaseRevoke, { ID });
   await client.must(Maintenance.method.alarm, {});
+  const limit = { user: "alice", requestsPerSecond: 1000 };
+  await client.must(clientspb.Clients.method.throttle, { limit, durationMs: 600_000n });
 }
 
 async function changeUsers(client: TestClient): Promise<void> {

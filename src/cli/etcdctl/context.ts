@@ -100,9 +100,10 @@ export class Context {
     return (await this.connection()).endpoints;
   }
 
-  /** A client of all endpoints, or of `endpoints`. It is closed when the command ends. */
-  async client(endpoints?: readonly string[]): Promise<Client> {
-    const connection = await this.connection();
+  /** A client of all endpoints, or of `endpoints`. It is closed when the command ends.
+   *  @param overrides of what the global flags say */
+  async client(endpoints?: readonly string[], overrides: Partial<ClientConfig> = {}): Promise<Client> {
+    const connection = { ...(await this.connection()), ...overrides };
     const { openClient } = await import("./open-client.js");
     const client = await openClient({ ...connection, endpoints: endpoints ?? connection.endpoints });
     this.clients.push(client);

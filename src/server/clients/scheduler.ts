@@ -33,7 +33,7 @@ export class Scheduler {
   readEndedMs = 0;
 
   constructor(
-    readonly replica: Pick<Replica, "propose" | "read" | "readableNow" | "writeGate">,
+    readonly replica: Pick<Replica, "hasLeader" | "propose" | "read" | "readableNow" | "writeGate">,
     private readonly leases: Pick<Lessor, "lookup">,
     environment: Pick<Environment, "bounds" | "clock" | "config">,
   ) {
@@ -67,6 +67,10 @@ export class Scheduler {
 
   onTick(nowMs: number): void {
     this.reads.tick(nowMs);
+    if (this.replica.hasLeader) return;
+    // The replica knows which requests wait for a leader, and for how long.
+    this.writes.open(nowMs);
+    this.reads.open(nowMs);
   }
 
   /** Records which client a new lease belongs to. */

@@ -64,7 +64,9 @@ export class MemberReports {
     const others = listed
       .flatMap(({ endpoint }) => endpoint ?? [])
       .filter((one) => !known.includes(withoutScheme(one)));
-    return new MemberReports(context, await context.client([...given, ...new Set(others)]), listed);
+    // A member that fails gets a line in the output instead of a log line per attempt.
+    const client = await context.client([...given, ...new Set(others)], { onAttemptFailed: undefined });
+    return new MemberReports(context, client, listed);
   }
 
   /** One report per member, by name. @throws ExitError if no member reports */
