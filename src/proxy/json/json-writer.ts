@@ -101,6 +101,12 @@ function writeValue(field: DescField, reader: WireReader): string {
       return `"${reader.bigUint64()}"`;
     case ScalarType.BOOL:
       return String(reader.bool());
+    case ScalarType.DOUBLE: {
+      const { buf, pos } = reader;
+      reader.pos += 8;
+      // Responses have only finite ones.
+      return String(new DataView(buf.buffer, buf.byteOffset + pos, 8).getFloat64(0, true));
+    }
     default:
       // The only other scalar type in responses is uint32.
       return String(reader.uint32());

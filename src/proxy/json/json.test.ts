@@ -5,7 +5,7 @@ import { Readable } from "node:stream";
 import { type DescMessage, fromBinary, toJson } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { EMPTY_BYTES, errorText, utf8, WireReader } from "#base";
-import { rpcpb } from "#proto";
+import { clientspb, rpcpb } from "#proto";
 import { jsonObjects } from "./json-body.js";
 import { readJsonMessage } from "./json-reader.js";
 import { JsonPrinter, messageToJson } from "./json-writer.js";
@@ -106,4 +106,10 @@ test("a response is printed as protobuf prescribes, whole or in pieces", () => {
   while (!printer.isDone) pieces += printer.print(1);
   expect(pieces).toBe(text);
   expect(toJson(schema, fromBinary(schema, bytes), { useProtoFieldName: true })).toEqual(JSON.parse(text));
+});
+
+test("doubles are read and written as JSON numbers", () => {
+  const json = { user: "a", requests_per_second: 0.5, bytes_per_second: 2e6 };
+  const bytes = readJsonMessage(clientspb.LimitSchema, utf8(JSON.stringify(json)));
+  expect(JSON.parse(messageToJson(clientspb.LimitSchema, bytes))).toEqual(json);
 });
