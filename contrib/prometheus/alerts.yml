@@ -24,7 +24,7 @@ groups:
           summary: the members are running, but cannot elect a leader
           risk: all writes and linearizable reads fail
           remedy: restore network connectivity between the members, on the ports of their --listen-peer-urls
-          guide: docs/operating.md#members-that-miss-each-other
+          guide: docs/operating.md#network-partitions
       - alert: EtcdMemberDown
         expr: |-
           (((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
@@ -33,11 +33,16 @@ groups:
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")), "Remote", "$1", "server_id", "(.*)"))))
           unless on (job, instance) (label_replace(((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, instance) (up{job="etcd"} == 0)), "Remote", "$1", "server_id", "(.*)") and on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1)) unless on (job) (sum by (job) (up{job="etcd"}) <= count by (job) (up{job="etcd"}) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+          unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, server_id) label_replace(count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) > 1 or (count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")),
+          "server_id", "$1", "Remote", "(.*)"))
         for: 3m
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member is down"
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member is down or frozen"
           risk: the cluster tolerates one failure less; with three members, the next failure loses quorum
           remedy: restart the member, and check that it is healthy. Only if its disk is lost, remove it (etcdctl member remove {{ or $labels.server_id `ID` }}) and add it again with an empty data directory
           command: etcdctl endpoint health --cluster
@@ -50,21 +55,44 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member is connected to its peers, but does not respond to clients"
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member is running, but does not respond to clients"
           risk: its clients fail, or fail over to other members
-          remedy: check its client URL, and any firewall between this machine and that address
-          guide: docs/operating.md#members-that-miss-each-other
+          remedy: check its client URL and any firewall in front of it, and that its process is not frozen
+          guide: docs/operating.md#network-partitions
       - alert: EtcdMemberCutOff
-        expr: etcd_server_has_leader{job="etcd"} == 0 and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+        expr: |-
+          etcd_server_has_leader{job="etcd"} == 0 and on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1)
+          unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, server_id) label_replace(count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) > 1 or (count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")),
+          "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
+          or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", ""))
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member is running, but has no leader: it is partitioned from {{ range $i, $one := query (printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance) }}{{ if $i }}, {{ end }}{{ $one.Labels.Remote }}{{ end }}'
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the member is running, but has no leader: it is partitioned from {{ range $i, $one := query (printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance) }}{{ if $i }}, {{ end }}{{ $one.Labels.Remote }}{{ else }}the leader{{ end }}'
           risk: its clients' writes and linearizable reads time out, and their serializable reads return stale data
           remedy: restore network connectivity between these members, on the ports of their peer URLs
           command: etcdctl member list
-          guide: docs/operating.md#members-that-miss-each-other
+          guide: docs/operating.md#network-partitions
+      - alert: EtcdMemberStalled
+        expr: |-
+          (etcd_server_proposals_applied_total{job="etcd"} == etcd_server_proposals_applied_total{job="etcd"} offset 2m
+          < on (job) group_left () max by (job) (etcd_server_proposals_committed_total{job="etcd"} offset 2m)
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1))
+          unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
+          or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", "")) unless on (job, instance) (etcd_disk_full{job="etcd"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}the member is stalled, most likely on a hung disk: it has not applied any committed entry for two minutes"
+          risk: its clients' requests time out, and the quorum cannot count on it
+          remedy: read its log, which also shows whether it is only catching up. Otherwise check its disk (dmesg, iostat -x 1) and its volume. If the disk does not recover, stop the member and replace it
+          command: etcdctl endpoint health --cluster
+          guide: docs/operating.md#slow-or-hung-disks
       - alert: EtcdPeersMissing
         expr: |-
           etcd_network_active_peers{job="etcd"} == 0 and on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")
@@ -77,7 +105,7 @@ groups:
           risk: one more failure may stop all writes
           remedy: restore network connectivity between these members, on the ports of their peer URLs
           command: etcdctl member list
-          guide: docs/operating.md#members-that-miss-each-other
+          guide: docs/operating.md#network-partitions
       - alert: EtcdMemberUnstarted
         expr: |-
           label_replace((max by (job, Remote) (etcd_network_known_peers{job="etcd"})
@@ -102,6 +130,22 @@ groups:
           risk: new TLS connections that depend on it are rejected
           remedy: overwrite the file given to --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file with a new {{ if eq $labels.kind "authority" }}CA {{ end }}certificate; the member reloads it without a restart
           guide: docs/operating.md#expiring-and-expired-certificates
+      - alert: EtcdWrongCA
+        expr: |-
+          label_replace(count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) > 1 or (count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, Remote) label_replace((etcd_server_id{job="etcd"} and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)), "Remote", "$1", "server_id", "(.*)")),
+          "server_id", "$1", "Remote", "(.*)")
+          unless on (job, server_id) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, instance) (last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) < time()))
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ with $labels.server_id }}{{ . }}: {{ end }}a certificate and a trusted CA do not match: its TLS handshakes with {{ $value | printf "%.0f" }} of its peers fail'
+          risk: no new TLS connection between the two sides can be established
+          remedy: compare the member's --peer-cert-file and --peer-trusted-ca-file with those of the other members, and replace the wrong file; members reload these files without a restart
+          guide: docs/operating.md#a-member-with-the-wrong-ca
       - alert: EtcdCertificateEnds
         expr: last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) - time() > 0 * 86400 < 7 * 86400
         for: 5m
@@ -122,15 +166,49 @@ groups:
           risk: after that, new TLS connections that depend on it are rejected
           remedy: overwrite the file given to --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file with a new {{ if eq $labels.kind "authority" }}CA {{ end }}certificate; the member reloads it without a restart
           guide: docs/operating.md#expiring-and-expired-certificates
+      - alert: EtcdDiskHung
+        expr: |-
+          (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
+          or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", ""))
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is hung: a {{ $labels.write }} has been waiting for fsync for {{ $value | humanizeDuration }}"
+          risk: the member persists nothing, so all writes stop if the quorum needs it
+          remedy: check its disk (dmesg, iostat -x 1) and its volume. If the disk does not recover, stop the member and replace it
+          guide: docs/operating.md#slow-or-hung-disks
+      - alert: EtcdInodesExhausted
+        expr: etcd_disk_inodes_free{job="etcd"} < 16
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the file system of its {{ $labels.directory }} directory is running out of inodes: {{ $value | printf "%.0f" }} are free'
+          risk: without inodes the member cannot create WAL segments or snapshots, however much space is free
+          remedy: on its machine, find the directories with the most files (du --inodes -x), and delete files that do not belong to etcd
+          command: df -i
+          guide: docs/operating.md#a-full-disk
+      - alert: EtcdInodesExhausted
+        expr: etcd_disk_inodes_free{job="etcd"} >= 16 < etcd_disk_inodes{job="etcd"} / 100
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}the file system of its {{ $labels.directory }} directory is running out of inodes: {{ $value | printf "%.0f" }} are free'
+          risk: without inodes the member cannot create WAL segments or snapshots, however much space is free
+          remedy: on its machine, find the directories with the most files (du --inodes -x), and delete files that do not belong to etcd
+          command: df -i
+          guide: docs/operating.md#a-full-disk
       - alert: EtcdDiskFull
-        expr: (etcd_disk_full{job="etcd"} == 1) and on (job) (max by (job, server_id) (etcd_debugging_server_alarms{job="etcd", alarm_type="NOSPACE"}) == 1)
+        expr: (etcd_disk_full{job="etcd"} == 1) unless on (job, instance) (etcd_disk_inodes_free{job="etcd"} == 0)
         for: 0s
         labels:
           severity: critical
         annotations:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is full"
-          risk: the whole cluster rejects writes
-          remedy: free at least 128 MB on that disk; the alarm then clears automatically
+          risk: the member cannot store new writes, and the cluster may reject them with 'database space exceeded'
+          remedy: free at least 128 MB on that disk (check df -h and df -i); the member then recovers automatically
           guide: docs/operating.md#a-full-disk
       - alert: EtcdNoSpace
         expr: |-
@@ -224,6 +302,10 @@ groups:
         expr: |-
           max by (job) (etcd_server_proposals_committed_total{job="etcd"})
           - on (job) group_right () etcd_server_proposals_applied_total{job="etcd"} > 5000
+          unless on (job, instance) (etcd_server_proposals_applied_total{job="etcd"} == etcd_server_proposals_applied_total{job="etcd"} offset 2m
+          < on (job) group_left () max by (job) (etcd_server_proposals_committed_total{job="etcd"} offset 2m)
+          and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
+          or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", ""))
           unless on (job, instance) (etcd_server_has_leader{job="etcd"} == 0)
         for: 5m
         labels:
@@ -235,7 +317,10 @@ groups:
           command: etcdctl top
           guide: docs/operating.md#slow-members
       - alert: EtcdSlowLog
-        expr: round(rate(etcd_disk_wal_fsync_duration_seconds_sum{job="etcd"}[5m]) / rate(etcd_disk_wal_fsync_duration_seconds_count{job="etcd"}[5m]), 0.01) > 0.1
+        expr: |-
+          round(rate(etcd_disk_wal_fsync_duration_seconds_sum{job="etcd"}[5m]) / rate(etcd_disk_wal_fsync_duration_seconds_count{job="etcd"}[5m]), 0.01) > 0.1
+          unless on (job, instance) (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")
+          or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds{job="etcd"} > 5, "write", "database commit", "", ""))
         for: 10m
         labels:
           severity: warning
@@ -243,7 +328,7 @@ groups:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is slow: a WAL fsync takes {{ $value | humanizeDuration }}"
           risk: writes are slow whenever the quorum needs this member
           remedy: find what else uses that disk, or move the WAL to a dedicated disk with --wal-dir
-          guide: docs/operating.md#slow-members
+          guide: docs/operating.md#slow-or-hung-disks
       - alert: EtcdSlowDatabase
         expr: round(rate(etcd_disk_backend_commit_duration_seconds_sum{job="etcd"}[5m]) / rate(etcd_disk_backend_commit_duration_seconds_count{job="etcd"}[5m]), 0.01) > 0.5
         for: 10m
@@ -253,7 +338,7 @@ groups:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its disk is slow: a database commit takes {{ $value | humanizeDuration }}"
           risk: the member may fall behind
           remedy: find what else uses that disk, or move the data directory to a dedicated disk
-          guide: docs/operating.md#slow-members
+          guide: docs/operating.md#slow-or-hung-disks
       - alert: EtcdSlowLink
         expr: |-
           min by (job) (round(rate(etcd_network_peer_round_trip_time_seconds_sum{job="etcd"}[5m]) / rate(etcd_network_peer_round_trip_time_seconds_count{job="etcd"}[5m]), 0.01)) > 0.15
@@ -385,7 +470,7 @@ groups:
           command: etcdctl top
           guide: docs/operating.md#slow-members
       - alert: EtcdGreedyClient
-        expr: etcd_server_busiest_client_load_ratio{job="etcd"} > 0.5 and on (instance) (etcd_server_busiest_client_cpu_ratio{job="etcd"} > 0.3 or etcd_server_fair_queue_requests{job="etcd"} > 100)
+        expr: 100 * etcd_server_busiest_client_load_ratio{job="etcd"} > 50 and on (instance) (etcd_server_busiest_client_cpu_ratio{job="etcd"} > 0.3 or etcd_server_fair_queue_requests{job="etcd"} > 100)
         for: 5m
         labels:
           severity: warning
@@ -395,6 +480,32 @@ groups:
           remedy: find the client, and slow it down with etcdctl throttle unless the load is intended
           command: etcdctl top --clients
           guide: docs/operating.md#greedy-clients
+      - alert: EtcdLeaseLeak
+        expr: |-
+          label_replace(max by (job) (etcd_debugging_lease_without_keys{job="etcd"}) >= 10000, "state", "have no keys", "", "")
+          or on (job) label_replace(max by (job) (etcd_debugging_lease_active{job="etcd"}
+          or etcd_debugging_lease_granted_total{job="etcd"} - etcd_debugging_lease_revoked_total{job="etcd"}) >= 100000, "state", "are active", "", "")
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'a client may be leaking leases: {{ $value | printf "%.0f" }} leases {{ $labels.state }}'
+          risk: every lease takes memory on all members, and expiring many at once delays other writes
+          remedy: find the client that grants them, and make it reuse one lease or revoke those that it no longer needs
+          command: etcdctl lease list
+          guide: docs/operating.md#leaking-leases-or-watchers
+      - alert: EtcdWatcherLeak
+        expr: |-
+          etcd_debugging_mvcc_watcher_total{job="etcd"} >= 10000 > 100 * etcd_debugging_mvcc_watch_stream_total{job="etcd"}
+          or etcd_debugging_mvcc_watcher_total{job="etcd"} >= 100000
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}a client may be leaking watchers: the member serves {{ $value | printf "%.0f" }}'
+          risk: every watcher takes memory, and CPU time for each write that it matches
+          remedy: find the client that creates them, and make it cancel its watches; restarting that client frees them
+          guide: docs/operating.md#leaking-leases-or-watchers
       - alert: EtcdLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job="etcd"}[15m]) >= 4
         for: 5m

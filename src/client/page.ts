@@ -16,7 +16,10 @@ export interface Page {
   readonly certificateEndsMs: number | undefined;
 }
 
-/** Rejects with the system's error, or when the member does not answer with the page. */
+/**
+ * Rejects with the system's error, or if the member does not respond with the page.
+ * @param timeoutMs limits the whole request, including the TLS handshake and the body; 0 means no limit
+ */
 export function fetchPage(
   endpoint: string,
   path: string,
@@ -28,15 +31,20 @@ export function fetchPage(
   const address = isUnix
     ? { socketPath: target.path }
     : { host: target.host, port: target.port, ...ADDRESSES.socketOptions };
-  const options = { ...address, path, timeout: timeoutMs };
+  const options = { ...address, path };
   return new Promise((resolve, reject) => {
     const dial = () =>
       dialTls({ ...(isUnix ? { path: target.path } : address), ...connectionOptions(target, tls) });
     const request = target.tls
       ? getSecure({ ...options, createConnection: dial })
       : getPlain({ ...options, agent: false });
+    const expire = (): void => {
+      reject(new Error(`no response within ${timeoutMs / 1000} s`));
+      request.destroy();
+    };
+    const timer = timeoutMs > 0 ? setTimeout(expire, timeoutMs) : undefined;
+    request.on("close", () => clearTimeout(timer));
     request.on("error", reject);
-    request.on("timeout", () => request.destroy(new Error(`no answer from ${endpoint}${path}`)));
     request.on("response", (response) => {
       readPage(response).then(resolve, reject);
     });
@@ -47,6 +55,8 @@ async function readPage(response: IncomingMessage): Promise<Page> {
   const certificate = (response.socket as Partial<TLSSocket>).getPeerCertificate?.();
   let text = "";
   for await (const chunk of response.setEncoding("utf8")) text += chunk;
+  // A member that rejects the connection, for example because of the client certificate, says why.
+  if (response.statusCode === 401) throw new Error(`HTTP status 401: ${response.statusMessage}`);
   if (response.statusCode !== 200) throw new Error(`HTTP status ${response.statusCode}`);
   return {
     text,

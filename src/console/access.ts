@@ -30,7 +30,10 @@ export async function permissionsOf(role: string, signal: AbortSignal): Promise<
   return (await call<{ perm?: readonly Permission[] }>("auth/role/get", { role }, signal)).perm ?? [];
 }
 
-/** Ranges of keys, in their order, none inside another. Everything, without users and for root. Undefined while it cannot be known. */
+/**
+ * Ranges of keys, in their order, none inside another. Everything, without users and for root. Undefined
+ * while it cannot be known.
+ */
 export async function readableRanges(signal: AbortSignal): Promise<readonly Range[] | undefined> {
   if (session === undefined) return [EVERYTHING];
   const { user } = session;
@@ -40,7 +43,7 @@ export async function readableRanges(signal: AbortSignal): Promise<readonly Rang
     sessionStorage.setItem(STORED, JSON.stringify({ user, ranges }));
     return ranges;
   } catch (error) {
-    if (error instanceof ApiError && error.isPassing) return storedRanges(user, signal);
+    if (error instanceof ApiError && error.isTransient) return storedRanges(user, signal);
     throw error;
   }
 }

@@ -1,6 +1,7 @@
-// The cluster's JSON API, with the token of the user who has signed in: in a header, and kept for this tab only, so other sites never have it.
+// The client of the cluster's JSON API. The token of the logged-in user is kept in this tab's session storage
+// and sent in a header, not in a cookie, so other sites can never use it.
 
-/** Whole numbers of 64 bits, as text. */
+/** The JSON API encodes 64-bit integers as strings. */
 type Int64 = string;
 
 export interface KeyValue {
@@ -37,17 +38,21 @@ interface WatchResponse {
   readonly events?: readonly WatchEvent[];
 }
 
-/** Codes of gRPC. */
+/** gRPC status codes. */
 const [DEADLINE_EXCEEDED, PERMISSION_DENIED, UNAVAILABLE] = [4, 7, 14];
 const SESSION_OVER = /invalid auth token|user name is empty|revision of auth store is old/;
-/** Seconds, as calls have them in their header. */
-const TIMEOUT = "10S";
-/** For questions that decide what is shown first. */
-export const SHORT_TIMEOUT = "3S";
-/** Members answer so to pages of browsers that show a certificate, once there are users. */
+const TIMEOUT_SECONDS = 10;
+/** For the requests that decide which view is shown first. */
+export const SHORT_TIMEOUT_SECONDS = 3;
+/**
+ * The server enforces the timeout. The page waits this much longer before it concludes that the server is
+ * frozen.
+ */
+const GRACE_SECONDS = 3;
+/** With authentication enabled, the JSON gateway rejects browsers that present a client certificate. */
 const CERTIFICATE_IGNORED =
-  "Your browser shows a certificate that names a user. Members refuse pages that do: run etcdctl console, which can use the certificate.";
-const PAUSE_MS = 1000;
+  "Your browser presents a client certificate with a common name, which the JSON gateway rejects. Run etcdctl console instead, which can use the certificate.";
+const RETRY_MS = 1000;
 const STORED = "etcd-console";
 
 export class ApiError extends Error {
@@ -62,24 +67,29 @@ export class ApiError extends Error {
     return this.code === PERMISSION_DENIED;
   }
 
-  /** It may pass by itself. */
-  get isPassing(): boolean {
+  /** Whether a retry may succeed. */
+  get isTransient(): boolean {
     return this.code === UNAVAILABLE || this.code === DEADLINE_EXCEEDED;
   }
 }
 
 interface Session {
   readonly user: string;
-  /** Undefined for the user whom the client's certificate names. */
+  /** Undefined if the user is identified by the client certificate. */
   readonly token?: string;
 }
 
-/** What the page as a whole has to know: `lost` the connection, and `over` for a session that has ended. */
+/**
+ * Page-wide events: `lost` if the connection fails, `over` if the session expires, and `identified` once
+ * `clusterId` is set.
+ */
 export const events = new EventTarget();
 export let session: Session | undefined = JSON.parse(sessionStorage.getItem(STORED) ?? "null") ?? undefined;
+/** The cluster's id in hexadecimal; "" until a response has carried it. */
+export let clusterId = "";
 let isEditing = false;
 
-/** Until this is called with true, nothing that changes the cluster is sent. */
+/** No request that changes the cluster is sent until editing is enabled here. */
 export function setEditing(isOn: boolean): void {
   isEditing = isOn;
   document.body.classList.toggle("editing", isOn);
@@ -93,31 +103,33 @@ export async function signIn(user: string, password: string): Promise<void> {
 }
 
 /**
- * `etcdctl console` may show the cluster a certificate that names a user. If the cluster has that user, the page works for him.
- * @returns the name in the certificate, "" without one
+ * Logs in as the user in the client certificate of `etcdctl console`, if the cluster has such a user.
+ * @returns the certificate's common name, or "" if there is no certificate
  */
 export async function signInByCertificate(signal: AbortSignal): Promise<string> {
-  const response = await fetch("certificate", { signal });
+  const deadline = AbortSignal.timeout(TIMEOUT_SECONDS * 1000);
+  const response = await fetch("certificate", { signal: AbortSignal.any([signal, deadline]) });
   const { user } = (await response.json()) as { user: string };
   if (user === "") return "";
-  let refusal = await ask("auth/user/get", { name: user }, signal);
-  // Without a majority the cluster judges only what one member can read. It refuses a user without rights, and a name that is no user's, alike.
-  if (refusal?.isPassing) {
+  let rejection = await ask("auth/user/get", { name: user }, signal);
+  // Without a quorum only a serializable read can test the name. A denial then means either an unknown user
+  // or missing permissions, and the page cannot tell which.
+  if (rejection?.isTransient) {
     const first = { key: btoa("\0"), count_only: true, serializable: true };
-    refusal = (await ask("kv/range", first, signal))?.isDenied ? undefined : refusal;
+    rejection = (await ask("kv/range", first, signal))?.isDenied ? undefined : rejection;
   }
-  if (refusal === undefined) session = { user };
+  if (rejection === undefined) session = { user };
   return user;
 }
 
-/** Whether a member wants a user even for its member list, which it reads without a leader. */
+/** Whether authentication is enabled. This asks for the member list, which works without a leader. */
 export async function isUserWanted(signal: AbortSignal): Promise<boolean> {
   return SESSION_OVER.test((await ask("cluster/member/list", {}, signal))?.message ?? "");
 }
 
-/** What a client hears that has not signed in. @returns why it was refused */
+/** Sends a request without a token. @returns the error, or undefined if it succeeded */
 async function ask(method: string, request: object, signal: AbortSignal): Promise<ApiError | undefined> {
-  const response = await post(method, request, { "Grpc-Timeout": SHORT_TIMEOUT }, signal);
+  const response = await post(method, request, {}, signal, SHORT_TIMEOUT_SECONDS);
   return response.ok ? undefined : failureOf(await response.text());
 }
 
@@ -126,32 +138,39 @@ export function signOut(): void {
   sessionStorage.removeItem(STORED);
 }
 
-/** A call that changes nothing. @param method the path below /v3/ */
+/** Sends a request that does not change the cluster. @param method the path below /v3/ */
 export async function call<T>(
   method: string,
   request: object = {},
   signal?: AbortSignal,
-  timeout = TIMEOUT,
+  timeoutSeconds = TIMEOUT_SECONDS,
 ): Promise<T> {
-  const response = await send(method, request, { "Grpc-Timeout": timeout }, signal);
-  return response.json();
+  const response = await send(method, request, signal, timeoutSeconds);
+  const body = await response.json();
+  const id = BigInt(body.header?.cluster_id ?? 0).toString(16);
+  if (id !== "0" && id !== clusterId) {
+    clusterId = id;
+    events.dispatchEvent(new Event("identified"));
+  }
+  return body;
 }
 
 export function change<T>(method: string, request: object): Promise<T> {
-  if (!isEditing) throw new Error("Switch on editing first.");
+  if (!isEditing) throw new Error("Enable editing first.");
   return call<T>(method, request);
 }
 
-/** Keys to watch: a range, or a single key without an end. */
+/** A range of keys to watch, or a single key if `range_end` is absent. */
 export interface Watched {
   readonly key: string;
   readonly range_end?: string;
 }
 
 /**
- * Calls back with all changes from `revision` on, and goes on after interruptions, until `signal` is aborted. Rejects when the user may
- * not read the keys. Browsers open few connections to a server at once, so all ranges share one, and a page in the background has none.
- * @param onGap changes before this revision have been compacted
+ * Reports all changes from `revision` on, reconnecting as needed, until `signal` is aborted. Rejects if the
+ * user may not read the keys. Browsers limit the connections per server, so all ranges share one stream, and
+ * a hidden tab closes it.
+ * @param onGap called if changes were missed because those before this revision have been compacted
  */
 export async function follow(
   watched: readonly Watched[],
@@ -160,7 +179,7 @@ export async function follow(
   onEvents: (changes: readonly WatchEvent[]) => void,
   onGap: (revision: number) => void,
 ): Promise<void> {
-  /** By watch: their answers do not come in one order. */
+  /** The next revision of each watch. Responses to different watches are not ordered. */
   const next = watched.map(() => revision);
   while (!signal.aborted) {
     const token = session?.token;
@@ -184,25 +203,28 @@ export async function follow(
           break;
         }
         if (canceled)
-          refuse(new ApiError(PERMISSION_DENIED, wordsOf(cancel_reason ?? "the watch was cancelled")), token);
+          raise(
+            new ApiError(PERMISSION_DENIED, withoutPrefix(cancel_reason ?? "the watch was cancelled")),
+            token,
+          );
         if (changes === undefined) continue;
         next[i] = Number(header.revision) + 1;
         onEvents(changes);
       }
     } catch (error) {
-      const isPassing = controller.signal.aborted || (error instanceof ApiError && error.isPassing);
-      if (!isPassing) throw error;
+      const isTransient = controller.signal.aborted || (error instanceof ApiError && error.isTransient);
+      if (!isTransient) throw error;
     } finally {
       controller.abort();
     }
     if (document.hidden)
       await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
-    else await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    else await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
 }
 
 async function* watch(requests: readonly object[], signal: AbortSignal): AsyncGenerator<WatchResponse> {
-  const { body } = await send("watch", requests, {}, signal);
+  const { body } = await send("watch", requests, signal);
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (;;) {
@@ -224,41 +246,59 @@ async function* watch(requests: readonly object[], signal: AbortSignal): AsyncGe
 async function send(
   method: string,
   request: object | readonly object[],
-  headers: Readonly<Record<string, string>>,
   signal?: AbortSignal,
+  timeoutSeconds?: number,
 ): Promise<Response> {
   const token = session?.token;
   let response: Response;
   try {
-    const own = token === undefined ? headers : { ...headers, Authorization: token };
-    response = await post(method, request, own, signal);
+    response = await post(
+      method,
+      request,
+      token === undefined ? {} : { Authorization: token },
+      signal,
+      timeoutSeconds,
+    );
   } catch (error) {
     if (signal?.aborted) throw error;
     events.dispatchEvent(new Event("lost"));
     throw new ApiError(UNAVAILABLE, `No connection to ${location.host}.`);
   }
   if (response.ok) return response;
-  refuse(failureOf(await response.text()), token);
+  raise(failureOf(await response.text()), token);
 }
 
-/** @param request a message, or several for a stream */
+/**
+ * @param request a message, or several for a stream
+ * @param timeoutSeconds undefined for a stream, which has no deadline
+ */
 function post(
   method: string,
   request: object,
   headers: Readonly<Record<string, string>>,
   signal?: AbortSignal,
-) {
+  timeoutSeconds?: number,
+): Promise<Response> {
+  const isUnary = timeoutSeconds !== undefined;
+  const deadline = isUnary ? [AbortSignal.timeout((timeoutSeconds + GRACE_SECONDS) * 1000)] : [];
   const messages = [request].flat().map((message) => JSON.stringify(message));
   return fetch(`../v3/${method}`, {
     method: "POST",
-    headers: { "Content-Type": "application/json", ...headers },
+    headers: {
+      "Content-Type": "application/json",
+      ...(isUnary && { "Grpc-Timeout": `${timeoutSeconds}S` }),
+      ...headers,
+    },
     body: messages.join("\n"),
-    signal,
+    signal: AbortSignal.any(signal === undefined ? deadline : [signal, ...deadline]),
   });
 }
 
-/** Throws what the cluster has answered, and ends the session if that is over. @param token that the call had */
-function refuse(error: ApiError, token: string | undefined): never {
+/**
+ * Throws an error from the cluster, and logs out if it says that the session has expired.
+ * @param token the token that the request carried
+ */
+function raise(error: ApiError, token: string | undefined): never {
   if (SESSION_OVER.test(error.message) && session?.token === token) {
     signOut();
     events.dispatchEvent(new Event("over"));
@@ -266,18 +306,18 @@ function refuse(error: ApiError, token: string | undefined): never {
   throw error;
 }
 
-/** Refusals are JSON, except those that come before the API. */
+/** Errors are JSON, except for those that the HTTP server produces before the gateway is reached. */
 function failureOf(text: string): ApiError {
   try {
     const { code, message } = JSON.parse(text);
-    const words = wordsOf(message);
-    const isPassing = code === UNAVAILABLE || code === DEADLINE_EXCEEDED;
-    return new ApiError(code, isPassing ? `The cluster does not answer: ${words}.` : words);
+    const reason = withoutPrefix(message);
+    const isTransient = code === UNAVAILABLE || code === DEADLINE_EXCEEDED;
+    return new ApiError(code, isTransient ? `The cluster is unavailable: ${reason}.` : reason);
   } catch {
     return new ApiError(0, /^CommonName/.test(text) ? CERTIFICATE_IGNORED : text.trim());
   }
 }
 
-function wordsOf(message: string): string {
+function withoutPrefix(message: string): string {
   return message.replace(/^(rpc error: code = \w+ desc = )?((etcdserver|auth): )?/, "");
 }

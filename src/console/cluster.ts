@@ -1,10 +1,13 @@
-// What the server has sampled of every member, fetched again and again while the page is open. It also tells whether there is a connection
-// and a leader, which every part of the page has to know.
+// Polls the server's samples of every member while the page is open. The result also tells the rest of the
+// page whether the server is reachable, and whether the cluster has a leader.
 
 import { type Answer, figureOf } from "#diagnosis";
 import { events } from "./api.js";
 
-/** Counters and sizes at one time, in milliseconds since 1970. Null: the member does not tell. */
+/**
+ * Counters and sizes at the time `at`, in Unix milliseconds. A value is null if the member does not export
+ * it.
+ */
 export interface Sample {
   readonly at: number;
   readonly puts: number | null;
@@ -15,38 +18,40 @@ export interface Sample {
   readonly size: number | null;
 }
 
-/** After a failure a member has the metrics of its last answer. */
+/** A member that has stopped responding keeps the metrics of its last response. */
 export interface Sampled extends Answer {
   readonly samples: readonly Sample[];
 }
 
-const PAUSE_MS = 5000;
-const PAUSE_LOST_MS = 1500;
+const POLL_MS = 5000;
+const RECONNECT_MS = 1500;
+/** Without a deadline, a frozen server would leave its last "Healthy" on the screen. */
+const DEADLINE_MS = 10_000;
 
-/** Sends `change` after each look. */
+/** Dispatches `change` after each poll. */
 class Cluster extends EventTarget {
   members: readonly Sampled[] = [];
-  /** Undefined until it is known. */
+  /** Undefined until the first poll has finished. */
   isConnected: boolean | undefined;
   private timer = 0;
 
   constructor() {
     super();
     events.addEventListener("lost", () => {
-      if (this.isConnected) void this.look();
+      if (this.isConnected) void this.poll();
     });
   }
 
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     clearTimeout(this.timer);
     try {
       const after = Math.max(0, ...this.members.flatMap(({ samples }) => samples.at(-1)?.at ?? 0));
-      const response = await fetch(`samples?after=${after}`);
+      const response = await fetch(`samples?after=${after}`, { signal: AbortSignal.timeout(DEADLINE_MS) });
       if (!response.ok) throw new Error(await response.text());
       const { members } = (await response.json()) as { members: readonly Sampled[] };
       this.members = members.map((member) => {
         const known = this.members.find(({ endpoint }) => endpoint === member.endpoint);
-        return { ...member, samples: [...(known?.samples ?? []), ...member.samples].slice(-MAX) };
+        return { ...member, samples: [...(known?.samples ?? []), ...member.samples].slice(-SAMPLES_MAX) };
       });
       this.isConnected = true;
     } catch {
@@ -54,24 +59,27 @@ class Cluster extends EventTarget {
     }
     this.dispatchEvent(new Event("change"));
     clearTimeout(this.timer);
-    this.timer = window.setTimeout(() => this.look(), this.isConnected ? PAUSE_MS : PAUSE_LOST_MS);
+    this.timer = window.setTimeout(() => this.poll(), this.isConnected ? POLL_MS : RECONNECT_MS);
   }
 
-  /** Undefined while no member says. */
+  /** Undefined if no member reports it. */
   get hasLeader(): boolean | undefined {
-    const answering = this.members.filter(({ failure }) => failure === "");
-    const answers = answering.flatMap((one) => figureOf(one, "etcd_server_has_leader") ?? []);
+    const responding = this.members.filter(({ failure }) => failure === "");
+    const answers = responding.flatMap((one) => figureOf(one, "etcd_server_has_leader") ?? []);
     return answers.length === 0 ? undefined : answers.includes(1);
   }
 }
 
-/** As many as the server keeps. */
-const MAX = 1080;
+/** The server keeps the same number of samples. */
+const SAMPLES_MAX = 1080;
 
 export const cluster = new Cluster();
 
-/** The change of a counter in a second, up to each sample; null after a restart or a gap. */
-export function rates(samples: readonly Sample[], count: (sample: Sample) => number | null) {
+/** A counter's rate per second in the interval before each sample; null after a restart or a gap. */
+export function rates(
+  samples: readonly Sample[],
+  count: (sample: Sample) => number | null,
+): (number | null)[] {
   return samples.map((sample, i) => {
     const before = samples[i - 1];
     const [from, to] = [before && count(before), count(sample)];
@@ -81,12 +89,13 @@ export function rates(samples: readonly Sample[], count: (sample: Sample) => num
   });
 }
 
-/** Samples that are further apart do not belong together. */
+/** No rate is computed across a longer gap between samples. */
 const GAP_MS = 35_000;
 
-export const writesOf = ({ puts, deletes }: Sample) => (puts === null ? null : puts + (deletes ?? 0));
+export const writesOf = ({ puts, deletes }: Sample): number | null =>
+  puts === null ? null : puts + (deletes ?? 0);
 
-/** Milliseconds that a sync of the log has taken on average, up to each sample. */
+/** The average WAL fsync latency in the interval before each sample, in milliseconds. */
 export function syncTimes(samples: readonly Sample[]): (number | null)[] {
   const syncs = rates(samples, (sample) => sample.syncs);
   const seconds = rates(samples, (sample) => sample.syncSeconds);

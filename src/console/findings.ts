@@ -1,14 +1,22 @@
-// What is wrong with the cluster and what mends it: the findings of `etcdctl doctor`, from the metrics that the page has anyway. They need no
-// user and no majority. With a member list the members have their names.
+// Runs the same diagnosis as `etcdctl doctor` on the data that the page polls anyway, and shows its findings
+// as cards. This needs neither a login nor a quorum. The member list, if it is available, only adds the
+// members' names.
 
 import {
+  type ClusterFacts,
   diagnose,
   type Finding,
+  type Gap,
+  gapsIn,
+  type Health,
+  healthOf,
   idOf,
+  type Judged,
   type Listed,
   listedMembers,
   Patience,
   unlistedMembers,
+  withRead,
 } from "#diagnosis";
 import { call, change } from "./api.js";
 import { cluster } from "./cluster.js";
@@ -17,39 +25,55 @@ import { fill, h, sureButton } from "./dom.js";
 
 const patience = new Patience();
 
-/** What has lasted, at the last look. @param listed undefined while the member list cannot be read */
-export function findingsNow(listed: readonly Listed[] | undefined): Finding[] {
-  const answers = cluster.members.map((one) => {
-    return { ...one, id: idOf(one), metrics: one.failure === "" ? one.metrics : {} };
-  });
-  if (answers.length === 0) return [];
-  const members = listed === undefined ? unlistedMembers(answers) : listedMembers(listed, answers);
-  const nowMs = Date.now();
-  return patience.judge(diagnose({ nowMs, members }), nowMs).confirmed;
+export interface Diagnosis extends Judged {
+  readonly facts: ClusterFacts;
+  readonly gaps: readonly Gap[];
+  readonly health: Health;
 }
 
-/** A list that is drawn anew only when something else is found: a button must not go while it is clicked. */
+/** Diagnoses the result of the last poll. @param listed undefined if the member list cannot be read */
+export function diagnoseNow(listed: readonly Listed[] | undefined): Diagnosis {
+  // The old metrics of a member that no longer responds serve only to identify it.
+  const answers = cluster.members.map((one) =>
+    withRead({ ...one, id: idOf(one), metrics: one.failure === "" ? one.metrics : {} }, one.readFailure),
+  );
+  const members = listed === undefined ? unlistedMembers(answers) : listedMembers(listed, answers);
+  const facts = { nowMs: Date.now(), members };
+  const judged = patience.judge(answers.length === 0 ? [] : diagnose(facts), facts.nowMs);
+  const gaps = gapsIn(answers.length === 0 ? { ...facts, members: [] } : facts);
+  return { ...judged, facts, gaps, health: healthOf(judged, gaps) };
+}
+
+/**
+ * The cards of the findings. They are redrawn only when their text changes, so that a button survives a
+ * click.
+ */
 export class FindingsList {
   readonly element = h("div", { class: "findings" });
   private shown = "";
 
   show(findings: readonly Finding[]): void {
-    const texts = findings.map(({ member, cause }) => `${member} ${cause}`).join("\n");
+    const texts = findings.map(headingOf).join("\n");
     if (texts !== this.shown) fill(this.element, ...findings.map(cardOf));
     this.shown = texts;
   }
 }
 
-function cardOf({ severity, alert, member, cause, risk, remedy, command, guide }: Finding): HTMLElement {
-  const title = `${member === "" ? "" : `${member}: `}${cause}`;
+export function headingOf({ member, cause }: Finding): string {
+  return member === "" ? sentence(cause) : `${member.replace(/^e(?=very member$|ach of )/, "E")}: ${cause}.`;
+}
+
+function cardOf(finding: Finding): HTMLElement {
+  const { severity, alert, risk, remedy, command, guide } = finding;
   return h(
     "section",
     { class: `problem ${severity === "critical" ? "bad" : "poor"}`, "data-alert": alert },
-    h("p", { class: "cause" }, sentence(title)),
+    h("p", { class: "cause" }, headingOf(finding)),
     h("p", {}, `${sentence(risk)} ${sentence(remedy)}`),
     command !== "" && commandLine(command),
-    /alarm disarm$/.test(command) && sureButton("End the alarm", "The cause is gone: end it", endAlarms),
-    h("p", { class: "quiet" }, `More: ${guide}`),
+    /alarm disarm$/.test(command) &&
+      sureButton("Disarm the alarm", "The cause is fixed: disarm it", disarmAlarms),
+    h("p", { class: "quiet" }, `See ${guide}`),
   );
 }
 
@@ -58,14 +82,14 @@ interface Alarm {
   readonly alarm: string;
 }
 
-async function endAlarms(): Promise<void> {
+async function disarmAlarms(): Promise<void> {
   const { alarms = [] } = await call<{ alarms?: readonly Alarm[] }>("maintenance/alarm");
   for (const { memberID, alarm } of alarms)
     await change("maintenance/alarm", { action: "DEACTIVATE", memberID, alarm });
-  await cluster.look();
+  await cluster.poll();
 }
 
-/** Findings begin as those of a terminal do. Names of members keep their letters. */
+/** Adds the initial capital and the final period that the texts of findings lack. */
 function sentence(text: string): string {
-  return `${text.replace(/^[a-z]+(?= )/, (word) => word[0].toUpperCase() + word.slice(1))}.`;
+  return `${text[0].toUpperCase()}${text.slice(1)}.`;
 }

@@ -1,13 +1,16 @@
-// The frame of the page: navigation, the user, the switch for editing, and what concerns every view: signing in, and notices about the
-// connection and the leader. A view is a function that fills an element and works until its signal is aborted.
+// The frame of the page: the header with navigation, the current user and the editing switch; the login form;
+// and the banner about a lost connection or leader. A view is a function that fills an element and keeps it
+// up to date until its signal is aborted.
 
+import { withoutScheme } from "#diagnosis";
 import { readableRanges } from "./access.js";
 import {
   ApiError,
   call,
+  clusterId,
   events,
   isUserWanted,
-  SHORT_TIMEOUT,
+  SHORT_TIMEOUT_SECONDS,
   session,
   setEditing,
   signIn,
@@ -17,7 +20,7 @@ import {
 import { clientsView } from "./clients.js";
 import { cluster } from "./cluster.js";
 import { button, fill, form, h, messageOf } from "./dom.js";
-import { FindingsList, findingsNow } from "./findings.js";
+import { diagnoseNow, FindingsList } from "./findings.js";
 import { keysView } from "./keys.js";
 import { leasesView } from "./leases.js";
 import { membersView } from "./members.js";
@@ -25,7 +28,7 @@ import { areReadsLocal } from "./reads.js";
 import { usersView } from "./users.js";
 import { watchView } from "./watch.js";
 
-/** @returns what is called with the rest of the address, whenever that changes */
+/** @returns a function that is called with the rest of the URL fragment whenever that changes */
 type View = (root: HTMLElement, signal: AbortSignal) => Promise<((rest: string) => void) | undefined>;
 
 const VIEWS: Readonly<Record<string, { readonly title: string; readonly view: View }>> = {
@@ -38,18 +41,19 @@ const VIEWS: Readonly<Record<string, { readonly title: string; readonly view: Vi
 };
 
 const [top, banner, main] = ["top", "banner", "main"].map((id) => document.getElementById(id)!);
-/** Until a view that may work later is tried again. */
-const AGAIN_MS = 5000;
+const clusterName = h("span", { class: "host" });
+/** The delay before a view that failed with a transient error is loaded again. */
+const RETRY_MS = 5000;
 let shown = "";
 let controller = new AbortController();
 let follow: ((rest: string) => void) | undefined;
-/** Whether the cluster has users; undefined until it has said so. */
+/** Whether authentication is enabled; undefined until that is known. */
 let hasUsers: boolean | undefined;
-/** The name in the client's certificate, which may be no user's; "" without one. */
+/** The common name of the client certificate, which need not be a user; "" if there is none. */
 let certificateName = "";
 let hasFailed = false;
-/** The last session ended by itself. */
-let isOver = false;
+/** Whether the last session expired. */
+let hasExpired = false;
 
 /** `#/keys/rest` is the view `keys`. */
 function address(): [name: string, rest: string] {
@@ -57,17 +61,17 @@ function address(): [name: string, rest: string] {
   return Object.hasOwn(VIEWS, name) ? [name, rest] : ["members", ""];
 }
 
-async function show(isAnew = false): Promise<void> {
+async function show(isReload = false): Promise<void> {
   const [name, rest] = address();
-  if (name === shown && !isAnew) return follow?.(rest);
+  if (name === shown && !isReload) return follow?.(rest);
   shown = name;
   controller.abort();
   controller = new AbortController();
   const { signal } = controller;
   follow = undefined;
   hasFailed = false;
-  // What has failed stays until there is something better.
-  const failure = isAnew ? main.querySelector(".failed") : null;
+  // An error message stays on screen while the view is reloading.
+  const failure = isReload ? main.querySelector(".failed") : null;
   const root = h("div", { class: `view ${name}` }, failure ?? h("p", { class: "quiet" }, "Loading…"));
   fill(main, root);
   document.title = `${VIEWS[name].title} · etcd console`;
@@ -86,18 +90,23 @@ async function show(isAnew = false): Promise<void> {
     if (signal.aborted) return;
     hasFailed = true;
     fillWithFindings(root, failureOf(error));
-    if (error instanceof ApiError && error.isPassing)
-      setTimeout(() => !signal.aborted && show(true), AGAIN_MS);
+    if (error instanceof ApiError && error.isTransient)
+      setTimeout(() => !signal.aborted && show(true), RETRY_MS);
   }
 }
 
-/** Without a leader, who decides it, undefined or true. Members can be looked at all the same; for other views their own calls tell. */
+/**
+ * Whether authentication is enabled. Without a leader the result is true or undefined, never false: the
+ * Members view works regardless, and the other views find out from their own requests.
+ */
 async function areUsersOn(signal: AbortSignal): Promise<boolean | undefined> {
   if (cluster.hasLeader === false) return (await isUserWanted(signal)) || undefined;
   try {
-    return (await call<{ enabled?: boolean }>("auth/status", {}, signal, SHORT_TIMEOUT)).enabled === true;
+    return (
+      (await call<{ enabled?: boolean }>("auth/status", {}, signal, SHORT_TIMEOUT_SECONDS)).enabled === true
+    );
   } catch (error) {
-    if (error instanceof ApiError && error.isPassing && cluster.isConnected !== false)
+    if (error instanceof ApiError && error.isTransient && cluster.isConnected !== false)
       return (await isUserWanted(signal)) || undefined;
     throw error;
   }
@@ -105,31 +114,31 @@ async function areUsersOn(signal: AbortSignal): Promise<boolean | undefined> {
 
 function failureOf(error: unknown): HTMLElement {
   const isDenied = error instanceof ApiError && error.isDenied;
-  const isPassing = error instanceof ApiError && error.isPassing;
+  const isTransient = error instanceof ApiError && error.isTransient;
   const [title, text] = isDenied
     ? [
-        "You may not see this",
-        `The roles of ${session?.user ?? "this client"} do not allow it. A user with the role root can change that.`,
+        "Permission denied",
+        `The roles of ${session?.user ?? "this client"} do not allow this. A user with the root role can grant the permission.`,
       ]
-    : isPassing && areReadsLocal()
+    : isTransient && areReadsLocal()
       ? [
-          "Not without a majority",
-          "Only the leader knows this, and the cluster has none. Members and keys can be read.",
+          "Unavailable without quorum",
+          "This view needs a leader, and the cluster has none. You can still see members and keys.",
         ]
-      : [isPassing ? "Not now" : "This did not work", messageOf(error)];
+      : [isTransient ? "Temporarily unavailable" : "The request failed", messageOf(error)];
   const again = button("Try again", "", () => show(true));
   return h("section", { class: "empty failed" }, h("h1", {}, title), h("p", {}, text), again);
 }
 
-/** Why the page asks for a user. */
+/** Explains why the page asks the user to sign in. */
 function signInText(): string {
-  if (isOver)
-    return "Your session has ended: it was not used for long, or users or roles have changed. Sign in again.";
+  if (hasExpired)
+    return "Your session has expired, because it was idle or because users or roles have changed. Sign in again.";
   if (areReadsLocal())
-    return "Signing in needs a majority of the members. Until then keys are shown only to a page that has signed in before, and to certificates that name a user.";
-  const text = "Sign in as a user of the cluster. You can do here what that user may.";
+    return "You cannot sign in while the cluster has no quorum. Tabs that are already signed in keep working, and so does a client certificate that names a user.";
+  const text = "Sign in as a user of the cluster. The console has that user's permissions.";
   if (certificateName === "" || session !== undefined) return text;
-  return `The name in the certificate of this client, ${certificateName}, is no user of the cluster. ${text}`;
+  return `The client certificate's common name, ${certificateName}, is not a user of the cluster. ${text}`;
 }
 
 function showSignIn(root: HTMLElement): void {
@@ -142,14 +151,15 @@ function showSignIn(root: HTMLElement): void {
       const isWrong = error instanceof ApiError && /authentication failed/.test(error.message);
       throw isWrong ? new Error("There is no such user, or the password is wrong.") : error;
     }
-    isOver = false;
-    // Without a majority the cluster does not tell them.
+    hasExpired = false;
+    // Cache the user's permissions now, because they cannot be read without a quorum. Views that need them
+    // retry.
     void readableRanges(new AbortController().signal).catch(() => {});
     await show(true);
   };
   const fields = [h("label", {}, "User", name), h("label", {}, "Password", password)];
   const parts = [h("h1", {}, "Sign in"), h("p", { class: "quiet" }, signInText()), ...fields];
-  // A certificate has signed in already.
+  // A user who is signed in by certificate can go back.
   const cancel = session !== undefined && button("Cancel", "", () => show(true));
   const submit = h("button", { class: "primary" }, "Sign in");
   const sign = form({ class: "sign-in" }, work, ...parts, submit, cancel);
@@ -157,10 +167,10 @@ function showSignIn(root: HTMLElement): void {
   name.focus();
 }
 
-/** What is wrong with the cluster may be the reason why the page cannot show more. */
+/** Shows the findings above a login form or an error, because a fault may be the reason for it. */
 function fillWithFindings(root: HTMLElement, content: HTMLElement): void {
   const list = new FindingsList();
-  const draw = (): void => list.show(findingsNow(undefined));
+  const draw = (): void => list.show(diagnoseNow(undefined).confirmed);
   cluster.addEventListener("change", draw, { signal: controller.signal });
   draw();
   root.className = "view";
@@ -200,21 +210,30 @@ function drawTop(): void {
   fill(
     top,
     h("a", { class: "brand", href: "#/members" }, "etcd"),
-    h("span", { class: "host" }, location.host),
+    clusterName,
     h("nav", { "aria-label": "Views" }, ...links),
     h("div", { class: "session" }, canEdit && h("label", { class: "switch" }, editing, "Editing"), ...user),
   );
   if (hadFocus) top.querySelector<HTMLElement>("[aria-current]")!.focus();
 }
 
+/** Names the cluster by its id and endpoints. The page's own address says nothing under `etcdctl console`. */
+function drawClusterName(): void {
+  const endpoints = cluster.members.map(({ endpoint }) => withoutScheme(endpoint)).filter(Boolean);
+  const more = endpoints.length > 1 ? ` and ${endpoints.length - 1} more` : "";
+  const address = `${endpoints[0] ?? location.host}${more}`;
+  clusterName.textContent = clusterId === "" ? address : `cluster ${clusterId} at ${address}`;
+  clusterName.title = endpoints.join(", ");
+}
+
 function drawBanner(): void {
   const text =
     cluster.isConnected === false
-      ? `No connection to ${location.host}. Trying again…`
+      ? `No connection to ${location.host}. Retrying…`
       : cluster.hasLeader === false
-        ? "The cluster has no leader: nothing can be written until a majority of the members works. What you see is what one member has stored. It may be old."
+        ? "The cluster has no leader, so writes fail until it has a quorum again. You are seeing one member's local data, which may be stale."
         : areReadsLocal()
-          ? "This member does not reach the leader. What you see is what it has stored. It may be old."
+          ? "This member cannot reach the leader. You are seeing its local data, which may be stale."
           : "";
   const isBack = text === "" && !banner.hidden;
   banner.hidden = text === "";
@@ -223,15 +242,17 @@ function drawBanner(): void {
 }
 
 document.querySelector(".skip")!.addEventListener("click", (event) => {
-  event.preventDefault(); // its address would be that of the first view
+  event.preventDefault(); // following "#main" would switch to the default view
   main.focus();
 });
 addEventListener("hashchange", () => void show());
 events.addEventListener("over", () => {
   hasUsers = undefined;
-  isOver = true;
+  hasExpired = true;
   void show(true);
 });
+events.addEventListener("identified", drawClusterName);
+cluster.addEventListener("change", drawClusterName);
 cluster.addEventListener("change", drawBanner);
-// Whether there is a leader decides how the first view is read.
-void cluster.look().then(() => show());
+// Poll first: whether there is a leader decides whether the first view uses linearizable reads.
+void cluster.poll().then(() => show());

@@ -1,4 +1,5 @@
-// Reads of keys, confirmed by a leader. Without one the member answers from what it has stored, and the page says so.
+// Reads of keys, confirmed by a leader. Without one the member answers from what it has stored, and the page
+// says so.
 
 import { ApiError, call, type RangeResponse } from "./api.js";
 import { type Bytes, type Range, rangeFields } from "./bytes.js";
@@ -19,7 +20,7 @@ async function read<T>(send: (serializable: boolean) => Promise<T>): Promise<T> 
   try {
     return await send(false);
   } catch (error) {
-    if (!(error instanceof ApiError) || !error.isPassing) throw error;
+    if (!(error instanceof ApiError) || !error.isTransient) throw error;
     const response = await send(true);
     localUntilMs = Date.now() + LOCAL_MS;
     cluster.dispatchEvent(new Event("change"));

@@ -3,7 +3,7 @@
 // expression excludes the cases that another alert explains. The parameters of the texts are Prometheus
 // templates.
 
-import { CAUSES, type CauseName, type ParamsOf, type Severity, textsOf } from "./causes.js";
+import { CAUSES, type CauseName, type ParamsOf, PEER_TLS_FILES, type Severity, textsOf } from "./causes.js";
 import { guideOf, NEED_LEADER } from "./findings.js";
 
 /** An alerting rule in the format of a Prometheus rule file. */
@@ -49,8 +49,9 @@ const TIME = "{{ $value | humanizeDuration }}";
 /** A template that prints the first result of a query. */
 const first = (query: string, print: string): string =>
   `{{ with query \`${query}\` }}{{ . | first | ${print} }}{{ end }}`;
-const list = (query: string, label: string): string =>
-  `{{ range $i, $one := query ${query} }}{{ if $i }}, {{ end }}{{ $one.Labels.${label} }}{{ end }}`;
+/** A template that lists a label of all results of a query, or prints `ifEmpty`. */
+const list = (query: string, label: string, ifEmpty = ""): string =>
+  `{{ range $i, $one := query ${query} }}{{ if $i }}, {{ end }}{{ $one.Labels.${label} }}${ifEmpty && `{{ else }}${ifEmpty}`}{{ end }}`;
 const REVISION = first(`max(etcd_debugging_mvcc_current_revision${ETCD})`, 'value | printf "%.0f"');
 const ANY_ENDPOINT = first(`up${ETCD} == 1`, 'label "instance"');
 const LAST_INDEX = `topk(1, last_over_time(etcd_server_proposals_committed_total${ETCD}[1d]))`;
@@ -77,6 +78,33 @@ const NO_SPACE = `(max by (job, server_id) (etcd_debugging_server_alarms{job="et
 const FULL = `(etcd_disk_full${ETCD} == 1)`;
 const withId = (series: string): string =>
   `${series} * on (job, instance) group_left (server_id) etcd_server_id${ETCD}`;
+const HUNG_DISK = `(label_replace(etcd_disk_wal_write_pending_seconds${ETCD} > 2, "write", "WAL write", "", "")
+  or on (job, instance) label_replace(etcd_disk_backend_commit_pending_seconds${ETCD} > 5, "write", "database commit", "", ""))`;
+const APPLIED = `etcd_server_proposals_applied_total${ETCD}`;
+/**
+ * Members that have a leader, but have applied nothing for two minutes although there are committed entries.
+ */
+const STALLED = `(${APPLIED} == ${APPLIED} offset 2m
+  < on (job) group_left () max by (job) (etcd_server_proposals_committed_total${ETCD} offset 2m)
+  and on (job, instance) (etcd_server_has_leader${ETCD} == 1))`;
+const FREE_INODES = `etcd_disk_inodes_free${ETCD}`;
+const inodesExhausted = (expr: string, severity: Severity): Alert =>
+  alert(
+    "EtcdInodesExhausted",
+    "instance",
+    "1m",
+    expr,
+    { directory: "{{ $labels.directory }}", free: WHOLE },
+    severity,
+  );
+/** For each member, the number of peers that have a leader and cannot establish TLS with it. */
+const MISMATCHES = `count by (job, Remote) (etcd_network_peer_certificate_mismatch${ETCD} == 1
+  and on (job, instance) (etcd_server_has_leader${ETCD} == 1))`;
+/** As in `tls-failures.ts`, the member at fault has no leader, or fails with several peers. */
+const WRONG_CA = `label_replace(${MISMATCHES} > 1 or (${MISMATCHES} unless on (job, Remote) ${WITH_LEADER}),
+  "server_id", "$1", "Remote", "(.*)")`;
+const INSTANCES_WITH_WRONG_CA = `(${IDS} and on (job, server_id) ${WRONG_CA})`;
+const WATCHERS = `etcd_debugging_mvcc_watcher_total${ETCD}`;
 const VOTERS = `(count by (job) (count by (job, Remote) (etcd_network_known_peers${ETCD})) - sum by (job) (etcd_server_is_learner${ETCD}))`;
 const QUOTA_SHARE = `100 * etcd_mvcc_db_total_size_in_bytes${ETCD} / (etcd_server_quota_backend_bytes${ETCD} > 0)`;
 /** The average of a histogram's observations over the last five minutes, in seconds. */
@@ -128,7 +156,8 @@ export const ALERTS: readonly Alert[] = [
     "instance",
     "3m",
     `((${IDS} and on (job, instance) ${DOWN}) or on (job, instance) (${DOWN} unless on (job) ${UNSTARTED}))
-    unless on (job, instance) ${UNREACHABLE} unless on (job) ${NO_QUORUM}`,
+    unless on (job, instance) ${UNREACHABLE} unless on (job) ${NO_QUORUM}
+    unless on (job, instance) ${INSTANCES_WITH_WRONG_CA}`,
     { id: "{{ or $labels.server_id `ID` }}", reason: "" },
   ),
   alert(
@@ -142,12 +171,24 @@ export const ALERTS: readonly Alert[] = [
     "EtcdMemberCutOff",
     "instance",
     "1m",
-    `etcd_server_has_leader${ETCD} == 0 and on (job) ${HAS_LEADER}`,
+    `etcd_server_has_leader${ETCD} == 0 and on (job) ${HAS_LEADER}
+    unless on (job, instance) ${INSTANCES_WITH_WRONG_CA} unless on (job, instance) ${HUNG_DISK}`,
     {
       missed: list(
         '(printf `etcd_network_active_peers{job="etcd", instance="%s"} == 0` $labels.instance)',
         "Remote",
+        "the leader",
       ),
+    },
+  ),
+  alert(
+    "EtcdMemberStalled",
+    "instance",
+    "1m",
+    `${STALLED}
+    unless on (job, instance) ${HUNG_DISK} unless on (job, instance) ${FULL}`,
+    {
+      symptom: "it has not applied any committed entry for two minutes",
     },
   ),
   alert(
@@ -166,9 +207,20 @@ export const ALERTS: readonly Alert[] = [
     { id: "{{ $labels.server_id }}" },
   ),
   alert("EtcdCertificateExpired", "instance", "1m", `${EXPIRY} < time()`, CERTIFICATE),
+  alert(
+    "EtcdWrongCA",
+    "server_id",
+    "1m",
+    `${WRONG_CA}
+    unless on (job, server_id) (${IDS} and on (job, instance) (${EXPIRY} < time()))`,
+    { problem: `its TLS handshakes with ${WHOLE} of its peers fail`, files: PEER_TLS_FILES },
+  ),
   certificateExpires(0, 7, "critical"),
   certificateExpires(7, 30, "warning"),
-  alert("EtcdDiskFull", "instance", "0s", `${FULL} and on (job) ${NO_SPACE}`, {}),
+  alert("EtcdDiskHung", "instance", "30s", HUNG_DISK, { write: "{{ $labels.write }}", time: TIME }),
+  inodesExhausted(`${FREE_INODES} < 16`, "critical"),
+  inodesExhausted(`${FREE_INODES} >= 16 < etcd_disk_inodes${ETCD} / 100`, "warning"),
+  alert("EtcdDiskFull", "instance", "0s", `${FULL} unless on (job, instance) (${FREE_INODES} == 0)`, {}),
   alert(
     "EtcdNoSpace",
     "server_id",
@@ -223,13 +275,21 @@ export const ALERTS: readonly Alert[] = [
     "instance",
     "5m",
     `max by (job) (etcd_server_proposals_committed_total${ETCD})
-    - on (job) group_right () etcd_server_proposals_applied_total${ETCD} > 5000
+    - on (job) group_right () ${APPLIED} > 5000
+    unless on (job, instance) ${STALLED} unless on (job, instance) ${HUNG_DISK}
     unless on (job, instance) (etcd_server_has_leader${ETCD} == 0)`,
     { behind: WHOLE },
   ),
-  alert("EtcdSlowLog", "instance", "10m", `${averageOf("etcd_disk_wal_fsync_duration_seconds")} > 0.1`, {
-    time: TIME,
-  }),
+  alert(
+    "EtcdSlowLog",
+    "instance",
+    "10m",
+    `${averageOf("etcd_disk_wal_fsync_duration_seconds")} > 0.1
+    unless on (job, instance) ${HUNG_DISK}`,
+    {
+      time: TIME,
+    },
+  ),
   alert(
     "EtcdSlowDatabase",
     "instance",
@@ -309,9 +369,26 @@ export const ALERTS: readonly Alert[] = [
     "EtcdGreedyClient",
     "instance",
     "5m",
-    `etcd_server_busiest_client_load_ratio${ETCD} > 0.5 and on (instance) ` +
+    `100 * etcd_server_busiest_client_load_ratio${ETCD} > 50 and on (instance) ` +
       `(etcd_server_busiest_client_cpu_ratio${ETCD} > 0.3 or etcd_server_fair_queue_requests${ETCD} > 100)`,
     { share: PERCENT },
+  ),
+  alert(
+    "EtcdLeaseLeak",
+    "",
+    "30m",
+    `label_replace(max by (job) (etcd_debugging_lease_without_keys${ETCD}) >= 10000, "state", "have no keys", "", "")
+    or on (job) label_replace(max by (job) (etcd_debugging_lease_active${ETCD}
+    or etcd_debugging_lease_granted_total${ETCD} - etcd_debugging_lease_revoked_total${ETCD}) >= 100000, "state", "are active", "", "")`,
+    { count: WHOLE, state: "{{ $labels.state }}" },
+  ),
+  alert(
+    "EtcdWatcherLeak",
+    "instance",
+    "30m",
+    `${WATCHERS} >= 10000 > 100 * etcd_debugging_mvcc_watch_stream_total${ETCD}
+    or ${WATCHERS} >= 100000`,
+    { count: WHOLE },
   ),
   alert(
     "EtcdLeaderChanges",

@@ -49,10 +49,13 @@ const SECTION = {
   compaction: "Compaction and space",
   corruption: "Members with different data",
   downgrades: "From etcd, and back",
+  hungDisk: "Slow or hung disks",
+  leaks: "Leaking leases or watchers",
+  wrongCA: "A member with the wrong CA",
   fullDisk: "A full disk",
   greedyClients: "Greedy clients",
   lostQuorum: "Continue with a survivor",
-  partitions: "Members that miss each other",
+  partitions: "Network partitions",
   replacement: "Replace a member",
   setup: "A cluster of three",
   slowMembers: "Slow members",
@@ -66,6 +69,10 @@ const FREE_QUOTA =
   "compact old revisions and defragment. If that does not free enough space, delete keys first, or restart all members with a larger --quota-backend-bytes";
 const FIX_BACKUPS =
   "save a snapshot now, then fix the error that the members log as 'failed to save a backup'";
+const CHECK_DISK =
+  "check its disk (dmesg, iostat -x 1) and its volume. If the disk does not recover, stop the member and replace it";
+export const PEER_TLS_FILES =
+  "the member's --peer-cert-file and --peer-trusted-ca-file with those of the other members";
 const replaceFile = (kind: string, flag: string): string =>
   `overwrite the file given to ${flag} with a new ${kind}; the member reloads it without a restart`;
 
@@ -79,7 +86,7 @@ export const CAUSES = {
       risk: "all writes and linearizable reads fail",
       remedy:
         survivor === ""
-          ? "restart the members that are down"
+          ? "restart the members that are down. A member that accepts connections but does not respond may just be waiting for a quorum"
           : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): copy its data directory, then start it once with --force-new-cluster`,
     }),
   ),
@@ -89,21 +96,27 @@ export const CAUSES = {
     remedy: "restore network connectivity between the members, on the ports of their --listen-peer-urls",
   })),
   EtcdMemberDown: cause<"id" | "reason">("member", "warning", SECTION.replacement, ({ id, reason }) => ({
-    cause: `the member is down${reason}`,
+    cause: `the member is down or frozen${reason}`,
     risk: "the cluster tolerates one failure less; with three members, the next failure loses quorum",
     remedy: `restart the member, and check that it is healthy. Only if its disk is lost, remove it (etcdctl member remove ${id}) and add it again with an empty data directory`,
     command: "etcdctl endpoint health --cluster",
   })),
   EtcdMemberUnreachable: cause<"reason">("unreachable", "warning", SECTION.partitions, ({ reason }) => ({
-    cause: `the member is connected to its peers, but does not respond to clients${reason}`,
+    cause: `the member is running, but does not respond to clients${reason}`,
     risk: "its clients fail, or fail over to other members",
-    remedy: "check its client URL, and any firewall between this machine and that address",
+    remedy: "check its client URL and any firewall in front of it, and that its process is not frozen",
   })),
   EtcdMemberCutOff: cause<"missed">("cut off", "critical", SECTION.partitions, ({ missed }) => ({
     cause: `the member is running, but has no leader: it is partitioned from ${missed}`,
     risk: "its clients' writes and linearizable reads time out, and their serializable reads return stale data",
     remedy: "restore network connectivity between these members, on the ports of their peer URLs",
     command: "etcdctl member list",
+  })),
+  EtcdMemberStalled: cause<"symptom">("stalled", "critical", SECTION.hungDisk, ({ symptom }) => ({
+    cause: `the member is stalled, most likely on a hung disk: ${symptom}`,
+    risk: "its clients' requests time out, and the quorum cannot count on it",
+    remedy: `read its log, which also shows whether it is only catching up. Otherwise ${CHECK_DISK}`,
+    command: "etcdctl endpoint health --cluster",
   })),
   EtcdPeersMissing: cause<"missed">("link", "warning", SECTION.partitions, ({ missed }) => ({
     cause: `the member has no connection to ${missed}, although both sides are running`,
@@ -127,6 +140,11 @@ export const CAUSES = {
       remedy: replaceFile(kind, flag),
     }),
   ),
+  EtcdWrongCA: cause<"problem" | "files">("ca", "critical", SECTION.wrongCA, ({ problem, files }) => ({
+    cause: `a certificate and a trusted CA do not match: ${problem}`,
+    risk: "no new TLS connection between the two sides can be established",
+    remedy: `compare ${files}, and replace the wrong file; members reload these files without a restart`,
+  })),
   EtcdCertificateEnds: cause<"side" | "kind" | "flag" | "left">(
     "certificate",
     "warning",
@@ -137,10 +155,28 @@ export const CAUSES = {
       remedy: replaceFile(kind, flag),
     }),
   ),
+  EtcdDiskHung: cause<"write" | "time">("hung disk", "critical", SECTION.hungDisk, ({ write, time }) => ({
+    cause: `its disk is hung: a ${write} has been waiting for fsync for ${time}`,
+    risk: "the member persists nothing, so all writes stop if the quorum needs it",
+    remedy: CHECK_DISK,
+  })),
+  EtcdInodesExhausted: cause<"directory" | "free">(
+    "inodes",
+    "warning",
+    SECTION.fullDisk,
+    ({ directory, free }) => ({
+      cause: `the file system of its ${directory} directory is running out of inodes: ${free} are free`,
+      risk: "without inodes the member cannot create WAL segments or snapshots, however much space is free",
+      remedy:
+        "on its machine, find the directories with the most files (du --inodes -x), and delete files that do not belong to etcd",
+      command: "df -i",
+    }),
+  ),
   EtcdDiskFull: cause("alarm", "critical", SECTION.fullDisk, () => ({
     cause: "its disk is full",
-    risk: "the whole cluster rejects writes",
-    remedy: "free at least 128 MB on that disk; the alarm then clears automatically",
+    risk: "the member cannot store new writes, and the cluster may reject them with 'database space exceeded'",
+    remedy:
+      "free at least 128 MB on that disk (check df -h and df -i); the member then recovers automatically",
   })),
   EtcdNoSpace: cause<"revision">("alarm", "critical", SECTION.compaction, ({ revision }) => ({
     cause: "its database has exceeded the space quota",
@@ -210,12 +246,12 @@ export const CAUSES = {
     remedy: "check its disk, CPU and network",
     command: "etcdctl top",
   })),
-  EtcdSlowLog: cause<"time">("disk", "warning", SECTION.slowMembers, ({ time }) => ({
+  EtcdSlowLog: cause<"time">("disk", "warning", SECTION.hungDisk, ({ time }) => ({
     cause: `its disk is slow: a WAL fsync takes ${time}`,
     risk: "writes are slow whenever the quorum needs this member",
     remedy: "find what else uses that disk, or move the WAL to a dedicated disk with --wal-dir",
   })),
-  EtcdSlowDatabase: cause<"time">("database", "warning", SECTION.slowMembers, ({ time }) => ({
+  EtcdSlowDatabase: cause<"time">("database", "warning", SECTION.hungDisk, ({ time }) => ({
     cause: `its disk is slow: a database commit takes ${time}`,
     risk: "the member may fall behind",
     remedy: "find what else uses that disk, or move the data directory to a dedicated disk",
@@ -289,6 +325,19 @@ export const CAUSES = {
     risk: "that client's own requests queue, and its writes fill the database",
     remedy: "find the client, and slow it down with etcdctl throttle unless the load is intended",
     command: "etcdctl top --clients",
+  })),
+  EtcdLeaseLeak: cause<"count" | "state">("leases", "warning", SECTION.leaks, ({ count, state }) => ({
+    cause: `a client may be leaking leases: ${count} leases ${state}`,
+    risk: "every lease takes memory on all members, and expiring many at once delays other writes",
+    remedy:
+      "find the client that grants them, and make it reuse one lease or revoke those that it no longer needs",
+    command: "etcdctl lease list",
+  })),
+  EtcdWatcherLeak: cause<"count">("watchers", "warning", SECTION.leaks, ({ count }) => ({
+    cause: `a client may be leaking watchers: the member serves ${count}`,
+    risk: "every watcher takes memory, and CPU time for each write that it matches",
+    remedy:
+      "find the client that creates them, and make it cancel its watches; restarting that client frees them",
   })),
   EtcdLeaderChanges: cause<"count">("leader changes", "warning", SECTION.slowMembers, ({ count }) => ({
     cause: `the member saw ${count} leader changes in 15 minutes`,

@@ -1,6 +1,6 @@
 // The input of the diagnosis: what an observer has learned about a cluster. The observer is `etcdctl doctor`
-// or the console. Most facts come from the members' /metrics endpoints, which need neither a login nor a
-// quorum.
+// or the console. The facts come from each member's /metrics, which needs neither a login nor a quorum, and
+// from a linearizable read through it, because a member that is stuck still exports healthy metrics.
 
 export interface Sample {
   readonly labels: Readonly<Record<string, string>>;
@@ -25,6 +25,10 @@ export interface MemberFacts {
   /** Why it did not respond; "" if it did. */
   readonly failure: string;
   readonly metrics: Metrics;
+  /** Why /metrics could not be read from a member that does respond over gRPC. */
+  readonly metricsFailure?: string | undefined;
+  /** Why a linearizable read through it failed; "" if it succeeded, and undefined if none was attempted. */
+  readonly readFailure?: string | undefined;
   /** Its clock minus the observer's, not counting what the request's latency could explain. */
   readonly clockAheadMs: number;
   /** When the certificate that it presented to the observer expires, in Unix milliseconds. */
@@ -48,16 +52,26 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_certificate_expiry_timestamp_seconds",
   "etcd_clock_timestamp_seconds",
   "etcd_cluster_version",
+  "etcd_debugging_lease_active",
+  "etcd_debugging_lease_granted_total",
+  "etcd_debugging_lease_revoked_total",
+  "etcd_debugging_lease_without_keys",
   "etcd_debugging_mvcc_compact_revision",
   "etcd_debugging_mvcc_current_revision",
+  "etcd_debugging_mvcc_watch_stream_total",
+  "etcd_debugging_mvcc_watcher_total",
   "etcd_debugging_server_alarms",
   "etcd_disk_backend_commit_duration_seconds_count",
   "etcd_disk_backend_commit_duration_seconds_sum",
+  "etcd_disk_backend_commit_pending_seconds",
   "etcd_disk_backend_commit_recent_seconds",
   "etcd_disk_full",
+  "etcd_disk_inodes",
+  "etcd_disk_inodes_free",
   "etcd_disk_wal_fsync_duration_seconds_count",
   "etcd_disk_wal_fsync_duration_seconds_sum",
   "etcd_disk_wal_fsync_recent_seconds",
+  "etcd_disk_wal_write_pending_seconds",
   "etcd_mvcc_db_total_size_in_bytes",
   "etcd_mvcc_db_total_size_in_use_in_bytes",
   "etcd_mvcc_delete_total",
@@ -65,6 +79,7 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_mvcc_range_total",
   "etcd_network_active_peers",
   "etcd_network_known_peers",
+  "etcd_network_peer_certificate_mismatch",
   "etcd_network_peer_missing_since_timestamp_seconds",
   "etcd_network_peer_round_trip_recent_seconds",
   "etcd_network_peer_round_trip_time_seconds_count",
@@ -86,11 +101,24 @@ const NAMES: ReadonlySet<string> = new Set([
   "process_start_time_seconds",
 ]);
 
+/** The key that observers read to probe a member, as `etcdctl endpoint health` does. It need not exist. */
+export const PROBE_KEY = "health";
+
+/**
+ * Converts the error of a probing read into `MemberFacts.readFailure`. Members check permissions only after
+ * the quorum has confirmed a read, so a denied read has succeeded for this purpose, and the probe needs no
+ * login.
+ */
+export function readFailureOf(error: string): string | undefined {
+  if (/not supported for learner/.test(error)) return undefined;
+  return /permission denied|user name (is empty|not found)/.test(error) ? "" : error;
+}
+
 /** Parses the Prometheus text format. */
 export function metricsIn(text: string): Metrics {
   const found: Record<string, Sample[]> = {};
   for (const [, name, pairs = "", value] of text.matchAll(/^([a-z_]+)(?:\{(.*)\})? (\S+)$/gm)) {
-    if (!NAMES.has(name)) continue;
+    if (!NAMES.has(name) || !Number.isFinite(Number(value))) continue;
     const labels = [...pairs.matchAll(/(\w+)="([^"]*)"/g)].map(([, label, text]) => [label, text]);
     found[name] ??= [];
     found[name].push({ labels: Object.fromEntries(labels), value: Number(value) });

@@ -3,109 +3,35 @@
 
 import { describe, expect, test } from "vitest";
 import { CAUSES, type CauseName } from "./causes.js";
-import { type ClusterFacts, clockAhead, type MemberFacts, metricsIn } from "./facts.js";
+import { type ClusterFacts, clockAhead } from "./facts.js";
 import { diagnose } from "./findings.js";
 import { unlistedMembers } from "./members.js";
 import { Patience } from "./patience.js";
+import {
+  all,
+  average,
+  backups,
+  cluster,
+  corrupt,
+  expiry,
+  FULL,
+  inodes,
+  LEADERLESS,
+  member,
+  mismatch,
+  missing,
+  NOW,
+  noSpace,
+  SECONDS,
+  silent,
+  third,
+} from "./testkit.js";
 
-const NOW = Date.parse("2027-01-01");
-const SECONDS = NOW / 1000;
-const DAY = 86_400;
-
-/** Lines that replace those of a healthy member's metrics; null removes a line. */
-type Changes = Readonly<Record<string, number | null>>;
-
-function page(id: number, changes: Changes): string {
-  const others = [1, 2, 3].filter((one) => one !== id);
-  const lines: Record<string, number | null> = {
-    [`etcd_server_id{server_id="${id}"}`]: 1,
-    'etcd_server_version{server_version="3.7.4"}': 1,
-    'etcd_build_info{build="0.1.0+a"}': 1,
-    'etcd_cluster_version{cluster_version="3.7"}': 1,
-    etcd_server_has_leader: 1,
-    etcd_server_is_leader: Number(id === 1),
-    etcd_server_is_learner: 0,
-    etcd_server_proposals_committed_total: 9000,
-    etcd_server_proposals_applied_total: 9000,
-    etcd_server_quota_backend_bytes: 2 ** 31,
-    etcd_mvcc_db_total_size_in_bytes: 1e9,
-    etcd_mvcc_db_total_size_in_use_in_bytes: 9e8,
-    etcd_debugging_mvcc_current_revision: 500,
-    etcd_debugging_mvcc_compact_revision: 100,
-    etcd_disk_full: 0,
-    etcd_clock_timestamp_seconds: SECONDS,
-    os_fd_used: 50,
-    os_fd_limit: 1000,
-    process_start_time_seconds: SECONDS - 7200,
-    'etcd_certificate_expiry_timestamp_seconds{kind="certificate",side="server"}': SECONDS + 90 * DAY,
-  };
-  for (const other of others) {
-    lines[`etcd_network_active_peers{Local="${id}",Remote="${other}"}`] = 1;
-    lines[`etcd_network_peer_missing_since_timestamp_seconds{Local="${id}",Remote="${other}"}`] = 0;
-    lines[`etcd_network_peer_round_trip_recent_seconds{To="${other}"}`] = 0.01;
-  }
-  for (const one of [1, 2, 3]) lines[`etcd_network_known_peers{Local="${id}",Remote="${one}"}`] = 1;
-  const all = Object.entries({ ...lines, ...changes });
-  return all.flatMap(([name, value]) => (value === null ? [] : `${name} ${value}\n`)).join("");
-}
-
-function member(id: number, changes: Changes = {}, more: Partial<MemberFacts> = {}): MemberFacts {
-  const host = `10.0.0.${id}`;
-  return {
-    id: String(id),
-    name: `m${id}`,
-    clientUrls: [`http://${host}:2379`],
-    peerUrls: [`http://${host}:2380`],
-    isLearner: false,
-    isUnstarted: false,
-    endpoint: `${host}:2379`,
-    failure: "",
-    metrics: metricsIn(page(id, changes)),
-    clockAheadMs: 0,
-    ...more,
-  };
-}
-
-const silent = (id: number, failure = "connection refused"): MemberFacts =>
-  member(id, {}, { failure, metrics: {} });
-const missing = (...ids: number[]): Changes =>
-  Object.fromEntries(
-    [1, 2, 3].flatMap((local) =>
-      ids.flatMap((id) => [
-        [`etcd_network_active_peers{Local="${local}",Remote="${id}"}`, 0],
-        [`etcd_network_peer_missing_since_timestamp_seconds{Local="${local}",Remote="${id}"}`, SECONDS - 100],
-      ]),
-    ),
-  );
-
-function cluster(...members: readonly MemberFacts[]): ClusterFacts {
-  return { nowMs: NOW, members };
-}
-
-/** A cluster in which only the third member has changed metrics. */
-const third = (changes: Changes, more?: Partial<MemberFacts>): ClusterFacts =>
-  cluster(member(1), member(2), member(3, changes, more));
-const all = (changes: Changes): ClusterFacts => cluster(...[1, 2, 3].map((id) => member(id, changes)));
-const noSpace = (id: number | string): Changes => ({
-  [`etcd_debugging_server_alarms{alarm_type="NOSPACE",server_id="${id}"}`]: 1,
+const TIMED_OUT = { readFailure: "context deadline exceeded" };
+const watchers = (count: number, streams: number) => ({
+  etcd_debugging_mvcc_watcher_total: count,
+  etcd_debugging_mvcc_watch_stream_total: streams,
 });
-const corrupt = (id: number | string): Changes => ({
-  [`etcd_debugging_server_alarms{alarm_type="CORRUPT",server_id="${id}"}`]: 1,
-});
-const average = (name: string, seconds: number): Changes => ({
-  [`${name}_sum`]: 200 * seconds,
-  [`${name}_count`]: 200,
-});
-const backups = (newest: number, failures: number): Changes => ({
-  etcd_backup_interval_seconds: 3600,
-  etcd_backup_last_success_timestamp_seconds: newest,
-  etcd_backup_failures_total: failures,
-});
-const expiry = (side: string, kind: string, inDays: number): Changes => ({
-  [`etcd_certificate_expiry_timestamp_seconds{kind="${kind}",side="${side}"}`]: SECONDS + inDays * DAY,
-});
-const LEADERLESS = { etcd_server_has_leader: 0, etcd_server_is_leader: 0 };
-const FULL = { etcd_mvcc_db_total_size_in_bytes: 2.2e9, etcd_mvcc_db_total_size_in_use_in_bytes: 2.1e9 };
 
 const names = (facts: ClusterFacts): string[] => diagnose(facts).map(({ alert }) => alert);
 
@@ -129,7 +55,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     cluster(member(1, missing(3)), member(2, missing(3)), silent(3)),
     /etcdctl member remove 3\)/,
   ],
-  ["EtcdMemberUnreachable", "m3", cluster(member(1), member(2), silent(3)), /connected to its peers/],
+  ["EtcdMemberUnreachable", "m3", cluster(member(1), member(2), silent(3)), /running, but does not respond/],
   [
     "EtcdCertificateExpired",
     "m3",
@@ -161,7 +87,63 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     }),
     /member remove 3/,
   ],
-  ["EtcdDiskFull", "m3", all({ ...noSpace(3), etcd_disk_full: 1 }), /free at least 128 MB/],
+  ["EtcdDiskFull", "m3", third({ ...noSpace(3), etcd_disk_full: 1 }), /free at least 128 MB/],
+  ["EtcdDiskFull", "m3", third({ etcd_disk_full: 1 }, TIMED_OUT), /df -i/],
+  [
+    "EtcdInodesExhausted",
+    "m3",
+    third({ ...inodes(0), ...noSpace(3), etcd_disk_full: 1 }),
+    /inodes: 0 are free/,
+  ],
+  ["EtcdInodesExhausted", "m3", third(inodes(900)), /data directory is running out of inodes: 900/],
+  ["EtcdDiskHung", "m3", third({ etcd_disk_wal_write_pending_seconds: 20 }), /a WAL write .* for 20 s/],
+  [
+    "EtcdDiskHung",
+    "m3",
+    third({ etcd_disk_backend_commit_pending_seconds: 9 }, TIMED_OUT),
+    /a database commit/,
+  ],
+  [
+    "EtcdMemberStalled",
+    "m3",
+    third({ etcd_server_proposals_applied_total: 2000 }, TIMED_OUT),
+    /hung disk: a linearizable read .*deadline/,
+  ],
+  // A Go member behind a firewall that drops packets still reports its peers as connected.
+  ["EtcdMemberCutOff", "m3", third(LEADERLESS, TIMED_OUT), /partitioned from the leader/],
+  [
+    "EtcdWrongCA",
+    "m3",
+    cluster(
+      member(1, { ...missing(3), ...mismatch(1, 3) }),
+      member(2, { ...missing(3), ...mismatch(2, 3) }),
+      silent(3, "no response within 5 s"),
+    ),
+    /handshakes with m1, m2 fail[\s\S]*--peer-trusted-ca-file/,
+  ],
+  ["EtcdWrongCA", "m3", third(mismatch(3, 1, 2)), /handshakes with m1, m2 fail/],
+  [
+    "EtcdWrongCA",
+    "m3",
+    cluster(member(1), member(2), silent(3, "HTTP status 401: x509: certificate has expired")),
+    /--trusted-ca-file with this client's --cert/,
+  ],
+  // The observer's own CA is wrong, which must not be mistaken for a lost quorum.
+  [
+    "EtcdWrongCA",
+    "every",
+    cluster(...[1, 2, 3].map((id) => silent(id, "unable to verify the first certificate"))),
+    /--cacert/,
+  ],
+  ["EtcdLeaseLeak", "", all({ etcd_debugging_lease_without_keys: 12_000 }), /12000 leases have no keys/],
+  [
+    "EtcdLeaseLeak",
+    "",
+    all({ etcd_debugging_lease_granted_total: 150_000, etcd_debugging_lease_revoked_total: 10 }),
+    /149990 leases are active/,
+  ],
+  ["EtcdWatcherLeak", "m3", third(watchers(12_000, 3)), /serves 12000/],
+  ["EtcdWatcherLeak", "m3", third(watchers(100_000, 100_000)), /serves 100000/],
   [
     "EtcdNoSpace",
     "m3",
@@ -250,6 +232,18 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
 
 test("a healthy cluster has no findings", () => {
   expect(diagnose(all({}))).toEqual([]);
+});
+
+test("many clients with a lease and a few watchers each are not a leak", () => {
+  const leases = { etcd_debugging_lease_active: 20_000, etcd_debugging_lease_without_keys: 500 };
+  expect(diagnose(all({ ...leases, ...watchers(60_000, 20_000) }))).toEqual([]);
+});
+
+test("a hung disk counts from when its write began, so a brief stall is only pending", () => {
+  const judge = (seconds: number) =>
+    new Patience().judge(diagnose(third({ etcd_disk_wal_write_pending_seconds: seconds })), NOW);
+  expect(judge(3)).toMatchObject({ confirmed: [], pending: [{ alert: "EtcdDiskHung" }] });
+  expect(judge(15)).toMatchObject({ confirmed: [{ alert: "EtcdDiskHung" }], pending: [] });
 });
 
 test.each(FAULTS)("%s %s", (name, who, facts, text) => {

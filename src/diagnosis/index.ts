@@ -7,4 +7,5 @@ export * from "./facts.js";
 export * from "./findings.js";
 export * from "./members.js";
 export * from "./patience.js";
-export { size } from "./texts.js";
+export { duration, size } from "./texts.js";
+export * from "./verdict.js";

@@ -5,8 +5,7 @@
 import { type MemberFacts, samplesOf } from "./facts.js";
 
 /** An endpoint's response, or the reason why there was none. */
-export interface Answer
-  extends Pick<MemberFacts, "endpoint" | "failure" | "metrics" | "clockAheadMs" | "certificateEndsMs"> {
+export interface Answer extends Omit<MemberFacts, keyof Listed | "isUnstarted" | "hash"> {
   /** The hexadecimal id of the member at this endpoint, if it is known from another source. */
   readonly id?: string;
 }
@@ -18,6 +17,14 @@ export function noAnswer(endpoint: string, failure: string): Answer {
   return { endpoint, failure, metrics: {}, clockAheadMs: 0 };
 }
 
+/**
+ * Adds the result of a linearizable read. A member that served it counts as responding, even without metrics.
+ */
+export function withRead<T extends Answer>(answer: T, readFailure: string | undefined): T {
+  if (answer.failure === "" || readFailure !== "") return { ...answer, readFailure };
+  return { ...answer, readFailure, failure: "", metricsFailure: answer.failure };
+}
+
 export function idOf({ id, metrics }: Answer): string {
   return id || (metrics.etcd_server_id?.[0]?.labels.server_id ?? "");
 }
@@ -26,6 +33,7 @@ export function idOf({ id, metrics }: Answer): string {
 export function answerOf({ id, clientUrls }: Listed, answers: readonly Answer[]): Answer | undefined {
   const addresses = clientUrls.map(withoutScheme);
   return (
+    answers.find((answer) => idOf(answer) === id && answer.failure === "") ??
     answers.find((answer) => idOf(answer) === id) ??
     answers.find((answer) => idOf(answer) === "" && addresses.includes(withoutScheme(answer.endpoint)))
   );
@@ -33,7 +41,7 @@ export function answerOf({ id, clientUrls }: Listed, answers: readonly Answer[])
 
 export function listedMembers(listed: readonly Listed[], answers: readonly Answer[]): MemberFacts[] {
   return listed.map((one) => {
-    const answer = answerOf(one, answers) ?? noAnswer("", "it has no client URL");
+    const answer = answerOf(one, answers) ?? noAnswer("", "its endpoint is unknown");
     return { ...answer, ...one, isUnstarted: one.name === "" };
   });
 }

@@ -14,6 +14,8 @@ const TRANSIENT: ReadonlySet<CauseName> = new Set<CauseName>([
   "EtcdMemberDown",
   "EtcdMemberUnreachable",
   "EtcdMemberCutOff",
+  "EtcdMemberStalled",
+  "EtcdDiskHung",
   "EtcdPeersMissing",
   "EtcdMemberLags",
   "EtcdProposalsPending",

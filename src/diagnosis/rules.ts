@@ -8,6 +8,7 @@
 import type { CauseName } from "./causes.js";
 import { AVAILABILITY_RULES } from "./rules/availability.js";
 import { CERTIFICATE_RULES } from "./rules/certificates.js";
+import { LEAK_RULES } from "./rules/leaks.js";
 import { MAINTENANCE_RULES } from "./rules/maintenance.js";
 import { PERFORMANCE_RULES } from "./rules/performance.js";
 import type { Rules } from "./rules/rule.js";
@@ -25,4 +26,5 @@ export const RULES: Required<Pick<Rules, RuleName>> = {
   ...CERTIFICATE_RULES,
   ...MAINTENANCE_RULES,
   ...PERFORMANCE_RULES,
+  ...LEAK_RULES,
 };

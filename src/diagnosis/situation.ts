@@ -10,9 +10,7 @@ import {
   type MemberFacts,
   samplesOf,
 } from "./facts.js";
-
-/** Matches both our own error message and OpenSSL's code. */
-const EXPIRED = /certificate has expired|CERT_HAS_EXPIRED/;
+import { mismatchedPeers, tlsFailureOf, withWrongPeerCA } from "./tls-failures.js";
 
 export interface Alarm {
   /** The id of the member that raised the alarm. */
@@ -39,6 +37,8 @@ export class Situation {
   readonly revision: number;
   /** The active alarms, without duplicates. */
   readonly alarms: readonly Alarm[];
+  /** Members whose peer certificate or peer CA does not match those of the others. */
+  readonly withWrongPeerCA: readonly MemberFacts[];
 
   constructor(readonly facts: ClusterFacts) {
     this.members = facts.members;
@@ -47,23 +47,22 @@ export class Situation {
     this.voters = this.members.filter(({ isLearner }) => !isLearner);
     this.lost = this.voters.filter((one) => !this.isRunning(one));
     this.quorum = Math.floor(this.voters.length / 2) + 1;
-    this.hasLeader = this.responding.some((one) => figureOf(one, "etcd_server_has_leader") === 1);
+    this.hasLeader = this.responding.some(hasLeader);
     this.revision = this.largest("etcd_debugging_mvcc_current_revision");
     this.alarms = this.activeAlarms();
+    this.withWrongPeerCA = withWrongPeerCA(this.members);
   }
 
   isRunning(member: MemberFacts): boolean {
-    if (member.failure === "" || this.hasExpired(member)) return true;
+    if (member.failure === "") return true;
+    // Only a running process can fail a TLS handshake.
+    if (tlsFailureOf(member) !== undefined || mismatchedPeers(member, this.members).length > 0) return true;
     return this.responding.some((other) => isConnected(other, member));
-  }
-
-  /** Whether the member presented an expired certificate to the observer. */
-  hasExpired({ failure }: MemberFacts): boolean {
-    return EXPIRED.test(failure);
   }
 
   /** Whether the member cannot complete a TLS handshake with its peers. */
   isRejectedByPeers(member: MemberFacts): boolean {
+    if (this.withWrongPeerCA.includes(member)) return true;
     return certificatesOf(member).some(
       ({ side, expiresMs }) => side === "peer" && expiresMs <= this.facts.nowMs,
     );
@@ -110,6 +109,12 @@ export class Situation {
     }
     return [...alarms.values()];
   }
+}
+
+/** For a member without metrics, a linearizable read that succeeded proves that it has a leader. */
+function hasLeader(member: MemberFacts): boolean {
+  const reported = figureOf(member, "etcd_server_has_leader");
+  return reported === undefined ? member.readFailure === "" : reported === 1;
 }
 
 /** When `from` lost its connection to `to`, in Unix milliseconds; undefined if it does not report that. */

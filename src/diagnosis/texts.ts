@@ -46,6 +46,7 @@ export function duration(seconds: number): string {
 
 const FAILURES: readonly (readonly [code: RegExp, text: string])[] = [
   [/ECONNREFUSED/, "connection refused"],
+  [/ECONNRESET|socket hang up|socket disconnected/, "connection closed without a response"],
   [/ETIMEDOUT/, "connection timed out"],
   [/EHOSTUNREACH|ENETUNREACH/, "no route to host"],
   [/ENOTFOUND|EAI_AGAIN/, "its host name does not resolve"],

@@ -35,10 +35,9 @@ import {
 import type { ClusterOptions, EtcdCluster } from "./cluster.js";
 import { completeConfig, type EtcdSettings, localAddressOf } from "./config.js";
 import { checkConfig } from "./config-check.js";
-import type { MemberSamples } from "./console/member-samples.js";
 import { discoverCluster } from "./discovery.js";
 import { checkNames, EMBED_OPTIONS, type EmbedOptions } from "./embed-options.js";
-import { createHttp } from "./http.js";
+import { createHttp, type Poller } from "./http.js";
 import { Listeners } from "./listeners.js";
 import { createLogger, type ZapShapedLogger } from "./logger.js";
 import { type Member, memberOf } from "./member.js";
@@ -64,7 +63,7 @@ export class Etcd {
   private readonly spans: SpanExporter | undefined;
   private readonly clients = new OpenClients();
   private readonly backups: Backups | undefined;
-  private samples: MemberSamples | undefined;
+  private pollers: readonly Poller[] = [];
   private stopping: Promise<void> | undefined;
   /** Ends a log that is this server's own. */
   private closeLog = (): void => {};
@@ -169,7 +168,7 @@ export class Etcd {
 
   private async open(): Promise<void> {
     const { config, logger, server, peers, certificates, listeners, rpc, backups } = this;
-    const { http, samples } = createHttp(config, server, peers, rpc, certificates, backups, logger);
+    const { http, pollers } = createHttp(config, server, peers, rpc, certificates, backups, logger);
     if (this.spans !== undefined) traceCalls(rpc, config.tracing.samplesPerMillion, this.spans);
     listeners.serve("peers", undefined, peers.serve(server.peerHost));
     server.start(rpc.group);
@@ -182,15 +181,15 @@ export class Etcd {
     listeners.serve("clients", rpc, isShared ? http.createServer() : undefined);
     listeners.serve("http clients", undefined, http.createServer());
     backups?.start(server.state.members.list());
-    this.samples = samples;
-    samples?.start();
+    this.pollers = pollers;
+    for (const poller of pollers) poller.start();
     logServing(config, logger);
   }
 
   private async runStop(): Promise<void> {
     const { config, logger, server, listeners } = this;
     logger.info("closing etcd server", { name: config.name, "data-dir": dataDirOf(config) });
-    this.samples?.close();
+    for (const poller of this.pollers) poller.close();
     await this.backups?.close();
     await server.handOver();
     server.services.health.setServing(false);

@@ -5,6 +5,7 @@ import type { Peers } from "#peer";
 import { JsonGateway } from "#proxy";
 import type { RpcServer } from "#rpc";
 import { HealthChecks, HttpApi, Metrics, registerMetrics, type Server } from "#server";
+import { NodeDisk } from "#storage";
 import { type Backups, registerBackups } from "./backups/backups.js";
 import { registerExpiry } from "./certificate-expiry.js";
 import type { ServerCertificates } from "./certificates.js";
@@ -12,10 +13,16 @@ import { consoleRoutes } from "./console/console-routes.js";
 import { metricsSources } from "./console/member-metrics.js";
 import { MemberSamples } from "./console/member-samples.js";
 import { debugRoutes } from "./debug-routes.js";
+import { directoriesOf, InodeMetrics } from "./inode-metrics.js";
 import type { ZapShapedLogger } from "./logger.js";
 import { processMetrics } from "./process-metrics.js";
 
-/** @returns `samples`: what the console plots, to be closed with the server; undefined without --enable-console */
+/** Background work that feeds the HTTP endpoints. It starts once the server serves clients, and ends with it. */
+export interface Poller {
+  start(): void;
+  close(): void;
+}
+
 export function createHttp(
   config: EtcdConfig,
   server: Server,
@@ -24,17 +31,22 @@ export function createHttp(
   certificates: ServerCertificates,
   backups: Backups | undefined,
   logger: ZapShapedLogger,
-): { readonly http: HttpApi; readonly samples: MemberSamples | undefined } {
+): { readonly http: HttpApi; readonly pollers: readonly Poller[] } {
   const { replica, state } = server;
   const checks = new HealthChecks(replica, state.alarms);
   const metrics = new Metrics();
   registerMetrics(metrics, config, server, peers, rpc, checks, logger);
   metrics.add(processMetrics());
+  const inodes = new InodeMetrics(
+    replica.origin.disk instanceof NodeDisk ? directoriesOf(config) : {},
+    logger,
+  );
+  metrics.add(inodes.rows);
   registerBackups(metrics, backups);
   registerExpiry(metrics, certificates);
   const samples =
     config.enableConsole === true
-      ? new MemberSamples(metricsSources(server, metrics, certificates))
+      ? new MemberSamples(metricsSources(server, metrics, checks, certificates))
       : undefined;
   const http = new HttpApi({
     checks,
@@ -52,7 +64,7 @@ export function createHttp(
       ...(samples === undefined ? [] : consoleRoutes(samples)),
     ],
   });
-  return { http, samples };
+  return { http, pollers: samples === undefined ? [inodes] : [inodes, samples] };
 }
 
 /** The gateway and all that it loads wait for the first request in JSON. */

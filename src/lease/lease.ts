@@ -39,6 +39,10 @@ export class Lease {
     return this.remainingTtl > 0 ? this.remainingTtl : this.ttl;
   }
 
+  get hasKeys(): boolean {
+    return this.keySet !== undefined && this.keySet.size > 0;
+  }
+
   attach(key: Uint8Array): void {
     if (this.keySet === undefined) this.keySet = new Set();
     this.keySet.add(latin1Text(key));

@@ -101,6 +101,13 @@ export class Lessor {
     return this.leases.size;
   }
 
+  /** The number of leases without keys, for the metrics. It visits every lease. */
+  countWithoutKeys(): number {
+    let count = 0;
+    for (const lease of this.leases.values()) if (!lease.hasKeys) count++;
+    return count;
+  }
+
   get expiredTotal(): number {
     return this.expiry.expiredTotal;
   }

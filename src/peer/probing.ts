@@ -12,6 +12,9 @@ const FAILURES_PER_WARNING = 9;
 /** A larger clock drift makes it hard to compare log lines and leases across members. */
 const CLOCK_DRIFT_MS_MAX = 1000;
 
+/** Matches if either side does not trust the other's CA, whether it says so in a TLS alert or in a response. */
+const UNTRUSTED = /unknown (certificate )?authority|bad certificate/;
+
 export class Prober {
   private isRunning = false;
   /** The number of consecutive failed probes. */
@@ -32,6 +35,7 @@ export class Prober {
     const request = { method: "GET", path: "/raft/probing", silenceMs: POST_MS_MAX } as const;
     const answer = await this.parts.client.exchange(url, request, new Uint8Array(0));
     this.isRunning = false;
+    this.statistics.hasCertificateMismatch = answer.status !== 200 && UNTRUSTED.test(answer.text);
     if (answer.status !== 200) return this.onFailure(url, answer.text);
     this.failures = 0;
     const roundTripMs = this.parts.clock.now() - began;

@@ -37,6 +37,8 @@ export class PeerStatistics {
   openStreams = 0;
   /** The number of times that the peer went from active to inactive. */
   disconnects = 0;
+  /** Whether probes of the member fail because one side does not accept the other's certificate. */
+  hasCertificateMismatch = false;
   readonly roundTripSeconds = new Histogram(ROUND_TRIP_BOUNDS);
   readonly imagesSent = new ImageCounters();
   readonly imagesReceived = new ImageCounters();

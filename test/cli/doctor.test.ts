@@ -78,7 +78,7 @@ test("the cause is found also when no user can log in: a lost majority, and then
   await cluster.kill(0);
   const { stdout, code } = await doctor();
   expect({ stdout, code }).toMatchObject({ code: 2, stdout: expect.stringMatching(lost) });
-  expect(stdout).toContain("remedy:  restart the members that are down\n");
+  expect(stdout).toContain("remedy:  restart the members that are down. ");
 });
 
 test("a wrong password and an endpoint that cannot be read are no faults of the cluster", async () => {

@@ -1,5 +1,5 @@
-// The console in a real browser: each page, as a user of a cluster with users, and through `etcdctl console`. A test that waits, waits for
-// what the page shows; playwright gives up after its timeout.
+// The console in a real browser: each page, as a user of a cluster with users, and through `etcdctl console`.
+// A test that waits, waits for what the page shows; playwright gives up after its timeout.
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { rpcpb } from "#proto";
@@ -38,7 +38,7 @@ describe.runIf(have("chromium"))("without users", () => {
   test("the members with their state and plots", async () => {
     const page = await open(member.endpoint);
     await page.getByRole("heading", { name: "Healthy" }).waitFor();
-    await page.getByRole("row", { name: /default leader 3\.7/ }).waitFor();
+    await page.getByRole("row", { name: /default leader [0-9a-f]+ 3\.7\S* 0 / }).waitFor();
     expect(await page.locator(".plot canvas").count()).toBe(4);
     expect(complaints).toEqual([]);
   });
@@ -125,7 +125,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByRole("button", { name: "/many/ 150" }).waitFor();
     const focused = page.locator(":focus");
     expect(await focused.textContent()).toBe("Keys");
-    await page.getByRole("link", { name: "To the content" }).press("Enter");
+    await page.getByRole("link", { name: "Skip to content" }).press("Enter");
     expect(await focused.getAttribute("id")).toBe("main");
     expect(await page.title()).toBe("Keys · etcd console");
     await page.keyboard.press("Tab");
@@ -280,7 +280,7 @@ describe.runIf(have("chromium"))("with users", () => {
     const changed = { name: "reader", password: "reader-password" };
     await client.must(AUTH.userChangePassword, changed, { metadata });
     await show(false);
-    await page.getByText("Your session has ended").waitFor();
+    await page.getByText("Your session has expired").waitFor();
   });
 
   test("root adds a user with a role", async () => {
@@ -310,7 +310,7 @@ describe.runIf(have("chromium")).each(["process", "reference"] as const)(
         try {
           const { url, host } = served;
           const page = await open(host);
-          await page.getByRole("row", { name: /default leader 3\./ }).waitFor();
+          await page.getByRole("row", { name: /default leader [0-9a-f]+ 3\./ }).waitFor();
           await page.goto(`${url}#/watch/`);
           await page.getByText("Waiting for changes").waitFor();
           await client.must(KV.put, { key: bytes("k"), value: bytes("v") });

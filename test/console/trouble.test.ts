@@ -50,10 +50,10 @@ test.runIf(have("chromium"))(
       await page.getByText("readable").waitFor();
       await page.getByText("etcdctl get --consistency=s /open/a").waitFor();
       await page.getByRole("link", { name: "Users" }).click();
-      await page.getByRole("heading", { name: "Not without a majority" }).waitFor();
+      await page.getByRole("heading", { name: "Unavailable without quorum" }).waitFor();
       await page.getByRole("link", { name: "Members" }).click();
-      await page.getByRole("heading", { name: "Needs help" }).waitFor();
-      await page.getByText("1 of 3 members answer").waitFor();
+      await page.getByRole("heading", { name: "Needs attention" }).waitFor();
+      await page.getByText("1 of 3 members respond").waitFor();
       expect(complaints).toEqual([]);
     } finally {
       client.close();
@@ -76,7 +76,7 @@ test.runIf(have("chromium"))(
       await addUsers(client, "reader");
       const page = await open(served.host, "#/keys");
       await page
-        .getByText("The name in the certificate of this client, test, is no user of the cluster.")
+        .getByText("The client certificate's common name, test, is not a user of the cluster.")
         .waitFor();
       await signIn(page, "root");
       await page.getByRole("button", { name: "/secret/ 1" }).waitFor();

@@ -35,12 +35,11 @@ describe("alerts and dashboard", () => {
   beforeAll(async () => {
     const clientTls = { ...defaultConfig().clientTls, autoTls: true };
     const listenClientUrls = ["http://127.0.0.1:0", "https://127.0.0.1:0"];
-    // For the certificate.
+    // For the certificate, and for the inodes of a real file system.
     const dataDir = mkdtempSync(join(tmpdir(), "etcd-contrib-"));
-    await using secure = await Etcd.start(
-      { clientTls, dataDir, listenClientUrls, listenPeerUrls: [] },
-      { memory: true },
-    );
+    await using secure = await Etcd.start({ clientTls, dataDir, listenClientUrls, listenPeerUrls: [] });
+    const scrapeSecure = async () => (await fetch(`http://127.0.0.1:${secure.clientPort()}/metrics`)).text();
+    await expect.poll(scrapeSecure).toContain("etcd_disk_inodes");
     await using cluster = await Etcd.cluster(2, { memory: true });
     // Without an alarm there is no metric of alarms.
     await cluster.client().call(Maintenance.method.alarm, { action: 1, memberID: 1n, alarm: 1 });
@@ -51,6 +50,7 @@ describe("alerts and dashboard", () => {
         for (const end of type === "histogram" ? ["_bucket", "_sum", "_count"] : [""])
           exported.add(name + end);
     }
+    await secure.stop();
     rmSync(dataDir, { recursive: true });
   });
 

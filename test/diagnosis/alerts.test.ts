@@ -1,4 +1,5 @@
-// The alerts of contrib/prometheus, evaluated by promtool: each fires for the series of its fault, and no other one does.
+// The alerts of contrib/prometheus, evaluated by promtool: each fires for the series of its fault, and no
+// other one does.
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -82,6 +83,7 @@ const slow = (histogram: string, labels = ""): Series => ({
   [`${histogram}_sum${labels}`]: "0+90",
   [`${histogram}_count${labels}`]: "0+60",
 });
+const MISMATCH: Series = { ...missing(3), 'etcd_network_peer_certificate_mismatch{Remote="3"}': 1 };
 const LEADERLESS: Series = { etcd_server_has_leader: 0 };
 const FULL: Series = {
   etcd_mvcc_db_total_size_in_bytes: 1.9e9,
@@ -119,7 +121,21 @@ const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Serie
   EtcdFreeSpace: [{}, {}, { etcd_mvcc_db_total_size_in_use_in_bytes: 1e8 }],
   EtcdNeverCompacted: [{ etcd_debugging_mvcc_current_revision: 2e6 }, {}, {}],
   EtcdQuotasDiffer: [{}, {}, { etcd_server_quota_backend_bytes: 4e9 }],
-  EtcdMemberLags: [{}, {}, { etcd_server_proposals_applied_total: 2000 }],
+  EtcdMemberLags: [{}, {}, { etcd_server_proposals_applied_total: "2000+1" }],
+  EtcdMemberStalled: [{}, {}, { etcd_server_proposals_applied_total: 2000 }],
+  EtcdDiskHung: [
+    {},
+    {},
+    { etcd_disk_wal_write_pending_seconds: "0+60", etcd_server_proposals_applied_total: 2000 },
+  ],
+  EtcdInodesExhausted: [{}, {}, { 'etcd_disk_inodes_free{directory="data"}': 0, etcd_disk_full: 1 }],
+  EtcdWrongCA: [MISMATCH, MISMATCH, GONE],
+  EtcdLeaseLeak: [{}, {}, { etcd_debugging_lease_without_keys: "0+1000" }],
+  EtcdWatcherLeak: [
+    {},
+    {},
+    { etcd_debugging_mvcc_watcher_total: "0+1000", etcd_debugging_mvcc_watch_stream_total: 2 },
+  ],
   EtcdSlowLog: [{}, {}, slow("etcd_disk_wal_fsync_duration_seconds")],
   EtcdSlowDatabase: [{}, {}, slow("etcd_disk_backend_commit_duration_seconds")],
   EtcdSlowLink: [{}, {}, slow("etcd_network_peer_round_trip_time_seconds", '{To="1"}')],

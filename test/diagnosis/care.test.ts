@@ -2,13 +2,14 @@
 
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { join } from "node:path";
 import { expect } from "vitest";
+import { Client, fetchPage } from "#client";
 import { have } from "../support/index.js";
 import { eventually, Program } from "../world/support.js";
-import type { FaultCluster } from "./fault-cluster.js";
+import { type FaultCluster, USER } from "./fault-cluster.js";
 import { type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
 
 /** A member needs half of them, and leaves the others to its clients. */
@@ -17,7 +18,10 @@ const OCCUPIED_MS_MAX = 300_000;
 /** Closes the connections of `occupy`. */
 let vacate = async (): Promise<void> => {};
 
-/** Opens connections that stay open, and more whenever the member closes those that only its start needed, which takes it up to 5 s. */
+/**
+ * Opens connections that stay open, and more whenever the member closes those that only its start needed,
+ * which takes it up to 5 s.
+ */
 function occupy(cluster: FaultCluster, place: number): void {
   const files = `/proc/${cluster.pidOf(place)}/fd`;
   const connections: ClientHttp2Session[] = [];
@@ -55,13 +59,46 @@ const DISK_BYTES = 200 << 20;
 /** So much that the log finds no room for another segment of 64 MB. */
 const FILLING_BYTES = 130 << 20;
 
-/** Writes until the log of a member needs another segment. */
+/** Writes until member m2 has no space for its next WAL segment. */
 async function fill(cluster: FaultCluster): Promise<void> {
   const client = cluster.client();
-  const writing = async (): Promise<never> => {
-    for (;;) await client.kv.put("k", Buffer.alloc(200_000));
-  };
-  await expect(writing()).rejects.toThrow("space exceeded");
+  const tls = { ca: cluster.authority.cert };
+  const options = { endpoint: cluster.endpoints[0] };
+  try {
+    while (!(await fetchPage(cluster.endpoints[2], "/metrics", tls)).text.includes("\netcd_disk_full 1"))
+      await client.kv.put("k", Buffer.alloc(1_000_000), options).catch((error: Error) => {
+        expect(error.message).toContain("space exceeded");
+      });
+  } finally {
+    client.close();
+  }
+}
+
+const INODES = 2000;
+
+/** Creates files until only a few inodes are left, which still lets the member work. */
+function useUpInodes(directory: string): void {
+  mkdirSync(directory);
+  for (let i = 0; statfsSync(directory).ffree > 10; i++) writeFileSync(join(directory, String(i)), "");
+}
+
+const LEAKED = 10_000;
+let leaking: Client | undefined;
+
+/** Creates watchers on one stream, and never cancels them. */
+function leakWatchers(cluster: FaultCluster): void {
+  leaking = new Client({ endpoints: [cluster.endpoints[0]], tls: { ca: cluster.authority.cert }, ...USER });
+  for (let i = 0; i < LEAKED; i++) leaking.watch.create("idle");
+}
+
+/** Runs `work` for the lease ids from 1 to LEAKED, a thousand at a time. */
+async function forLeases(
+  cluster: FaultCluster,
+  work: (client: Client, id: bigint) => Promise<unknown>,
+): Promise<void> {
+  const client = cluster.client();
+  for (let first = 1; first <= LEAKED; first += 1000)
+    await Promise.all(Array.from({ length: 1000 }, (_, i) => work(client, BigInt(first + i))));
   client.close();
 }
 
@@ -147,6 +184,25 @@ const FAULTS: readonly Fault[] = [
     mend: (cluster) => rmSync(join(cluster.diskOf(2), "other")),
   },
   {
+    how: "a client never cancels its watches",
+    cause: "EtcdWatcherLeak",
+    plant: leakWatchers,
+    mend: () => leaking?.close(),
+  },
+  {
+    how: "a client grants leases and never uses them",
+    cause: "EtcdLeaseLeak",
+    plant: (cluster) => forLeases(cluster, (client, id) => client.lease.grant(3600, { id })),
+    mend: (cluster) => forLeases(cluster, (client, id) => client.lease.revoke(id)),
+  },
+  {
+    how: "a file system runs out of inodes",
+    cause: "EtcdInodesExhausted",
+    needs: "mount",
+    plant: (cluster) => useUpInodes(join(cluster.diskOf(2), "many")),
+    mend: (cluster) => rmSync(join(cluster.diskOf(2), "many"), { recursive: true }),
+  },
+  {
     how: "a member is far away",
     cause: "EtcdSlowLink",
     plant: (cluster) => {
@@ -184,7 +240,14 @@ const FAULTS: readonly Fault[] = [
 plantInTurn(FAULTS, {
   prepare: (cluster) => {
     if (!have("mount")) return;
-    execFileSync("mount", ["-t", "tmpfs", "-o", `size=${DISK_BYTES}`, "none", cluster.diskOf(2)]);
+    execFileSync("mount", [
+      "-t",
+      "tmpfs",
+      "-o",
+      `size=${DISK_BYTES},nr_inodes=${INODES}`,
+      "none",
+      cluster.diskOf(2),
+    ]);
     cluster.onEnd(() => execFileSync("umount", [cluster.diskOf(2)]));
   },
 });

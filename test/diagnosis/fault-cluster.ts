@@ -1,4 +1,5 @@
-// Three members with TLS and users, each a process, in which faults can be planted. What they send each other passes through proxies.
+// Three members with TLS and users, each a process, in which faults can be planted. What they send each other
+// passes through proxies.
 
 import {
   cpSync,
@@ -35,6 +36,8 @@ interface Member {
 export interface FaultClusterOptions {
   /** Of every member. */
   readonly flags?: Flags;
+  /** An etcd executable that all members run instead of ours. */
+  readonly executable?: string;
   /** Works on the members' disks before they start. */
   readonly prepare?: (cluster: FaultCluster) => void;
 }
@@ -57,12 +60,12 @@ export class FaultCluster {
   private readonly ends: (() => unknown)[] = [];
 
   private constructor(
-    private readonly authority: Authority,
-    private readonly flags: Flags,
+    readonly authority: Authority,
+    private readonly options: FaultClusterOptions,
   ) {}
 
   static async start(options: FaultClusterOptions): Promise<FaultCluster> {
-    const cluster = new FaultCluster(await Authority.create("faults", 400), options.flags ?? {});
+    const cluster = new FaultCluster(await Authority.create("faults", 400), options);
     try {
       await cluster.begin(options);
       return cluster;
@@ -162,8 +165,8 @@ export class FaultCluster {
     writeFileSync(this.file(`m${place}/${side}.pem`), cert);
   }
 
-  /** Starts a member, again if it runs. */
-  async run(place: number, { flags, wrapper = [], bin = ownBin() }: RunOptions = {}): Promise<void> {
+  /** Starts or restarts a member, without waiting until it serves clients. */
+  async launch(place: number, { flags, wrapper = [], bin = ownBin() }: RunOptions = {}): Promise<Program> {
     await this.stop(place);
     const member = this.members[place];
     const folder = this.file(`m${place}`);
@@ -183,12 +186,19 @@ export class FaultCluster {
       "peer-trusted-ca-file": this.file("ca.pem"),
       "peer-client-cert-auth": "true",
       "bcrypt-cost": 4,
-      ...this.flags,
+      ...this.options.flags,
       ...flags,
     };
     const args = Object.entries(all).map(([name, value]) => `--${name}=${value}`);
-    const program = new Program([...wrapper, process.execPath, join(bin, "etcd"), ...args]);
-    member.program = program;
+    const { executable } = this.options;
+    const command = executable === undefined ? [process.execPath, join(bin, "etcd")] : [executable];
+    member.program = new Program([...wrapper, ...command, ...args]);
+    return member.program;
+  }
+
+  /** Starts or restarts a member, and waits until it serves clients. */
+  async run(place: number, options: RunOptions = {}): Promise<void> {
+    const program = await this.launch(place, options);
     const serves = async (): Promise<boolean> =>
       program.hasEnded || program.log.includes("ready to serve client requests");
     await eventually("it serves", serves).catch(() => {});
@@ -200,8 +210,8 @@ export class FaultCluster {
     return this.members[place].program?.pid ?? 0;
   }
 
-  async stop(place: number): Promise<void> {
-    await this.members[place].program?.end();
+  async stop(place: number, signal?: NodeJS.Signals): Promise<void> {
+    await this.members[place].program?.end(signal);
   }
 
   /** Place of the member that leads. */
@@ -236,7 +246,10 @@ export class FaultCluster {
     return join(copy, "bin");
   }
 
-  /** Place of the member whose process has opened a connection from a port; -1: none. A connection of no member passes a cut. */
+  /**
+   * Place of the member whose process has opened a connection from a port; -1: none. A connection of no
+   * member passes a cut.
+   */
   private dialer(port: number): number {
     const address = (one: number): string => `0100007F:${one.toString(16).toUpperCase().padStart(4, "0")}`;
     const pairs = this.peerPorts.map((proxy) => `: ${address(port)} ${address(proxy)} `);

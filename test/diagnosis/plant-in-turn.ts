@@ -1,5 +1,6 @@
-// Plants faults in one cluster, each while the one before is still there, and then alone. The terminal, the console and the alerts must name
-// the same causes with the same commands, and nothing else. What mends a fault must end its finding.
+// Plants faults in one cluster, each while the one before is still there, and then alone. The terminal, the
+// console and the alerts must name the same causes with the same commands, and nothing else. What mends a
+// fault must end its finding.
 
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeEach, expect, test } from "vitest";
@@ -23,8 +24,8 @@ const TIMEOUT_MS = 120_000;
 const POLL = { timeout: 60_000, interval: 500 };
 /** Of the page, after which it tells every fault that is still there. */
 const LOOKS_MAX = 5;
-/** What a busy machine has beside the planted faults, and rightly so. */
-const SLOW =
+/** Faults that a busy test machine really has, in addition to the planted ones. */
+export const IS_LOAD =
   /^Etcd(SlowLog|SlowDatabase|SlowLink|MemberLags|LeaderChanges|ProposalsFail|ProposalsPending|CallsFail):/;
 /** Commands that only look, or save a copy. */
 const HARMLESS = /^etcdctl (\S+ )?(member list|endpoint hashkv|snapshot save)/;
@@ -43,7 +44,7 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
 
   /** Without the slowness of this machine, unless it is planted. */
   const planted = (told: readonly Told[]): Told[] =>
-    told.filter((one) => !SLOW.test(one) || present.some(({ cause }) => one.startsWith(`${cause}:`)));
+    told.filter((one) => !IS_LOAD.test(one) || present.some(({ cause }) => one.startsWith(`${cause}:`)));
   const once = (told: readonly Told[]): Told[] => [...new Set(planted(told))].sort();
 
   /** All tell the faults that are there, and nothing else. @returns what `etcdctl doctor` has printed */
@@ -60,7 +61,10 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
     return told;
   }
 
-  /** Each look puts the page's clock forward, so that faults have lasted, and backups soon seem old. So each try begins at the right time. */
+  /**
+   * Each look puts the page's clock forward, so that faults have lasted, and backups soon seem old. So each
+   * try begins at the right time.
+   */
   async function shownBy(page: ConsolePage, expected: readonly Told[]): Promise<Told[]> {
     await page.setClock();
     for (let looks = 1; ; looks++) {

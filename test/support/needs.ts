@@ -27,6 +27,7 @@ export type NeedName =
   | "bash"
   | "openssl"
   | "mount"
+  | "freeze"
   | "network"
   | "memlock"
   | "patroni"
@@ -76,6 +77,13 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
     get: "run as root",
     projects: ["main", "diagnosis"],
     isThere: canMount,
+  },
+  freeze: {
+    what: "loop devices and fsfreeze",
+    get: "apt install e2fsprogs util-linux, and run as root on Linux",
+    projects: ["diagnosis"],
+    isThere: () =>
+      canMount() && runs("losetup", ["--find"]) && runs("mkfs.ext4", ["-V"]) && runs("fsfreeze", ["-V"]),
   },
   network: {
     what: "the right to make networks",

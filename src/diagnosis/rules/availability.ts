@@ -1,7 +1,7 @@
 // Rules about quorum, leadership, membership and the connections between members.
 
 import { behindOf, figureOf, type MemberFacts } from "../facts.js";
-import { missingSince, type Situation } from "../situation.js";
+import { missingSince } from "../situation.js";
 import { nameOf, namesOf, reasonOf } from "../texts.js";
 import { type Match, perMember, type Rules } from "./rule.js";
 
@@ -28,7 +28,7 @@ export const AVAILABILITY_RULES = {
 
   EtcdNoLeader(situation) {
     const { responding, hasLeader, voters, lost, quorum } = situation;
-    if (hasLeader || responding.length === 0 || voters.length - lost.length < quorum) return [];
+    if (hasLeader || !responding.some(lacksLeader) || voters.length - lost.length < quorum) return [];
     // If rejected certificates prevent the election, the certificate rules report the cause.
     if (voters.filter((one) => !situation.isRejectedByPeers(one)).length < quorum) return [];
     const brokenLinks = responding.flatMap((one) => {
@@ -55,23 +55,37 @@ export const AVAILABILITY_RULES = {
   // A member whose endpoint is unknown was never contacted, so it cannot be called unreachable.
   EtcdMemberUnreachable: (situation) =>
     situation.silent
-      .filter((one) => situation.isRunning(one) && one.endpoint !== "" && !situation.hasExpired(one))
+      .filter((one) => situation.isRunning(one) && one.endpoint !== "")
       .map((member) => ({ params: { reason: `: ${reasonOf(member)}` }, member })),
 
-  EtcdMemberCutOff: perMember((member, situation) =>
-    lacksLeader(member) ? brokenLinksOf(member, situation.disconnectedFrom(member), situation) : undefined,
-  ),
+  EtcdMemberCutOff: perMember((member, situation) => {
+    if (!lacksLeader(member) || !situation.hasLeader) return undefined;
+    // When packets are silently dropped, a Go member goes on reporting its peers as connected.
+    return brokenLinksOf(member, situation.disconnectedFrom(member)) ?? { params: { missed: "the leader" } };
+  }),
+
+  // This is how a hung disk shows on a Go member: its Raft loop blocks, and its metrics stop changing.
+  EtcdMemberStalled: perMember((member, { alarms }) => {
+    const { readFailure = "" } = member;
+    if (readFailure === "") return undefined;
+    // A missing leader, a full disk and the CORRUPT alarm make reads fail too, and have their own findings.
+    const isCorrupt = alarms.some(({ type }) => type === "CORRUPT");
+    if (lacksLeader(member) || figureOf(member, "etcd_disk_full") === 1 || isCorrupt) return undefined;
+    return { params: { symptom: `a linearizable read through it failed (${readFailure})` } };
+  }),
 
   EtcdPeersMissing: perMember((member, situation) => {
-    if (lacksLeader(member)) return undefined;
+    // Without a leader anywhere, EtcdNoLeader lists the broken links instead.
+    if (lacksLeader(member) || !situation.hasLeader) return undefined;
     // A link that is broken in both directions is reported once, for the member with the lower id.
     const isReportedByOther = (other: MemberFacts): boolean =>
       other.id < member.id && situation.disconnectedFrom(other).includes(member);
     const missed = situation.disconnectedFrom(member).filter((other) => !isReportedByOther(other));
-    return brokenLinksOf(member, missed, situation);
+    return brokenLinksOf(member, missed);
   }),
 
   EtcdMemberLags: perMember((member, { facts }) => {
+    if (figureOf(member, "etcd_server_proposals_applied_total") === undefined) return undefined;
     const behind = behindOf(member, facts);
     return behind > LAG_ENTRIES_MAX ? { params: { behind: String(behind) } } : undefined;
   }),
@@ -96,13 +110,11 @@ function lacksLeader(member: MemberFacts): boolean {
   return figureOf(member, "etcd_server_has_leader") === 0;
 }
 
-/** Without a leader anywhere, EtcdNoLeader lists the broken links instead. */
 function brokenLinksOf(
   member: MemberFacts,
   missed: readonly MemberFacts[],
-  { hasLeader }: Situation,
 ): Match<{ missed: string }> | undefined {
-  if (missed.length === 0 || !hasLeader) return undefined;
+  if (missed.length === 0) return undefined;
   const sinceMs = latest(missed.map((other) => missingSince(member, other)));
   return { params: { missed: namesOf(missed) }, others: missed, sinceMs };
 }

@@ -1,9 +1,11 @@
 // Rules about TLS certificates and their CAs.
 
-import { certificatesOf } from "../facts.js";
+import { type ParamsOf, PEER_TLS_FILES } from "../causes.js";
+import { certificatesOf, type MemberFacts } from "../facts.js";
 import type { Situation } from "../situation.js";
-import { duration } from "../texts.js";
-import type { Rules } from "./rule.js";
+import { duration, namesOf } from "../texts.js";
+import { mismatchedPeers, tlsFailureOf } from "../tls-failures.js";
+import type { Match, Rules } from "./rule.js";
 
 const DAY_MS = 86_400_000;
 const WARNING_MS = 30 * DAY_MS;
@@ -13,9 +15,17 @@ export const CERTIFICATE_RULES = {
   EtcdCertificateExpired: (situation) => [
     // A member with an expired server certificate cannot be scraped: the failed handshake is the evidence.
     ...situation.silent
-      .filter((member) => situation.hasExpired(member))
+      .filter((member) => tlsFailureOf(member) === "expired")
       .map((member) => ({ params: paramsOf("server", "certificate"), member })),
     ...allCertificates(situation).filter(({ leftMs }) => leftMs <= 0),
+  ],
+
+  EtcdWrongCA: ({ withWrongPeerCA, members, silent }) => [
+    ...withWrongPeerCA.map((member) => {
+      const problem = `its TLS handshakes with ${namesOf(mismatchedPeers(member, members))} fail`;
+      return { params: { problem, files: PEER_TLS_FILES }, member };
+    }),
+    ...silent.flatMap(mismatchWithObserver),
   ],
 
   EtcdCertificateEnds: (situation) =>
@@ -27,6 +37,21 @@ export const CERTIFICATE_RULES = {
         severity: leftMs < CRITICAL_MS ? "critical" : "warning",
       })),
 } satisfies Rules;
+
+function mismatchWithObserver(member: MemberFacts): Match<ParamsOf<"EtcdWrongCA">>[] {
+  const failure = tlsFailureOf(member);
+  if (failure === "untrusted") {
+    const problem = "its server certificate is signed by a CA that this client does not trust";
+    return [{ params: { problem, files: "the member's --cert-file with this client's --cacert" }, member }];
+  }
+  if (failure === "rejected") {
+    const problem = "it rejects this client's certificate, which may also be missing or expired";
+    return [
+      { params: { problem, files: "the member's --trusted-ca-file with this client's --cert" }, member },
+    ];
+  }
+  return [];
+}
 
 /** Every certificate of every responding member, with the time until it expires. */
 function allCertificates({ responding, facts }: Situation) {

@@ -1,13 +1,20 @@
-// Rules about alarms, disk space, the space quota, compaction, and whether the members hold the same data.
+// Rules about alarms, hung and full disks, the space quota, compaction, and whether the members hold the same
+// data.
 
-import { figureOf, type MemberFacts } from "../facts.js";
+import { figureOf, type MemberFacts, samplesOf } from "../facts.js";
 import type { Alarm } from "../situation.js";
-import { percent, size } from "../texts.js";
+import { duration, percent, size } from "../texts.js";
 import { perMember, type Rules } from "./rule.js";
 
 /** Fractions of the space quota. */
 const QUOTA_WARNING = 0.8;
 const QUOTA_CRITICAL = 0.95;
+/** A disk counts as hung once a write has been pending for this long. */
+const WAL_PENDING_SECONDS_MAX = 2;
+const COMMIT_PENDING_SECONDS_MAX = 5;
+/** A member needs a few inodes at a time, for WAL segments, snapshots and temporary files. */
+const FREE_INODES_MIN = 16;
+const FREE_INODES_SHARE_MIN = 0.01;
 /** Less unused space in a database file is not worth a defragmentation. */
 const UNUSED_BYTES_MIN = 200e6;
 const UNCOMPACTED_REVISIONS_MAX = 1_000_000;
@@ -20,8 +27,30 @@ export const STORAGE_RULES = {
       .filter((alarm) => reasonFor(alarm) === "corruption")
       .map(({ member }) => ({ params: { id: member?.id ?? "ID" }, member })),
 
-  EtcdDiskFull: ({ alarms }) =>
-    alarms.filter((alarm) => reasonFor(alarm) === "disk").map(({ member }) => ({ params: {}, member })),
+  EtcdDiskHung: perMember((member, { facts }) => {
+    const wal = figureOf(member, "etcd_disk_wal_write_pending_seconds") ?? 0;
+    const commit = figureOf(member, "etcd_disk_backend_commit_pending_seconds") ?? 0;
+    if (wal <= WAL_PENDING_SECONDS_MAX && commit <= COMMIT_PENDING_SECONDS_MAX) return undefined;
+    const [write, seconds] = wal > WAL_PENDING_SECONDS_MAX ? ["WAL write", wal] : ["database commit", commit];
+    return { params: { write, time: duration(seconds) }, sinceMs: facts.nowMs - seconds * 1000 };
+  }),
+
+  EtcdInodesExhausted: perMember((member) => {
+    const totals = samplesOf(member, "etcd_disk_inodes");
+    const scarce = samplesOf(member, "etcd_disk_inodes_free").find(({ labels, value }) => {
+      const total = totals.find((one) => one.labels.directory === labels.directory)?.value ?? 0;
+      return value < Math.max(FREE_INODES_MIN, FREE_INODES_SHARE_MIN * total);
+    });
+    if (scarce === undefined) return undefined;
+    const params = { directory: scarce.labels.directory, free: String(scarce.value) };
+    return { params, severity: scarce.value < FREE_INODES_MIN ? "critical" : "warning" };
+  }),
+
+  // A member with scarce inodes may lack space as well, so only having none left explains this finding away.
+  EtcdDiskFull: perMember((member) => {
+    const hasInodes = samplesOf(member, "etcd_disk_inodes_free").every(({ value }) => value > 0);
+    return figureOf(member, "etcd_disk_full") === 1 && hasInodes ? { params: {} } : undefined;
+  }),
 
   EtcdNoSpace: ({ alarms, revision, members }) =>
     alarms

@@ -1,5 +1,6 @@
-// The console's HTTP side: the files of the page (src/console, bundled by the build) and the samples that it plots. Everything else the
-// page gets from the JSON gateway, with the token of the user who has signed in there.
+// The HTTP routes of the console: the page's static files, which the build bundles from src/console, and the
+// samples that it plots. The page gets everything else from the JSON gateway, with the token of the user who
+// is logged in.
 
 import { readFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -15,7 +16,7 @@ const FILES: Readonly<Record<string, string>> = {
   "console.js": "text/javascript; charset=utf-8",
 };
 
-/** The page loads nothing from elsewhere, sends nothing elsewhere, and is shown in no other page. */
+/** The page may not load from or connect to other origins, and may not be framed. */
 const HEADERS: Readonly<Record<string, string>> = {
   "Content-Security-Policy":
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
@@ -27,14 +28,17 @@ const HEADERS: Readonly<Record<string, string>> = {
   "Cache-Control": "no-cache",
 };
 
-/** @param certificateName in the certificate that the page's calls show the cluster; "" without one */
+/**
+ * @param certificateName returns the common name of the client certificate used for the page's requests, or
+ * ""
+ */
 export function consoleRoutes(samples: MemberSamples, certificateName: () => string = () => ""): Route[] {
   /** Serves JSON to the console's own page only. */
   const own = (name: string, read: (url: URL) => unknown): Route => ({
     path: CONSOLE_PATH + name,
     method: "GET",
     serve: async ({ request, response, url }) => {
-      if (!isOfOwnPage(request)) return refuse(response, 403, "this is for the console's own page");
+      if (!isOfOwnPage(request)) return refuse(response, 403, "cross-site requests are not allowed");
       answer(response, 200, "application/json", JSON.stringify(await read(url)));
     },
   });
@@ -50,7 +54,10 @@ export function toConsole(response: ServerResponse): void {
   response.writeHead(302, { Location: CONSOLE_PATH }).end();
 }
 
-/** Whether a page of this server sent the request, or no page at all. Browsers say so in headers that pages cannot set. */
+/**
+ * Whether the request is same-origin or not from a browser at all, judging by headers that scripts cannot
+ * set.
+ */
 export function isOfOwnPage({ headers }: IncomingMessage): boolean {
   const { origin, host = "" } = headers;
   const site = headers["sec-fetch-site"] ?? "same-origin";
@@ -68,7 +75,7 @@ function serveFile({ response, url }: Exchange): void {
     return refuse(
       response,
       500,
-      `the console's files cannot be read; build the package again: ${errorText(error)}`,
+      `the console's files cannot be read; rebuild the package: ${errorText(error)}`,
     );
   }
   for (const [header, value] of Object.entries(HEADERS)) response.setHeader(header, value);

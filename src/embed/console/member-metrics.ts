@@ -1,39 +1,57 @@
-// The members whose metrics a member with a console samples: itself, and the others at their client URLs.
+// The members that the console polls when a member serves it (--enable-console): this member directly, and
+// the others over HTTP at their client URLs.
 
 import { EMPTY_BYTES, utf8Text } from "#base";
 import { PeerHttpClient } from "#peer";
-import type { Metrics, Server } from "#server";
+import type { HealthChecks, Metrics, Server } from "#server";
 import { dialOptionsOf, type ServerCertificates } from "../certificates.js";
-import type { MetricsSource } from "./member-samples.js";
+import { DEADLINE_MS, type MetricsSource } from "./member-samples.js";
 
-const METRICS = {
-  method: "GET",
-  path: "/metrics",
-  headers: { Connection: "close" },
-  silenceMs: 5000,
-} as const;
+/** /health performs a linearizable read, unless an alarm fails it first. Alarms have their own findings. */
+const IGNORED_ALARMS = ["NOSPACE", "CORRUPT"];
+const HEALTH_PATH = `/health?${IGNORED_ALARMS.map((alarm) => `exclude=${alarm}`).join("&")}`;
 
 export function metricsSources(
   { state, booted }: Server,
   metrics: Metrics,
+  checks: HealthChecks,
   certificates: ServerCertificates,
 ): () => MetricsSource[] {
   const http = new PeerHttpClient(() => dialOptionsOf(certificates.clients));
-  const read = async (clientUrl: string): Promise<string> => {
-    const { status, body, text } = await http.exchange(clientUrl, METRICS, EMPTY_BYTES);
+  const get = async (clientUrl: string, path: string): Promise<string> => {
+    const request = {
+      method: "GET",
+      path,
+      headers: { Connection: "close" },
+      silenceMs: DEADLINE_MS,
+    } as const;
+    const { status, body, text } = await http.exchange(clientUrl, request, EMPTY_BYTES);
     if (status === 200) return utf8Text(body);
-    throw new Error(status === 0 ? text : `HTTP status ${status}`);
+    if (status === 401) throw new Error(`HTTP status 401: ${text}`);
+    throw new Error(status === 0 ? text : (/"reason":"([^"]+)"/.exec(text)?.[1] ?? `HTTP status ${status}`));
   };
+  const local = (endpoint: string): MetricsSource => ({
+    endpoint,
+    scrape: async () => ({ text: metrics.scrape().toString() }),
+    read: async () => {
+      const reason = await checks.health(false, IGNORED_ALARMS);
+      if (reason !== undefined) throw new Error(reason);
+    },
+  });
+  const remote = (endpoint: string): MetricsSource => ({
+    endpoint,
+    scrape: async () => ({ text: await get(endpoint, "/metrics") }),
+    read: () => get(endpoint, HEALTH_PATH),
+  });
   return () => {
     const own: MetricsSource[] = [];
     const others: MetricsSource[] = [];
     for (const { id, clientUrls } of state.members.list()) {
       const [endpoint] = clientUrls;
-      if (id === booted.localId)
-        own.push({ endpoint: endpoint ?? "", read: async () => metrics.scrape().toString() });
-      else if (endpoint !== undefined) others.push({ endpoint, read: () => read(endpoint) });
+      if (id === booted.localId) own.push(local(endpoint ?? ""));
+      else if (endpoint !== undefined) others.push(remote(endpoint));
     }
-    // Of members that advertise the same URL the first one counts: this one, which needs no URL.
+    // If members advertise the same URL, the first one is polled. That must be this one, which needs no URL.
     return [...own, ...others];
   };
 }

@@ -1,20 +1,50 @@
-import { afterEach, expect, test, vi } from "vitest";
-import { MemberSamples } from "./member-samples.js";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { DEADLINE_MS, MemberSamples, type MetricsSource } from "./member-samples.js";
 
+beforeEach(() => void vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
 
-test("members that advertise the same URL are sampled once a round, as the first of them", async () => {
-  vi.useFakeTimers();
-  const source = (endpoint: string, puts: number) => {
-    return { endpoint, read: async () => `etcd_mvcc_put_total ${puts}\n` };
-  };
-  const samples = new MemberSamples(() => [source("a", 1), source("a", 2), source("b", 3)]);
+const never = (): Promise<never> => new Promise(() => {});
+
+function source(endpoint: string, puts: number, overrides: Partial<MetricsSource> = {}): MetricsSource {
+  const scrape = async () => ({ text: `etcd_mvcc_put_total ${puts}\n` });
+  return { endpoint, scrape, read: async () => {}, ...overrides };
+}
+
+/** What a page gets after the sampler has run for `ms`. */
+async function sampledAfter(ms: number, sources: readonly MetricsSource[]) {
+  const samples = new MemberSamples(() => sources);
   samples.start();
-  await vi.advanceTimersByTimeAsync(10_000);
-  const { members } = await samples.since(0);
+  await vi.advanceTimersByTimeAsync(ms);
+  const response = samples.since(0);
+  await vi.advanceTimersByTimeAsync(1000);
   samples.close();
+  return (await response).members;
+}
+
+test("members that advertise the same URL are sampled once per round, as the first of them", async () => {
+  const members = await sampledAfter(10_000, [source("a", 1), source("a", 2), source("b", 3)]);
   expect(members.map((member) => [member.endpoint, ...member.samples.map(({ puts }) => puts)])).toEqual([
     ["a", 1, 1],
     ["b", 3, 3],
   ]);
+});
+
+test("a scrape or a read that never returns fails at its deadline, and does not affect other members", async () => {
+  const denied = () => Promise.reject(new Error("etcdserver: user name is empty"));
+  const members = await sampledAfter(DEADLINE_MS, [
+    source("frozen", 1, { scrape: never, read: never }),
+    source("stalled", 1, { read: never }),
+    source("with users", 1, { read: denied }),
+  ]);
+  expect(members.map(({ failure, readFailure }) => [failure, readFailure])).toEqual([
+    ["no response within 5 s", "no response within 5 s"],
+    ["", "no response within 5 s"],
+    ["", ""],
+  ]);
+});
+
+test("a read that has not returned yet is not reported as successful", async () => {
+  const [member] = await sampledAfter(0, [source("stalled", 1, { read: never })]);
+  expect(member).toMatchObject({ failure: "", readFailure: undefined });
 });

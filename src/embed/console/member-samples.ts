@@ -1,28 +1,36 @@
-// The figures that the console plots: samples of every member's /metrics over the last hours. The server keeps them, so that a newly opened
-// page can show the past. Everybody who reaches a member can read its /metrics, so the samples reveal nothing more.
+// Polls every member for the console: its metrics, and whether a linearizable read through it succeeds. A few
+// hours of samples are kept on the server, so that a page can plot the past as soon as it is opened. Anyone
+// who can reach a member can read its /metrics and /health, so the samples disclose nothing new.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "#base";
-import { type Answer, clockAhead, figureOf, metricsIn, noAnswer } from "#diagnosis";
+import type { Page } from "#client";
+import { type Answer, clockAhead, figureOf, metricsIn, noAnswer, readFailureOf } from "#diagnosis";
 
-/** Pause between two samples that are kept. */
+/** The interval between two stored samples. */
 const ROUND_MS = 10_000;
-/** Age up to which a page gets what is known of the members. An older state may be that from before the operator's last command. */
+/**
+ * Results younger than this are served without polling again. Older ones may predate the operator's last
+ * command.
+ */
 const FRESH_MS = 1000;
-/** A page does not wait longer for members that are slow to answer. */
+/** How long a page waits for slow members before it gets their previous state. */
 const WAIT_MS = 1000;
-/** Three hours. */
+/** The default deadline of each request to a member. */
+export const DEADLINE_MS = 5000;
+/** Three hours of samples. */
 const SAMPLES_MAX = 1080;
 
-/** A member whose metrics can be read. */
+/** A member that can be polled. */
 export interface MetricsSource {
   readonly endpoint: string;
-  /** Rejects when the member does not answer. */
-  read(): Promise<string>;
+  /** Fetches /metrics, and rejects if the member does not respond. */
+  scrape(): Promise<Pick<Page, "text"> & Partial<Pick<Page, "certificateEndsMs">>>;
+  /** Sends a linearizable read, and rejects with the reason if it fails. */
+  read(): Promise<unknown>;
 }
 
-/** Figures of which the past is kept, by the names under which the page gets them. */
-const KEPT = {
+/** The metrics whose history is stored, by the field names that the page uses. */
+const STORED = {
   puts: "etcd_mvcc_put_total",
   deletes: "etcd_mvcc_delete_total",
   reads: "etcd_mvcc_range_total",
@@ -31,13 +39,23 @@ const KEPT = {
   size: "etcd_mvcc_db_total_size_in_bytes",
 } as const;
 
-/** The figures at one time, in milliseconds since 1970. Null: the member does not tell. */
-type Sample = { readonly [Name in keyof typeof KEPT]: number | null } & { readonly at: number };
+/** The values at the time `at`, in Unix milliseconds. A value is null if the member does not export it. */
+type Sample = { readonly [Name in keyof typeof STORED]: number | null } & { readonly at: number };
 
 interface MemberRecord {
-  /** The latest one. After a failure it has the metrics from before. */
+  /**
+   * The result of the last scrape. After a failure it keeps the earlier metrics, which identify the member.
+   */
   answer: Answer;
+  /** The result of the last read that has finished; see `MemberFacts.readFailure`. */
+  readFailure?: string | undefined;
+  /** The read in flight. */
+  reading?: Promise<void> | undefined;
   readonly samples: Sample[];
+}
+
+export interface SampledMember extends Answer {
+  readonly samples: readonly Sample[];
 }
 
 export class MemberSamples {
@@ -47,21 +65,28 @@ export class MemberSamples {
   private round = Promise.resolve();
   private freshUntilMs = 0;
 
-  /** @param sources the members that are there now */
-  constructor(private readonly sources: () => readonly MetricsSource[] | Promise<readonly MetricsSource[]>) {}
+  /** @param sources returns the current members */
+  constructor(
+    private readonly sources: () => readonly MetricsSource[] | Promise<readonly MetricsSource[]>,
+    private readonly deadlineMs = DEADLINE_MS,
+  ) {}
 
   start(): void {
-    this.first = this.lookAgain();
-    this.timer = setInterval(() => void this.lookAgain(), ROUND_MS).unref();
+    this.first = this.refresh();
+    this.timer = setInterval(() => void this.refresh(), ROUND_MS).unref();
   }
 
-  /** What is new since `after`, in milliseconds since 1970. The members are asked first, unless that was just done. */
-  async since(after: number) {
-    const round = this.lookAgain();
+  /**
+   * Polls the members, unless that has just happened, and returns the samples newer than `after` (Unix
+   * milliseconds).
+   */
+  async since(after: number): Promise<{ members: SampledMember[] }> {
+    const round = this.refresh();
     await this.first;
-    await Promise.race([round, sleep(WAIT_MS, undefined, { ref: false })]);
-    const members = [...this.records.values()].map(({ answer, samples }) => ({
+    await briefly(round);
+    const members = [...this.records.values()].map(({ answer, readFailure, samples }) => ({
       ...answer,
+      readFailure,
       samples: samples.filter(({ at }) => at > after),
     }));
     return { members };
@@ -71,17 +96,17 @@ export class MemberSamples {
     clearInterval(this.timer);
   }
 
-  private lookAgain(): Promise<void> {
+  private refresh(): Promise<void> {
     if (Date.now() < this.freshUntilMs) return this.round;
     this.freshUntilMs = Number.POSITIVE_INFINITY;
-    this.round = this.look().finally(() => {
+    this.round = this.pollAll().finally(() => {
       this.freshUntilMs = Date.now() + FRESH_MS;
     });
     return this.round;
   }
 
-  private async look(): Promise<void> {
-    // Members may advertise the same URL: http://localhost:2379, each on its own host.
+  private async pollAll(): Promise<void> {
+    // Several members may advertise the same URL, such as http://localhost:2379, each on its own host.
     const listed = await this.sources();
     const sources = listed.filter(
       ({ endpoint }, i) => i === listed.findIndex((one) => one.endpoint === endpoint),
@@ -89,31 +114,61 @@ export class MemberSamples {
     const known = this.records;
     const records = sources.map(
       ({ endpoint }): MemberRecord =>
-        known.get(endpoint) ?? { answer: noAnswer(endpoint, "no answer yet"), samples: [] },
+        known.get(endpoint) ?? { answer: noAnswer(endpoint, "no response yet"), samples: [] },
     );
     this.records = new Map(records.map((record) => [record.answer.endpoint, record]));
-    // The same for all, so that the page can draw them over one axis.
+    // All samples of a round get the same time, so that the page can plot them on one axis.
     const at = Date.now();
-    await Promise.all(sources.map((source, i) => sample(source, records[i], at)));
+    await Promise.all(sources.map((source, i) => this.poll(source, records[i], at)));
+  }
+
+  /**
+   * Without a quorum every read runs into its deadline. The round does not wait for that, so metrics stay
+   * current.
+   */
+  private async poll(source: MetricsSource, record: MemberRecord, at: number): Promise<void> {
+    record.reading ??= this.read(source, record);
+    await Promise.all([briefly(record.reading), this.scrape(source, record)]);
+    if (record.answer.failure === "") store(record, at);
+  }
+
+  private async read(source: MetricsSource, record: MemberRecord): Promise<void> {
+    record.readFailure = await withDeadline(source.read(), this.deadlineMs).then(
+      () => "",
+      (error: unknown) => readFailureOf(errorText(error)),
+    );
+    record.reading = undefined;
+  }
+
+  private async scrape(source: MetricsSource, record: MemberRecord): Promise<void> {
+    const beganMs = Date.now();
+    try {
+      const { text, certificateEndsMs } = await withDeadline(source.scrape(), this.deadlineMs);
+      const metrics = metricsIn(text);
+      const clockMs = 1000 * (metrics.etcd_clock_timestamp_seconds?.[0]?.value ?? 0);
+      const clockAheadMs = clockMs === 0 ? 0 : clockAhead(clockMs, beganMs, Date.now());
+      record.answer = { endpoint: source.endpoint, failure: "", metrics, clockAheadMs, certificateEndsMs };
+    } catch (error) {
+      record.answer = { ...record.answer, failure: errorText(error) };
+    }
   }
 }
 
-async function sample({ endpoint, read }: MetricsSource, record: MemberRecord, at: number): Promise<void> {
-  const beganMs = Date.now();
-  try {
-    const metrics = metricsIn(await read());
-    const clockMs = 1000 * (metrics.etcd_clock_timestamp_seconds?.[0]?.value ?? 0);
-    const clockAheadMs = clockMs === 0 ? 0 : clockAhead(clockMs, beganMs, Date.now());
-    record.answer = { endpoint, failure: "", metrics, clockAheadMs };
-  } catch (error) {
-    record.answer = { ...record.answer, failure: errorText(error) };
-    return;
-  }
-  if (at - (record.samples.at(-1)?.at ?? 0) < ROUND_MS - FRESH_MS) return;
-  const figures = Object.entries(KEPT).map(([name, metric]) => [
-    name,
-    figureOf(record.answer, metric) ?? null,
-  ]);
-  record.samples.push({ at, ...Object.fromEntries(figures) });
-  if (record.samples.length > SAMPLES_MAX) record.samples.shift();
+function store({ answer, samples }: MemberRecord, at: number): void {
+  if (at - (samples.at(-1)?.at ?? 0) < ROUND_MS - FRESH_MS) return;
+  const values = Object.entries(STORED).map(([name, metric]) => [name, figureOf(answer, metric) ?? null]);
+  samples.push({ at, ...Object.fromEntries(values) });
+  if (samples.length > SAMPLES_MAX) samples.shift();
+}
+
+/** Waits for `work`, but for no longer than WAIT_MS. */
+function briefly(work: Promise<void>): Promise<void> {
+  return Promise.race([work, new Promise<void>((resolve) => setTimeout(resolve, WAIT_MS).unref())]);
+}
+
+function withDeadline<T>(work: Promise<T>, ms: number): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new Error(`no response within ${ms / 1000} s`)), ms).unref();
+    work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }

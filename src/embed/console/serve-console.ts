@@ -1,17 +1,17 @@
-// The console on an operator's machine, for a cluster elsewhere: `etcdctl console`. It speaks gRPC with the cluster, so members need not
-// serve HTTP. It answers its own page only: requests that pages of other sites send to this address, or that come under a name which
-// another site has pointed to it, are refused.
+// Serves the console on an operator's machine, for a remote cluster (`etcdctl console`). It talks gRPC to the
+// cluster, so the members need not enable the JSON gateway. It serves only its own page: it rejects
+// cross-site requests, and requests for any other host name, which is how DNS rebinding would reach it.
 
 import { X509Certificate } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { errorText, SILENT } from "#base";
 import { Client, type ClientConfig, EtcdError, fetchPage } from "#client";
-import { withoutScheme } from "#diagnosis";
+import { PROBE_KEY, withoutScheme } from "#diagnosis";
 import { createProxyServer, JsonGateway } from "#proxy";
 import { commonNameIn, HTTP_LIMITS } from "#rpc";
 import { refuse, routeOf } from "#server";
 import { CONSOLE_PATH, consoleRoutes, isOfOwnPage, toConsole } from "./console-routes.js";
-import { MemberSamples } from "./member-samples.js";
+import { DEADLINE_MS, MemberSamples, type MetricsSource } from "./member-samples.js";
 
 const HOST = "127.0.0.1";
 const API_PATH = "/v3/";
@@ -19,11 +19,11 @@ const LIST_TIMEOUT_MS = 2000;
 const OWN_NAMES = /^(127\.0\.0\.1|localhost)(:\d+)?$/;
 
 export interface ConsoleOptions {
-  /** How to reach the cluster, without a user: the page signs in. */
+  /** How to reach the cluster. It has no credentials, because the user logs in on the page. */
   readonly client: ClientConfig;
-  /** 0 chooses a free one. */
+  /** The port to listen on; 0 picks a free one. */
   readonly port: number;
-  /** For an answer of a member's /metrics. */
+  /** The deadline for each probe of a member; 5 seconds if it is undefined or 0. */
   readonly timeoutMs: number | undefined;
 }
 
@@ -32,29 +32,35 @@ export interface ServedConsole {
   close(): Promise<void>;
 }
 
-/** @throws Error when the port cannot be had */
+/** @throws Error if the port cannot be bound */
 export async function serveConsole(options: ConsoleOptions): Promise<ServedConsole> {
-  const { client: config, port, timeoutMs } = options;
+  const { client: config, port } = options;
+  const timeoutMs = options.timeoutMs || DEADLINE_MS;
   const client = new Client(config);
+  // The page shows failed probes as findings, so they are not logged as well.
+  const reader = new Client({ ...config, onAttemptFailed: undefined });
   const rpc = createProxyServer(client, SILENT);
   const gateway = new JsonGateway(rpc, () => false);
-  const read = async (endpoint: string): Promise<string> =>
-    (await fetchPage(endpoint, "/metrics", config.tls, timeoutMs)).text;
-  /** Of the page's last call. A cluster with users names its members only to them. */
+  const sourceOf = (endpoint: string): MetricsSource => ({
+    endpoint,
+    scrape: () => fetchPage(endpoint, "/metrics", config.tls, timeoutMs),
+    read: () => reader.kv.get(PROBE_KEY, { endpoint, timeoutMs }),
+  });
+  /** The token of the page's last request. With authentication enabled, listing the members needs one. */
   let authorization = "";
   let endpoints: readonly string[] = client.endpoints;
   const samples = new MemberSamples(async () => {
     endpoints = (await endpointsOf(client, authorization)) ?? endpoints;
-    return endpoints.map((endpoint) => ({ endpoint, read: () => read(endpoint) }));
-  });
+    return endpoints.map(sourceOf);
+  }, timeoutMs);
   const routes = consoleRoutes(samples, () => certificateNameOf(config));
   const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const url = new URL(request.url ?? "/", `http://${HOST}`);
     if (!OWN_NAMES.test(request.headers.host ?? ""))
-      return refuse(response, 421, "open the console by the address that etcdctl printed");
+      return refuse(response, 421, "open the console at the address that etcdctl printed");
     if (url.pathname === "/") return toConsole(response);
     if (url.pathname.startsWith(API_PATH)) {
-      if (!isOfOwnPage(request)) return refuse(response, 403, "this is for the console's own page");
+      if (!isOfOwnPage(request)) return refuse(response, 403, "cross-site requests are not allowed");
       authorization = request.headers.authorization ?? "";
       return gateway.serve(request, response, url.pathname.slice(API_PATH.length));
     }
@@ -74,6 +80,7 @@ export async function serveConsole(options: ConsoleOptions): Promise<ServedConso
     server.closeAllConnections();
     await rpc.stop(0);
     client.close();
+    reader.close();
   };
   try {
     await new Promise<void>((resolve, reject) => server.once("error", reject).listen(port, HOST, resolve));
@@ -86,7 +93,7 @@ export async function serveConsole(options: ConsoleOptions): Promise<ServedConso
   return { url: `http://${HOST}:${taken}${CONSOLE_PATH}`, close };
 }
 
-/** The endpoints that were given, and those of the other members. Undefined if the cluster does not name them, or not to this user. */
+/** The given endpoints plus those of the other members; undefined if the member list cannot be read. */
 async function endpointsOf(client: Client, authorization: string): Promise<readonly string[] | undefined> {
   const user = authorization === "" ? {} : { metadata: { authorization } };
   try {
@@ -104,7 +111,7 @@ async function endpointsOf(client: Client, authorization: string): Promise<reado
   }
 }
 
-/** The user whom members see in the client's certificate, if they run with --client-cert-auth. */
+/** The common name of the client certificate, which members with --client-cert-auth take as the user name. */
 function certificateNameOf({ tls }: ClientConfig): string {
   const { cert } = tls?.certificates?.() ?? tls ?? {};
   const first = Array.isArray(cert) ? cert[0] : cert;

@@ -135,7 +135,7 @@ async function checkDatascale(context: Context): Promise<undefined> {
 async function memoryOf(context: Context, when: string): Promise<number> {
   const { endpoints, tls } = await context.connection();
   try {
-    const { text } = await fetchPage(endpoints[0], "/metrics", tls);
+    const { text } = await fetchPage(endpoints[0], "/metrics", tls, context.timeout.timeoutMs);
     const found = new RegExp(`^${MEMORY} (\\S+)$`, "m").exec(text);
     if (found === null) throw new Error("the metric is missing");
     return Number(found[1]);

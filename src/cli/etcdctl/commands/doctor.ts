@@ -1,27 +1,43 @@
-// etcdctl doctor: what is wrong with a cluster, what may come of it, and what mends it.
+// etcdctl doctor: reports what is wrong with a cluster, what that may lead to, and how to fix it.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "#client";
-import { diagnose, type Finding, GRACE_PERIOD_MS, Patience } from "#diagnosis";
+import {
+  diagnose,
+  type Finding,
+  type Gap,
+  GRACE_PERIOD_MS,
+  gapsIn,
+  gapTexts,
+  type Health,
+  healthOf,
+  Patience,
+} from "#diagnosis";
 import { ExitError } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
-import { type Examined, examine, type Gap, withHashes } from "../doctor/facts.js";
+import { examine, openReader, stepTimeoutMs } from "../doctor/facts.js";
+import { withHashes } from "../doctor/hashes.js";
 
 export const DOCTOR: CtlCommand = {
-  long: `Examines every member of the cluster, and prints what is wrong: the most urgent findings first, each with its cause, the risk,
-what mends it, the command to type, and the section of the guide. What follows from a cause that is named is left out.
+  long: `Examines every member of the cluster and prints what is wrong, the most urgent finding first. Each finding
+has a cause, a risk, a remedy, a first command to run, and a section of the operating guide. Faults that are
+only a consequence of a reported one are left out.
 
-A member that is being started again is no finding. So the command looks again, for as long as --patience says, while something may
-pass by itself. It needs no login, and no majority, for all but the names of the members and the comparison of their data.
+The command reads each member's metrics and sends a linearizable read through it. Neither needs a login or a
+quorum. Listing the members needs a user if authentication is enabled, and comparing their data needs root.
+Each step is limited by --command-timeout, so the command ends even if a member is frozen.
 
-The exit code is 0 without findings, 1 with warnings, and 2 with critical findings. With --write-out=json the findings are a list for
-programs. What could not be examined is named at the end, with the reason. If that is the data or the alarms, the exit code is at
-least 1. Only the user root may compare the data.
+A member that is restarting is not a fault. The command therefore keeps examining the cluster until a fault
+that may be transient has either cleared or lasted for --patience.
 
-A job of cron that writes only if there is something to say:
+The exit code is 0 if every check ran and found nothing, 1 if there are warnings or a check could not run, and
+2 if there are critical findings. Checks that could not run are listed last, with the reason. With
+--write-out=json the output is meant for scripts.
 
-etcdctl doctor --quiet
+A cron job that prints only when something is wrong, and does not need root:
+
+etcdctl doctor --quiet --compare-data=false
 
 With --takeover it looks at this machine instead: at the etcd that runs here or is installed, and at how etcd-ts takes its place.
 `,
@@ -30,75 +46,100 @@ With --takeover it looks at this machine instead: at the etcd that runs here or 
     flag(
       "compare-data",
       true,
-      "compare the members' hashes of all keys, for which each one reads its database",
+      "compare the members' hashes of all keys; each member reads its whole database for this",
     ),
-    flag("patience", GRACE_PERIOD_MS * 1e6, "how long a member may be down before that is a finding", {
-      type: "duration",
-    }),
+    flag(
+      "patience",
+      GRACE_PERIOD_MS * 1e6,
+      "how long a transient fault, such as a member that is down, must last to be reported",
+      {
+        type: "duration",
+      },
+    ),
+    flag("metrics-endpoints", [], "URLs at which members serve /metrics, if their client URLs do not"),
     flag("takeover", false, "say how etcd-ts takes the place of the etcd on this machine"),
   ],
   run: doctor,
 };
 
-/** Pause between two looks. */
-const AGAIN_MS = 1000;
-/** A cluster in which something new passes all the time is judged by the last look. */
-const LOOKS_MAX = 60;
+const POLL_INTERVAL_MS = 1000;
+/** If new transient faults keep appearing, the command gives up after this many grace periods. */
+const GRACE_PERIODS_MAX = 4;
+
+const EXIT_CODES: Readonly<Record<Health, number>> = {
+  healthy: 0,
+  incomplete: 1,
+  unsettled: 1,
+  warning: 1,
+  critical: 2,
+};
+
+interface Report {
+  readonly health: Health;
+  readonly members: number;
+  readonly findings: readonly Finding[];
+  readonly gaps: readonly Gap[];
+}
 
 async function doctor(context: Context): Promise<undefined> {
   if (context.flags.bool("takeover")) {
     const { printTakeover } = await import("../takeover/takeover.js");
     return void (await printTakeover(context));
   }
-  const { findings, gaps, members } = await examineUntilSure(context);
-  // Some members tell their metrics elsewhere, so that gap may stay for good.
-  const isUncertain = gaps.some(({ what }) => what !== "metrics");
-  if (await context.wantsJson()) context.streams.out(`${JSON.stringify({ members, findings, gaps })}\n`);
-  else if (findings.length > 0 || isUncertain || !context.flags.bool("quiet")) {
-    const found =
-      findings.length > 0 ? findings.map(textOf).join("\n") : `nothing found (members: ${members})\n`;
-    context.streams.out(found + gaps.map(gapText).join(""));
-  }
-  if (findings.length > 0) throw new ExitError(findings[0].severity === "critical" ? 2 : 1);
-  if (isUncertain) throw new ExitError(1);
+  const report = await examineUntilSettled(context);
+  if (await context.wantsJson()) context.streams.out(`${JSON.stringify(report)}\n`);
+  else if (report.health !== "healthy" || !context.flags.bool("quiet"))
+    context.streams.out(reportText(report));
+  if (report.health !== "healthy") throw new ExitError(EXIT_CODES[report.health]);
 }
 
-interface Verdict extends Pick<Examined, "gaps"> {
-  readonly findings: readonly Finding[];
-  readonly members: number;
-}
-
-async function examineUntilSure(context: Context): Promise<Verdict> {
-  const patience = new Patience(context.flags.ms("patience"));
+async function examineUntilSettled(context: Context): Promise<Report> {
+  const { flags } = context;
+  const options = { reader: await openReader(context), metricsEndpoints: flags.list("metrics-endpoints") };
+  const patience = new Patience(flags.ms("patience"));
   let client: Client | undefined;
-  for (let look = 1; ; look++) {
-    let examined = await examine(context, client);
+  let giveUpAtMs: number | undefined;
+  for (;;) {
+    let examined = await examine(context, client, options);
     client = examined.client;
-    const { pending } = patience.judge(diagnose(examined.facts), examined.facts.nowMs);
-    if (pending.length === 0 || look === LOOKS_MAX) {
-      if (context.flags.bool("compare-data")) examined = await withHashes(context, examined);
-      const { facts, gaps } = examined;
-      const { confirmed } = patience.judge(diagnose(facts), facts.nowMs);
-      return { findings: confirmed, gaps, members: facts.members.length };
+    const { nowMs } = examined.facts;
+    giveUpAtMs ??= nowMs + GRACE_PERIODS_MAX * flags.ms("patience");
+    if (patience.judge(diagnose(examined.facts), nowMs).pending.length > 0 && nowMs < giveUpAtMs) {
+      await sleep(POLL_INTERVAL_MS);
+      continue;
     }
-    await sleep(AGAIN_MS);
+    if (flags.bool("compare-data")) examined = await withHashes(examined, stepTimeoutMs(context));
+    const { facts } = examined;
+    const judged = patience.judge(diagnose(facts), nowMs);
+    const unsettled = judged.pending.map(
+      ({ member, cause }): Gap => ({ what: "transient", member, reason: cause }),
+    );
+    const gaps = [...examined.gaps, ...gapsIn(facts), ...unsettled];
+    return {
+      health: healthOf(judged, gaps),
+      members: facts.members.length,
+      findings: judged.confirmed,
+      gaps,
+    };
   }
 }
 
-function textOf({ severity, member, cause, risk, remedy, command, guide }: Finding): string {
+function reportText({ health, members, findings, gaps }: Report): string {
+  const summary =
+    health === "healthy" ? "nothing found" : "incomplete: no fault found, but not every check could run";
+  const body =
+    findings.length > 0 ? findings.map(findingText).join("\n") : `${summary} (members: ${members})\n`;
+  return (
+    body +
+    gapTexts(gaps)
+      .map((text) => `not examined: ${text}\n`)
+      .join("")
+  );
+}
+
+function findingText({ severity, member, cause, risk, remedy, command, guide }: Finding): string {
   const who = member === "" ? "" : `${member}: `;
   const parts = { risk, remedy, command, guide };
   const lines = Object.entries(parts).filter(([, text]) => text !== "");
   return `${severity}: ${who}${cause}\n${lines.map(([name, text]) => `  ${`${name}:`.padEnd(8)} ${text}\n`).join("")}`;
-}
-
-const GAPS: Readonly<Record<Gap["what"], string>> = {
-  members: "names and addresses of the members",
-  alarms: "alarms",
-  data: "data",
-  metrics: "disk, clock, certificate and backups",
-};
-
-function gapText({ member, what, reason }: Gap): string {
-  return `not examined: ${member === "" ? "" : `${member}: `}${GAPS[what]} (${reason})\n`;
 }

@@ -1,193 +1,210 @@
-// What `etcdctl doctor` finds out about a cluster. The members' pages /metrics tell nearly all of it, without a login, which takes a majority.
-// Everything is asked at the same time, and a member that does not answer is a fact too.
+// Collects the facts for `etcdctl doctor` and `etcdctl top`. It first probes the given endpoints, then reads
+// the member list from one that works, and probes the members that are still missing. Every step has a
+// deadline, so the examination ends even if members are frozen. A step that cannot run is returned as a gap.
 
-import { errorCode, errorText } from "#base";
-import { type Client, EtcdError, fetchPage, type StatusResponse } from "#client";
+import { errorText } from "#base";
+import { type Client, type ClientConfig, EtcdError, rpcConnector } from "#client";
 import {
   type Answer,
   answerOf,
   type ClusterFacts,
-  clockAhead,
   figureOf,
+  type Gap,
+  idOf,
   type Listed,
   labelOf,
   listedMembers,
   type MemberFacts,
-  type Metrics,
-  metricsIn,
-  noAnswer,
   unlistedMembers,
 } from "#diagnosis";
-import { ErrCompacted } from "#proto";
+import { ErrUserEmpty } from "#proto";
 import { ExitError } from "../../command/command.js";
 import type { Context } from "../context.js";
-
-/** Something that could not be examined. */
-export interface Gap {
-  readonly what: "members" | "alarms" | "metrics" | "data";
-  /** Name and endpoint of the member; "" for the whole cluster. */
-  readonly member: string;
-  readonly reason: string;
-}
+import { type Access, type Probed, probe, scrape, withStatus } from "./endpoints.js";
 
 export interface Examined {
   readonly facts: ClusterFacts;
+  /** Steps that failed. `gapsIn` finds the other gaps from the facts. */
   readonly gaps: readonly Gap[];
-  /** Undefined while users cannot log in. */
+  /** Undefined while logging in is impossible. */
   readonly client: Client | undefined;
 }
 
-interface Asked extends Answer {
-  /** Something listens there that has no metrics: they may be served elsewhere. */
-  readonly isElsewhere?: boolean;
+export interface ExamineOptions {
+  /** The client from `openReader`. With it, each member is also sent a linearizable read. */
+  readonly reader?: Client;
+  /** Where members serve /metrics if their client URLs do not. */
+  readonly metricsEndpoints?: readonly string[];
 }
 
+/** Applies if --command-timeout is 0, which would let one frozen member block the diagnosis forever. */
+const DEFAULT_TIMEOUT_MS = 5000;
 const ALARMS = "etcd_debugging_server_alarms";
-/** Dates in headers are in whole seconds. */
-const DATE_STEP_MS = 1000;
 
-/** @param known the client of an earlier look. @throws ExitError when the cluster refuses the login, or a setting cannot be used */
-export async function examine(context: Context, known?: Client): Promise<Examined> {
+/** The deadline of each step. */
+export function stepTimeoutMs(context: Context): number {
+  return Math.max(0, context.flags.ms("command-timeout")) || DEFAULT_TIMEOUT_MS;
+}
+
+/** Opens a client without credentials, which works while logging in does not. */
+export function openReader(context: Context): Promise<Client> {
+  const anonymous = { username: undefined, password: undefined, token: undefined };
+  return context.client(undefined, { ...quietSettings(context), ...anonymous });
+}
+
+/**
+ * @param known the client from an earlier examination
+ * @throws ExitError if the cluster rejects the credentials, or a flag is invalid
+ */
+export async function examine(
+  context: Context,
+  known?: Client,
+  options: ExamineOptions = {},
+): Promise<Examined> {
+  const { endpoints, tls } = await context.connection();
+  const timeoutMs = stepTimeoutMs(context);
+  const access: Access = { tls, timeoutMs, reader: options.reader };
   const gaps: Gap[] = [];
-  const endpoints = await context.endpoints();
-  let answers: Asked[] = await Promise.all(endpoints.map((endpoint) => ask(context, endpoint)));
-  const client = known ?? (await loggedIn(context, gaps));
-  const listed = client === undefined ? undefined : await membersOf(context, client, gaps);
-  if (listed !== undefined) answers = [...answers, ...(await unasked(context, listed, answers))];
-  if (client !== undefined)
+  let answers = await Promise.all(endpoints.map((endpoint) => probe(endpoint, access)));
+  const usable = usableEndpoints(answers);
+  const client = known ?? (await logIn(context, usable, options.reader !== undefined, gaps));
+  const call = { endpoint: usable.at(0), timeoutMs };
+  let listed: Listed[] | undefined;
+  if (client !== undefined) {
+    listed = await listMembers(client, call, gaps);
+    answers = [...answers, ...(await probeRemaining(listed ?? [], answers, access))];
     answers = await Promise.all(
-      answers.map((one) => (one.isElsewhere === true ? askAgain(context, client, one, gaps) : one)),
+      answers.map((one) => (one.mayBeGrpcOnly ? withStatus(one, client, call) : one)),
     );
-  let members: readonly MemberFacts[] =
-    listed === undefined ? unlistedMembers(answers) : listedMembers(listed, answers);
-  if (client !== undefined) members = await withAlarms(context, client, members, gaps);
+  }
+  answers = await withMetricsFrom(options.metricsEndpoints ?? [], answers, access);
+  let members = listed === undefined ? unlistedMembers(answers) : listedMembers(listed, answers);
+  if (client !== undefined) members = await withAlarms(members, client, call, gaps);
   return { facts: { nowMs: Date.now(), members }, gaps, client };
 }
 
-/** Undefined while users cannot log in because nothing answers, or no member has a leader. That is for the diagnosis. */
-async function loggedIn(context: Context, gaps: Gap[]): Promise<Client | undefined> {
+interface Call {
+  /** Undefined lets the client choose. */
+  readonly endpoint: string | undefined;
+  readonly timeoutMs: number;
+}
+
+/**
+ * The doctor reports failed attempts as findings and gaps, so its clients must not log them to stderr as
+ * well.
+ */
+function quietSettings(context: Context): Partial<ClientConfig> {
+  const connector = context.host.connector ?? rpcConnector();
+  return { connector, onAttemptFailed: undefined, dialTimeoutMs: stepTimeoutMs(context) };
+}
+
+/** The endpoints that served a linearizable read or, failing that, the voters that responded at all. */
+function usableEndpoints(answers: readonly Answer[]): string[] {
+  const reading = answers.filter(({ readFailure }) => readFailure === "");
+  const responding = answers.filter(
+    (one) => one.failure === "" && figureOf(one, "etcd_server_is_learner") !== 1,
+  );
+  return (reading.length > 0 ? reading : responding).map(({ endpoint }) => endpoint);
+}
+
+/**
+ * Returns undefined if the login fails because the cluster is unavailable, which the diagnosis will explain.
+ */
+async function logIn(
+  context: Context,
+  usable: readonly string[],
+  isDoctor: boolean,
+  gaps: Gap[],
+): Promise<Client | undefined> {
   try {
-    return await context.client();
+    return await context.client(
+      usable.length > 0 ? usable : undefined,
+      isDoctor ? quietSettings(context) : {},
+    );
   } catch (error) {
-    if (!(error instanceof ExitError && error.cause instanceof EtcdError && error.cause.retryable))
-      throw error;
-    gaps.push({ what: "members", member: "", reason: `no login: ${error.message}` });
+    if (!(error instanceof ExitError && error.cause instanceof EtcdError)) throw error;
+    // If no endpoint responded, the doctor has a finding for the cause, even a permanent one such as a wrong
+    // CA.
+    if (!error.cause.retryable && !(isDoctor && usable.length === 0)) throw error;
+    gaps.push({ what: "members", member: "", reason: `logging in failed: ${error.message}` });
     return undefined;
   }
 }
 
-async function membersOf({ timeout }: Context, client: Client, gaps: Gap[]) {
+async function listMembers(client: Client, call: Call, gaps: Gap[]): Promise<Listed[] | undefined> {
   try {
-    const { members } = await client.cluster.list({ serializable: true, ...timeout });
+    const { members } = await client.cluster.list({ ...call, serializable: true });
     return members.map((one) => ({ ...one, id: one.id.toString(16) }));
   } catch (error) {
-    gaps.push({ what: "members", member: "", reason: errorText(error) });
+    const needsUser = error instanceof EtcdError && error.row === ErrUserEmpty;
+    const reason = needsUser ? "authentication is enabled: pass --user" : errorText(error);
+    gaps.push({ what: "members", member: "", reason });
     return undefined;
   }
 }
 
-async function ask(context: Context, endpoint: string): Promise<Asked> {
-  const { tls } = await context.connection();
-  const beganMs = Date.now();
-  try {
-    const page = await fetchPage(endpoint, "/metrics", tls, context.timeout.timeoutMs);
-    const clockAheadMs = page.clockMs === 0 ? 0 : clockAhead(page.clockMs, beganMs, Date.now(), DATE_STEP_MS);
-    const { certificateEndsMs } = page;
-    return { endpoint, failure: "", metrics: metricsIn(page.text), clockAheadMs, certificateEndsMs };
-  } catch (error) {
-    const code = errorCode(error);
-    const isElsewhere = code === undefined || code === "ECONNRESET" || code.startsWith("HPE_");
-    return { ...noAnswer(endpoint, errorText(error)), isElsewhere };
-  }
-}
-
-/** What a member advertises may not be reachable from here, so it is asked there only if no endpoint has answered for it. */
-async function unasked(context: Context, listed: readonly Listed[], answers: readonly Answer[]) {
+/**
+ * An advertised URL may be unreachable from here, so it is used only for members that no given endpoint
+ * covers.
+ */
+function probeRemaining(
+  listed: readonly Listed[],
+  answers: readonly Answer[],
+  access: Access,
+): Promise<Probed[]> {
   const missing = listed.filter((one) => one.clientUrls.length > 0 && answerOf(one, answers) === undefined);
   return Promise.all(
-    missing.map(async ({ id, clientUrls }) => ({ ...(await ask(context, clientUrls[0])), id })),
+    missing.map(async ({ id, clientUrls }) => ({ ...(await probe(clientUrls[0], access)), id })),
   );
 }
 
-/** A member may serve its metrics elsewhere. */
-async function askAgain(context: Context, client: Client, one: Asked, gaps: Gap[]): Promise<Asked> {
-  const { endpoint, failure } = one;
-  try {
-    const status = await client.maintenance.status({ endpoint, ...context.timeout });
-    gaps.push({ what: "metrics", member: endpoint, reason: failure });
-    return { ...one, failure: "", metrics: metricsOf(status) };
-  } catch (error) {
-    if (!(error instanceof EtcdError)) throw error;
-    return one;
-  }
+/** Gives members that serve only gRPC the metrics that another endpoint exports under their id. */
+async function withMetricsFrom(
+  endpoints: readonly string[],
+  answers: readonly Probed[],
+  access: Access,
+): Promise<Probed[]> {
+  const scraped = await Promise.all(endpoints.map((endpoint) => scrape(endpoint, access)));
+  const failures = scraped
+    .filter(({ failure }) => failure !== "")
+    .map((one) => `${one.endpoint}: ${one.failure}`);
+  return answers.map((answer) => {
+    if (answer.metricsFailure === undefined) return answer;
+    const found = scraped.find((one) => one.failure === "" && idOf(one) === idOf(answer));
+    if (found !== undefined)
+      return {
+        ...answer,
+        metrics: found.metrics,
+        clockAheadMs: found.clockAheadMs,
+        metricsFailure: undefined,
+      };
+    const hint = "if the member serves /metrics at another URL, pass that with --metrics-endpoints";
+    return { ...answer, metricsFailure: [answer.metricsFailure, ...failures, hint].join("; ") };
+  });
 }
 
-/** What a member says over gRPC, under the names of its metrics. */
-function metricsOf(status: StatusResponse): Metrics {
-  const { header, leader, isLearner, dbSize, dbSizeInUse, dbSizeQuota, raftIndex, raftAppliedIndex } = status;
-  const values = {
-    etcd_server_has_leader: Number(leader !== 0n),
-    etcd_server_is_leader: Number(leader === header.memberId),
-    etcd_server_is_learner: Number(isLearner),
-    etcd_server_proposals_committed_total: raftIndex,
-    etcd_server_proposals_applied_total: raftAppliedIndex,
-    etcd_server_quota_backend_bytes: dbSizeQuota,
-    etcd_mvcc_db_total_size_in_bytes: dbSize,
-    etcd_mvcc_db_total_size_in_use_in_bytes: dbSizeInUse,
-    etcd_debugging_mvcc_current_revision: header.revision,
-  };
-  const samples = Object.entries(values).map(([name, value]) => [name, [{ labels: {}, value }]]);
-  const version = { labels: { server_version: status.version }, value: 1 };
-  const id = { labels: { server_id: header.memberId.toString(16) }, value: 1 };
-  return { ...Object.fromEntries(samples), etcd_server_version: [version], etcd_server_id: [id] };
-}
-
-/** Members before 3.6 have no metric for alarms. */
+/** Members older than 3.6 have no metric for alarms, so the alarms are requested and added as that metric. */
 async function withAlarms(
-  { timeout }: Context,
+  members: MemberFacts[],
   client: Client,
-  members: readonly MemberFacts[],
+  call: Call,
   gaps: Gap[],
-): Promise<readonly MemberFacts[]> {
-  const answering = members.filter(({ failure }) => failure === "");
-  const tells = (one: MemberFacts): boolean =>
+): Promise<MemberFacts[]> {
+  const responding = members.filter(({ failure }) => failure === "");
+  const exportsAlarms = (one: MemberFacts): boolean =>
     one.metrics.etcd_network_known_peers !== undefined &&
     !/^3\.[0-5]\./.test(labelOf(one, "etcd_server_version", "server_version"));
-  if (answering.length === 0 || answering.some(tells)) return members;
+  if (responding.length === 0 || responding.some(exportsAlarms)) return members;
   try {
-    const { alarms } = await client.maintenance.alarms(timeout);
+    const { alarms } = await client.maintenance.alarms(call);
     const samples = alarms.map(({ memberId, alarm }) => {
       return { labels: { server_id: memberId.toString(16), alarm_type: alarm }, value: 1 };
     });
     return members.map((one) => {
-      return one === answering[0] ? { ...one, metrics: { ...one.metrics, [ALARMS]: samples } } : one;
+      return one === responding[0] ? { ...one, metrics: { ...one.metrics, [ALARMS]: samples } } : one;
     });
   } catch (error) {
     gaps.push({ what: "alarms", member: "", reason: errorText(error) });
     return members;
   }
-}
-
-/** Adds the hash of the keys at one revision that every member has. */
-export async function withHashes({ timeout }: Context, examined: Examined): Promise<Examined> {
-  const { facts, client } = examined;
-  if (client === undefined) return examined;
-  const gaps = [...examined.gaps];
-  const revisions = facts.members.flatMap(
-    (one) => figureOf(one, "etcd_debugging_mvcc_current_revision") ?? [],
-  );
-  const revision = Math.min(...revisions);
-  const hashed = async (one: MemberFacts): Promise<MemberFacts> => {
-    const { endpoint } = one;
-    if (one.failure !== "") return one;
-    try {
-      return { ...one, hash: await client.maintenance.hashKV(revision, { endpoint, ...timeout }) };
-    } catch (error) {
-      // A compaction has passed the revision since the members were asked for theirs.
-      if (error instanceof EtcdError && error.row === ErrCompacted) return one;
-      gaps.push({ what: "data", member: `${one.name || one.id} (${endpoint})`, reason: errorText(error) });
-      return one;
-    }
-  };
-  return { ...examined, facts: { ...facts, members: await Promise.all(facts.members.map(hashed)) }, gaps };
 }

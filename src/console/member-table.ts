@@ -1,0 +1,119 @@
+// The table of members on the start page: one row per member, one entry of COLUMNS per column.
+
+import {
+  behindOf,
+  type ClusterFacts,
+  certificatesOf,
+  duration,
+  figureOf,
+  labelOf,
+  type MemberFacts,
+  size,
+  withoutScheme,
+} from "#diagnosis";
+import { rates, syncTimes, writesOf } from "./cluster.js";
+import { h, table } from "./dom.js";
+import { COLOURS, type Line } from "./plot.js";
+
+/** A member's samples, together with its current state. */
+export interface Row extends Line {
+  readonly facts: MemberFacts;
+}
+
+/** Returns undefined if the value is unknown. */
+type Cell = (row: Row, cluster: ClusterFacts) => string | undefined;
+
+const COLUMNS: Readonly<Record<string, Cell>> = {
+  ID: ({ facts }) => facts.id,
+  Version: ({ member }) => labelOf(member, "etcd_server_version", "server_version"),
+  "Raft lag": ({ facts }, cluster) =>
+    figureOf(facts, "etcd_server_proposals_applied_total") === undefined
+      ? undefined
+      : String(Math.max(0, behindOf(facts, cluster))),
+  Database: ({ facts }) => formatted(figureOf(facts, DATABASE_BYTES), size),
+  Quota: ({ facts }) => quotaShare(facts),
+  "Writes/s": (row) => latest(row, rates(row.member.samples, writesOf), short),
+  "Reads/s": (row) =>
+    latest(
+      row,
+      rates(row.member.samples, ({ reads }) => reads),
+      short,
+    ),
+  "WAL fsync": (row) => latest(row, syncTimes(row.member.samples), millis),
+  "Cert expiry": ({ facts }, { nowMs }) => firstExpiry(facts, nowMs),
+  Endpoint: ({ facts }) => withoutScheme(facts.endpoint),
+};
+
+const DATABASE_BYTES = "etcd_mvcc_db_total_size_in_bytes";
+
+export function memberTable(rows: readonly Row[], cluster: ClusterFacts): HTMLElement {
+  const lines = rows.map((row) => {
+    const cells = Object.entries(COLUMNS).map(([title, cell]) =>
+      h("td", { "data-name": title }, cell(row, cluster) || "–"),
+    );
+    return h("tr", { class: row.facts.failure === "" ? "" : "down" }, nameCell(row), ...cells);
+  });
+  return table("members", ["Member", ...Object.keys(COLUMNS)], h("tbody", {}, ...lines));
+}
+
+function nameCell({ name, colour, facts }: Row): HTMLElement {
+  const role = roleOf(facts);
+  return h(
+    "th",
+    { scope: "row" },
+    h("span", { class: `dot line-${colour % COLOURS}`, "aria-hidden": "true" }),
+    name,
+    " ",
+    h("span", { class: `badge ${role.replace(" ", "-")}` }, role),
+  );
+}
+
+function roleOf(member: MemberFacts): string {
+  if (member.failure !== "") return "no response";
+  if (member.isLearner) return "learner";
+  if (member.readFailure) return "reads fail";
+  const isLeader = figureOf(member, "etcd_server_is_leader");
+  if (isLeader === undefined) return "voter";
+  return isLeader === 1 ? "leader" : "follower";
+}
+
+/** The newest value of a series, unless the member has stopped responding since. */
+function latest(
+  { member }: Row,
+  values: readonly (number | null)[],
+  format: (value: number) => string,
+): string | undefined {
+  return member.failure === "" ? formatted(values.at(-1) ?? undefined, format) : undefined;
+}
+
+function formatted(value: number | undefined, format: (value: number) => string): string | undefined {
+  return value === undefined ? undefined : format(value);
+}
+
+function quotaShare(member: MemberFacts): string | undefined {
+  const [used, quota = 0] = [
+    figureOf(member, DATABASE_BYTES),
+    figureOf(member, "etcd_server_quota_backend_bytes"),
+  ];
+  if (used === undefined || quota <= 0) return undefined;
+  const percent = (100 * used) / quota;
+  return `${percent.toFixed(percent < 10 ? 1 : 0)} %`;
+}
+
+/** The time until the first of a member's certificates and CAs expires. */
+function firstExpiry(member: MemberFacts, nowMs: number): string | undefined {
+  const times = certificatesOf(member).map(({ expiresMs }) => expiresMs - nowMs);
+  if (times.length === 0) return undefined;
+  const leftMs = Math.min(...times);
+  return leftMs <= 0 ? "expired" : `in ${duration(leftMs / 1000)}`;
+}
+
+export function millis(ms: number): string {
+  return `${short(ms)} ms`;
+}
+
+/** Formats a number with about two or three significant digits. */
+export function short(value: number): string {
+  if (value >= 10_000) return `${Math.round(value / 1000)}k`;
+  return value >= 10 || value === 0 ? String(Math.round(value)) : value.toFixed(value < 1 ? 2 : 1);
+}
