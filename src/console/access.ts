@@ -1,4 +1,4 @@
-// What the user who has signed in may read.
+// Works out which key ranges the signed-in user may read, so that the views request only those.
 
 import { ApiError, call, session } from "./api.js";
 import { EVERYTHING, LAST, type Range } from "./bytes.js";
@@ -7,13 +7,13 @@ import { addressOf, addressOfPrefix, isPrefix, isSingle, nameOfRange, shownName 
 import { areReadsLocal, range } from "./reads.js";
 
 export interface Permission {
-  /** READ if it is left out. */
+  /** Absent means READ. */
   readonly permType?: "READ" | "WRITE" | "READWRITE";
   readonly key?: string;
   readonly range_end?: string;
 }
 
-/** The last answer about a user's rights, which are not told without a majority. */
+/** The user's last known permissions, cached because they cannot be read without a quorum. */
 const STORED = "etcd-console-rights";
 
 export function rangeOf({ key = "", range_end = "" }: Permission): Range {
@@ -31,8 +31,8 @@ export async function permissionsOf(role: string, signal: AbortSignal): Promise<
 }
 
 /**
- * Ranges of keys, in their order, none inside another. Everything, without users and for root. Undefined
- * while it cannot be known.
+ * The readable ranges, sorted, with none contained in another. Root may read everything, and so may anyone if
+ * authentication is off. Undefined if the permissions cannot be read right now.
  */
 export async function readableRanges(signal: AbortSignal): Promise<readonly Range[] | undefined> {
   if (session === undefined) return [EVERYTHING];
@@ -53,7 +53,7 @@ async function askedRanges(user: string, signal: AbortSignal): Promise<readonly 
   if (roles.includes("root")) return [EVERYTHING];
   const permissions = await Promise.all(roles.map((role) => permissionsOf(role, signal)));
   const readable = permissions.flat().filter(({ permType }) => permType !== "WRITE");
-  // Of ranges that begin alike the longest is first.
+  // Among ranges with the same start, the longest comes first.
   const sorted = readable.map(rangeOf).sort((a, b) => order(a.start, b.start) || order(b.end, a.end));
   let last: Range | undefined;
   return sorted.filter((one) => {
@@ -79,21 +79,21 @@ function order(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
 }
 
-/** Instead of "permission denied": what the user may read. */
+/** Explains a "permission denied" by listing what the user may read. */
 export async function refusalView(signal: AbortSignal): Promise<HTMLElement> {
   const ranges = await readableRanges(signal);
-  const text = `The roles of ${session?.user ?? "this client"} do not allow to read this key.`;
+  const text = `The roles of ${session?.user ?? "this client"} do not allow reading this key.`;
   if (ranges === undefined || ranges.length === 0) return h("div", {}, h("p", {}, text), rightsText(ranges));
   const items = ranges.map((one) => h("li", {}, linkOf(one)));
   return h("div", {}, h("p", {}, text, " They allow:"), h("ul", { class: "rights" }, ...items));
 }
 
-/** Why a user sees no keys. */
+/** Explains why a user sees no keys. */
 export function rightsText(ranges: readonly Range[] | undefined): HTMLElement {
   const text =
     ranges === undefined
-      ? "Which keys you may read is not known while the cluster has no majority. Enter a key or a prefix to open it."
-      : "Your roles let you read no keys. A user with the role root can change that.";
+      ? "Your permissions cannot be read while the cluster has no quorum. Enter a key or a prefix to open it."
+      : "Your roles do not allow reading any keys. A user with the root role can grant that permission.";
   return h("p", { class: "quiet" }, text);
 }
 

@@ -1,15 +1,16 @@
-// Keys and values are bytes. Here they are strings with one character for each byte: these compare, begin and continue like the bytes
-// themselves, and browsers turn them into base64 and back.
+// Helpers for keys and values, which are bytes. The page represents them as binary strings with one character
+// per byte, because those sort and concatenate like the bytes, and `btoa` and `atob` convert them to and from
+// base64.
 
 export type Bytes = string;
 
-/** Keys from `start` to before `end`. */
+/** The keys from `start` (inclusive) to `end` (exclusive). */
 export interface Range {
   readonly start: Bytes;
   readonly end: Bytes;
 }
 
-/** Behind every key: no byte has this character. */
+/** Sorts after every key, because no byte maps to this character. */
 export const LAST: Bytes = "\uffff";
 export const EVERYTHING: Range = { start: "\0", end: LAST };
 
@@ -25,7 +26,10 @@ function latin1(bytes: Uint8Array): Bytes {
   return out;
 }
 
-/** Undefined for what is no text: other encodings, and control characters beside tabs and line ends. */
+/**
+ * Decodes UTF-8. Returns undefined for invalid UTF-8, and for control characters other than tabs and line
+ * breaks.
+ */
 export function textOf(bytes: Bytes): string | undefined {
   if (/[\0-\x08\x0b\x0c\x0e-\x1f\x7f]/.test(bytes)) return undefined;
   try {
@@ -48,23 +52,26 @@ export function prefixed(prefix: Bytes): Range {
   return { start: prefix === "" ? "\0" : prefix, end: prefixEnd(prefix) };
 }
 
-/** The subfolder of `prefix` that has a key: up to the next "/", where one at the beginning belongs to the name. Undefined without one. */
+/**
+ * The directory below `prefix` that contains a key. It ends at the next "/", not counting a leading one.
+ * Undefined if there is no such "/".
+ */
 export function folderOf(key: Bytes, prefix: Bytes): Bytes | undefined {
   const slash = key.indexOf("/", prefix.length + 1);
   return slash < 0 ? undefined : key.slice(0, slash + 1);
 }
 
-/** What two ranges have in common; it may be empty. */
+/** The intersection of two ranges, which may be empty. */
 export function common(a: Range, b: Range): Range {
   return { start: [a.start, b.start].sort()[1], end: [a.end, b.end].sort()[0] };
 }
 
-/** A range in the fields of a request. */
+/** Encodes a range as the fields of a request. */
 export function rangeFields({ start, end }: Range): { key: string; range_end: string } {
   return { key: btoa(start), range_end: btoa(end === LAST ? "\0" : end) };
 }
 
-/** Lines of offset, bytes and characters. */
+/** A hex dump, with the offset, the bytes and their characters on each line. */
 export function hexDump(bytes: Bytes): string {
   const lines = [];
   for (let at = 0; at < bytes.length; at += 16) {
@@ -75,7 +82,10 @@ export function hexDump(bytes: Bytes): string {
   return lines.join("\n");
 }
 
-/** JSON with a line for each member; undefined for other texts. Numbers and strings stay as they are written: parsing would round. */
+/**
+ * Pretty-prints JSON, or returns undefined if the string is not JSON. Numbers and strings are copied
+ * verbatim, because parsing would round large numbers.
+ */
 export function indentedJson(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   try {

@@ -1,4 +1,5 @@
-// Commands to copy into a terminal. They take the cluster's address and user from the ETCDCTL_ variables there.
+// Shell commands that the user can copy into a terminal. They rely on the ETCDCTL_ variables there for the
+// endpoints and the user.
 
 import type { Bytes } from "./bytes.js";
 import { textOf } from "./bytes.js";
@@ -20,17 +21,17 @@ export function commandLine(command: string): HTMLElement {
   return h("p", { class: "command" }, text, " ", copy);
 }
 
-/** The `etcdctl get` that shows what the page shows. @param flags that belong to it */
+/** The `etcdctl get` command that reads what the page shows. @param flags additional flags of the command */
 export function getCommand(key: Bytes, flags: readonly string[] = []): HTMLElement {
   const argument = shellWord(key);
   if (argument === undefined)
-    return h("p", { class: "quiet" }, "No etcdctl command can name this key: it has a zero byte.");
+    return h("p", { class: "quiet" }, "This key contains a zero byte, so it cannot be passed to etcdctl.");
   const all = areReadsLocal() ? [...flags, "--consistency=s"] : flags;
-  // Behind "--" nothing is a flag.
+  // "--" keeps a key that starts with "-" from being parsed as a flag.
   return commandLine(["etcdctl get", ...all, ...(key.startsWith("-") ? ["--"] : []), argument].join(" "));
 }
 
-/** A key as bash and zsh read it; undefined if they cannot. */
+/** Quotes a key for bash and zsh; undefined if it cannot be a shell argument. */
 export function shellWord(key: Bytes): string | undefined {
   if (key.includes("\0")) return undefined;
   if (/^[\w%+,./:@-]+$/.test(key)) return key;
@@ -44,7 +45,10 @@ export function shellWord(key: Bytes): string | undefined {
   return `$'${escaped}'`;
 }
 
-/** Browsers have a clipboard only for pages that came over TLS or from this machine. */
+/**
+ * The Clipboard API exists only on pages served over HTTPS or from localhost, so other pages need the
+ * fallback.
+ */
 async function copyText(element: HTMLElement): Promise<void> {
   if (navigator.clipboard !== undefined) return navigator.clipboard.writeText(element.textContent ?? "");
   getSelection()?.selectAllChildren(element);

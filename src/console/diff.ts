@@ -1,13 +1,15 @@
-// The lines in which two texts differ.
+// A line-based diff of two strings, for the history of a key.
 
 export interface DiffLine {
   readonly sign: " " | "+" | "-";
   readonly text: string;
 }
 
-/** Unchanged lines that are shown around a change. */
+/** The number of unchanged lines shown around a change. */
 const CONTEXT = 2;
-/** Above this product of changed lines all of them count as changed: the table would take too long. */
+/**
+ * If the table of the diff would have more cells than this, all differing lines are shown as changed instead.
+ */
 const CELLS_MAX = 4_000_000;
 
 export function diffLines(before: string, after: string): DiffLine[] {
@@ -25,7 +27,7 @@ export function diffLines(before: string, after: string): DiffLine[] {
   ];
 }
 
-/** The longest common subsequence stays; what is not in it goes or comes. */
+/** Lines in the longest common subsequence are unchanged. All others were removed or added. */
 function changes(a: readonly string[], b: readonly string[]): DiffLine[] {
   const width = b.length + 1;
   if (a.length * b.length > CELLS_MAX) return [...signed("-", a), ...signed("+", b)];

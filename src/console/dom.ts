@@ -1,10 +1,11 @@
-// Elements in short. Texts become text nodes and attributes plain attributes: nothing that comes from a cluster is ever read as markup.
+// Helpers for building DOM elements. Strings always become text nodes or plain attributes, so data from a
+// cluster is never parsed as HTML.
 
 export type Child = Node | string | number | undefined | false;
 type Handler = (event: Event) => unknown;
 type Properties = Readonly<Record<string, string | number | boolean | undefined | Handler>>;
 
-/** @param properties attributes, and handlers under the names of their events */
+/** @param properties attributes, and event handlers keyed by event name */
 export function h<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
   properties: Properties = {},
@@ -20,13 +21,13 @@ export function h<Tag extends keyof HTMLElementTagNameMap>(
   return element;
 }
 
-/** Replaces what is in an element. */
+/** Replaces an element's children. */
 export function fill(element: Element, ...children: readonly Child[]): void {
   const shown = children.filter((child) => child !== undefined && child !== false);
   element.replaceChildren(...shown.map((child) => (typeof child === "number" ? String(child) : child)));
 }
 
-/** A form that is sent by the page itself. What `work` throws is shown in it. */
+/** A form that calls `work` on submit, and displays any error that it throws. */
 export function form(
   properties: Properties,
   work: (fields: Readonly<Record<string, string>>) => Promise<unknown> | unknown,
@@ -51,24 +52,31 @@ export function form(
   return element;
 }
 
-/** A form for a key or a prefix. @param open gets what was entered */
-export function keyForm(label: string, placeholder: string, text: string, open: (key: string) => void) {
+/** A form for a key or a prefix. @param open is called with the input */
+export function keyForm(
+  label: string,
+  placeholder: string,
+  text: string,
+  open: (key: string) => void,
+): HTMLFormElement {
   const input = h("input", { name: "key", placeholder, spellcheck: false, autocapitalize: "none" });
   const parts = [h("label", {}, label, input), h("button", {}, text)];
   return form({ class: "search", role: "search" }, ({ key }) => open(key), ...parts);
 }
 
-/** A button outside of forms. @param look its classes */
-export function button(text: string, look: string, click: () => unknown): HTMLButtonElement {
-  return h("button", { type: "button", class: look, click }, text);
+/** A button that does not submit a form. @param classes its CSS classes */
+export function button(text: string, classes: string, click: () => unknown): HTMLButtonElement {
+  return h("button", { type: "button", class: classes, click }, text);
 }
 
-export function table(look: string, head: readonly string[], body: HTMLElement): HTMLElement {
+export function table(classes: string, head: readonly string[], body: HTMLElement): HTMLElement {
   const titles = head.map((text) => h("th", { scope: "col" }, text));
-  return h("table", { class: look }, h("thead", {}, h("tr", {}, ...titles)), body);
+  return h("table", { class: classes }, h("thead", {}, h("tr", {}, ...titles)), body);
 }
 
-/** A button that does something that cannot be undone: the second click does it. */
+/**
+ * A button for an irreversible action. The first click asks for confirmation, and the second one performs it.
+ */
 export function sureButton(text: string, question: string, work: () => Promise<unknown>): HTMLElement {
   const failure = h("span", { class: "failure", role: "alert" });
   const reset = (): void => {

@@ -1,4 +1,5 @@
-// A key's way through its revisions: its versions with what each changed, and any revision that the cluster still has. Of a deleted key too.
+// The history of a key: its versions, each with a diff against the previous one, and a form for viewing it at
+// any revision that has not been compacted. This works for deleted keys too.
 
 import type { KeyValue, RangeResponse } from "./api.js";
 import type { Bytes } from "./bytes.js";
@@ -8,27 +9,22 @@ import { addressOf, shownText } from "./names.js";
 import { getKey } from "./reads.js";
 import { readable } from "./value.js";
 
-/** Versions that are added at once. */
+/** The number of versions loaded at a time. */
 const VERSIONS = 10;
 
-/** Leads to the key as it was at a revision, also before it was deleted. */
+/** A form that opens the key at a past revision. */
 export function revisionForm(key: Bytes): HTMLElement {
   const input = h("input", { name: "revision", type: "number", min: 1, required: true });
   const show = ({ revision }: Readonly<Record<string, string>>): void => {
     location.hash = addressOf(key, Number(revision));
   };
-  return form(
-    { class: "past" },
-    show,
-    h("label", {}, "As it was at revision", input),
-    h("button", {}, "Show"),
-  );
+  return form({ class: "past" }, show, h("label", {}, "View at revision", input), h("button", {}, "Show"));
 }
 
 /** @param kv the newest version of the history */
 export function historyView(key: Bytes, kv: KeyValue, signal: AbortSignal): HTMLElement {
   const history = h("section", { class: "history", "aria-label": "History" });
-  const open = button("Show the history", "plain", () => {
+  const open = button("Show history", "plain", () => {
     fill(history, h("h2", {}, "History"));
     void addVersions(history, key, kv, signal);
   });
@@ -36,7 +32,7 @@ export function historyView(key: Bytes, kv: KeyValue, signal: AbortSignal): HTML
   return history;
 }
 
-/** Adds versions from `kv` back. Each was there until the revision before the next one. */
+/** Appends versions, going back from `kv`. Each is read at the revision just before its successor's. */
 async function addVersions(list: HTMLElement, key: Bytes, kv: KeyValue, signal: AbortSignal): Promise<void> {
   let newer = kv;
   for (let i = 0; i < VERSIONS; i++) {
@@ -46,7 +42,7 @@ async function addVersions(list: HTMLElement, key: Bytes, kv: KeyValue, signal: 
       found = await getKey(key, Number(newer.mod_revision) - 1, signal);
     } catch (error) {
       const isCompacted = /compacted/.test(String(error));
-      const text = isCompacted ? "What was before has been compacted." : String(error);
+      const text = isCompacted ? "Older versions have been compacted." : String(error);
       return list.append(versionView(key, newer, undefined), h("p", { class: "quiet" }, text));
     }
     const older = found.kvs?.[0];
@@ -61,7 +57,7 @@ async function addVersions(list: HTMLElement, key: Bytes, kv: KeyValue, signal: 
   list.append(more);
 }
 
-/** A version and how it differs from the one before; as a whole without one. */
+/** Shows a version as a diff against the previous one, or in full if there is none. */
 function versionView(key: Bytes, kv: KeyValue, before: KeyValue | undefined): HTMLElement {
   const now = readable(atob(kv.value ?? ""));
   const lines =

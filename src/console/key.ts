@@ -1,4 +1,5 @@
-// One key: its value, which changes as other clients write, an editor that never overwrites what its user has not seen, and its history.
+// The detail pane of one key: its value, updated live; an editor that never overwrites a change that the user
+// has not seen; and its history.
 
 import { refusalView } from "./access.js";
 import { ApiError, change, follow, type KeyValue, type WatchEvent } from "./api.js";
@@ -10,7 +11,7 @@ import { addressOf, addressOfPrefix, nameOf, shownName } from "./names.js";
 import { getKey } from "./reads.js";
 import { valueView } from "./value.js";
 
-/** @param revision at which it is shown; 0: now */
+/** @param revision the revision to show; 0 means the current one */
 export async function showKey(root: HTMLElement, key: Bytes, revision: number, signal: AbortSignal) {
   const back = h("a", { class: "back", href: "#/keys/" }, "‹ All keys");
   const title = h("h1", { class: "name" }, shownName(nameOf(key)));
@@ -44,9 +45,9 @@ export async function showKey(root: HTMLElement, key: Bytes, revision: number, s
 }
 
 function pastView(key: Bytes, revision: number, kv: KeyValue | undefined, signal: AbortSignal): HTMLElement {
-  const now = h("a", { href: addressOf(key) }, "Show it as it is now");
-  const notice = h("p", { class: "notice" }, `This was at revision ${revision}. `, now);
-  const none = h("p", { class: "quiet" }, "There was no such key.");
+  const now = h("a", { href: addressOf(key) }, "Show the current value");
+  const notice = h("p", { class: "notice" }, `You are viewing revision ${revision}. `, now);
+  const none = h("p", { class: "quiet" }, "The key did not exist at this revision.");
   const content = kv === undefined ? [none] : [factsOf(kv), valueView(atob(kv.value ?? ""))];
   const command = getCommand(key, [`--rev=${revision}`]);
   return h("div", {}, notice, ...content, command, revisionForm(key), kv && historyView(key, kv, signal));
@@ -72,7 +73,7 @@ class KeyPage {
   private readonly more = h("div");
   private readonly history = h("div");
   private readonly buttons: HTMLElement;
-  /** The key as it is now; undefined: there is none. */
+  /** The current state of the key; undefined if it does not exist. */
   private current: KeyValue | undefined;
 
   constructor(
@@ -95,7 +96,7 @@ class KeyPage {
     );
   }
 
-  /** @param isNews whether another client may have caused it just now */
+  /** @param isNews whether this is a live change, possibly by another client */
   show(kv: KeyValue | undefined, isNews: boolean): void {
     const last = this.current;
     this.current = kv;
@@ -109,9 +110,8 @@ class KeyPage {
     fill(this.history, kv !== undefined && historyView(this.key, kv, this.signal));
     if (kv !== undefined) return fill(this.value, factsOf(kv), valueView(atob(kv.value ?? "")));
     const create = button("Create it", "edits", () => this.edit());
-    const longer = h("a", { href: addressOfPrefix(this.key) }, "Keys that begin so");
-    const before =
-      last && h("a", { href: addressOf(this.key, Number(last.mod_revision)) }, "What it was before");
+    const longer = h("a", { href: addressOfPrefix(this.key) }, "Keys with this prefix");
+    const before = last && h("a", { href: addressOf(this.key, Number(last.mod_revision)) }, "Previous value");
     fill(this.value, h("p", { class: "quiet links" }, "There is no such key. ", longer, " ", before), create);
   }
 
@@ -119,12 +119,13 @@ class KeyPage {
     const shown = this.current;
     const text = textOf(atob(shown?.value ?? ""));
     const close = (): void => fill(this.editor);
-    // A text area has line ends of one kind, and gives back \n for all.
+    // A textarea normalizes every line ending to \n, so only values with uniform line endings survive
+    // editing.
     const lines = text?.replaceAll("\r\n", "\n");
     const end = text?.includes("\r") ? "\r\n" : "\n";
     if (lines === undefined || lines.includes("\r") || lines.replaceAll("\n", end) !== text) {
       const hint =
-        "A page cannot edit this value without damage: it is binary, or has line ends of two kinds or of old Macs. Use etcdctl put.";
+        "Editing this value here would corrupt it, because it is binary or has mixed or CR-only line endings. Use etcdctl put.";
       return fill(this.editor, h("p", { class: "failure" }, hint));
     }
     const area = h("textarea", { name: "value", "aria-label": "Value", rows: 12, spellcheck: false });
@@ -139,13 +140,13 @@ class KeyPage {
     area.focus();
   }
 
-  /** @param seen what the user has edited */
+  /** @param seen the version that the user edited */
   private async put(text: string, seen: KeyValue | undefined): Promise<void> {
     const key = btoa(this.key);
     const put = { key, value: btoa(bytesOf(text)), ignore_lease: seen !== undefined };
     if (await this.ifUnchanged(seen, { request_put: put })) return;
     throw new Error(
-      "Another client has changed the key since you began. Its value is above: cancel, and edit that.",
+      "Another client has changed the key since you started editing. The new value is shown above: cancel, and edit again.",
     );
   }
 

@@ -1,4 +1,5 @@
-// The view of keys: the tree beside what the page's address names (names.ts): a key, the keys with a prefix, what a search finds, or sizes.
+// The Keys view: the tree of keys, next to a pane that shows whatever the URL fragment selects (see
+// names.ts). That is one key, the keys with a prefix, search results, or sizes.
 
 import { readableRanges, rightsText } from "./access.js";
 import { type Bytes, bytesOf, common, prefixed, type Range } from "./bytes.js";
@@ -18,10 +19,10 @@ export async function keysView(root: HTMLElement, signal: AbortSignal): Promise<
     if (key === "") return;
     location.hash = key.endsWith("/") ? addressOfPrefix(bytesOf(key)) : addressOf(bytesOf(key));
   });
-  const find = keyForm("Find a text inside keys", "text", "Find", (text) => {
+  const find = keyForm("Search in key names", "text", "Find", (text) => {
     if (text !== "") location.hash = `#/keys/?find=${encodeURIComponent(text)}`;
   });
-  const sizes = h("a", { class: "sizes", href: addressOfSizes("") }, "Sizes by folder");
+  const sizes = h("a", { class: "sizes", href: addressOfSizes("") }, "Sizes by prefix");
   const detail = h("section", { class: "detail", "aria-live": "off" });
   const rights = ranges.length === 0 && rightsText(known);
   fill(root, h("div", { class: "side" }, open, find, rights || sizes, tree), detail);
@@ -41,7 +42,7 @@ export async function keysView(root: HTMLElement, signal: AbortSignal): Promise<
       else row.removeAttribute("aria-current");
     }
     if (rest === "") return fill(detail, h("p", { class: "empty quiet" }, "Choose a key."));
-    // Which keys may be read is not always known. The cluster knows.
+    // If the user's permissions are unknown, send the request anyway and let the cluster decide.
     if (isPrefix) return void showFolder(detail, key, known ?? [prefixed(key)], controller.signal);
     const options = new URLSearchParams(query);
     const [text, prefix] = [options.get("find"), options.get("sizes")];
@@ -51,11 +52,11 @@ export async function keysView(root: HTMLElement, signal: AbortSignal): Promise<
   };
 }
 
-/** The keys that begin with a prefix, which a user has typed or chosen, as a tree of its own. */
+/** A separate tree of the keys with a prefix that the user typed or clicked. */
 async function showFolder(root: HTMLElement, prefix: Bytes, ranges: readonly Range[], signal: AbortSignal) {
   const tree = newTree();
   const back = h("a", { class: "back", href: "#/keys/" }, "‹ All keys");
-  const sizes = h("a", { href: addressOfSizes(prefix) }, "Sizes by folder");
+  const sizes = h("a", { href: addressOfSizes(prefix) }, "Sizes by prefix");
   const command = getCommand(prefix, ["--prefix", "--keys-only"]);
   fill(root, back, h("h1", { class: "name" }, shownName(nameOf(prefix))), sizes, tree, command);
   for (const allowed of ranges) {

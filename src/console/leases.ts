@@ -1,17 +1,17 @@
-// Leases, with the time that they have left and the keys that end with them.
+// The Leases view: each lease with its remaining TTL and its attached keys.
 
 import { ApiError, call, change } from "./api.js";
 import { button, fill, h, plural, sureButton, table } from "./dom.js";
 import { addressOf, nameOf, shownName } from "./names.js";
 
-/** Leases that are added at once: each is asked for by itself. */
+/** The number of leases loaded at a time. Each takes a request of its own. */
 const PAGE = 50;
 const KEYS_SHOWN = 5;
 const REFRESH_MS = 5000;
 
 interface Lease {
   readonly ID: string;
-  /** Seconds; -1: the lease has ended. */
+  /** In seconds; -1 if the lease has expired. */
   readonly TTL?: string;
   readonly grantedTTL?: string;
   readonly keys?: readonly string[];
@@ -38,7 +38,7 @@ export async function leasesView(root: HTMLElement, signal: AbortSignal): Promis
   };
   await draw();
   const timer = setInterval(() => {
-    // A question that is open, or a row with the focus, is not drawn anew under the user's hands.
+    // Do not redraw a row while it has the focus or is asking for confirmation.
     if (root.contains(document.activeElement)) return;
     draw().catch((error: unknown) => {
       if (!signal.aborted && !(error instanceof ApiError)) throw error;
@@ -47,7 +47,7 @@ export async function leasesView(root: HTMLElement, signal: AbortSignal): Promis
   signal.addEventListener("abort", () => clearInterval(timer));
 }
 
-/** A user may see that a lease is there without being allowed to read its keys. */
+/** A user may see that a lease exists without being allowed to read its keys. */
 async function detailsOf(ID: string, signal: AbortSignal): Promise<Lease> {
   try {
     return await call<Lease>("lease/timetolive", { ID, keys: true }, signal);

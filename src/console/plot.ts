@@ -1,13 +1,13 @@
-// A plot over time with a line for each member.
+// A time series plot with one line per member.
 
 import uPlot from "uplot";
 import type { Sampled } from "./cluster.js";
 import { h } from "./dom.js";
 
-/** Lines beyond the last colour begin again with the first. */
+/** The number of line colours. Further lines reuse them. */
 export const COLOURS = 6;
 const HEIGHT = 150;
-/** Above this number of samples only lines are drawn. */
+/** With more samples than this, the individual points are not drawn. */
 const POINTS_MAX = 4;
 const MINUTE_MS = 60_000;
 
@@ -24,7 +24,7 @@ export class Plot {
   private lines: readonly Line[] = [];
   private plot: uPlot | undefined;
 
-  /** @param valuesOf a value for each sample of the member */
+  /** @param valuesOf returns one value for each of a member's samples */
   constructor(
     title: string,
     private readonly print: (value: number) => string,
@@ -53,7 +53,7 @@ export class Plot {
     else this.plot.setData(this.data());
   }
 
-  /** All members are sampled at the same times; one that did not answer has a gap. */
+  /** All members are sampled at the same times; one that did not respond has a gap. */
   private data(): uPlot.AlignedData {
     const times = [...new Set(this.lines.flatMap(({ member }) => member.samples.map(({ at }) => at)))].sort(
       (a, b) => a - b,
@@ -66,7 +66,10 @@ export class Plot {
     return [times, ...series];
   }
 
-  /** A canvas takes no variables of the style sheet: what they mean now is read from an element. @param name of a class */
+  /**
+   * A canvas cannot use CSS variables, so their current value is read from an element.
+   * @param name a CSS class
+   */
   private colour(name: string): string {
     const probe = this.box.appendChild(h("span", { class: name }));
     const { backgroundColor } = getComputedStyle(probe);

@@ -1,20 +1,20 @@
-// Reads of keys, confirmed by a leader. Without one the member answers from what it has stored, and the page
-// says so.
+// Reads keys linearizably. Without a leader it falls back to serializable reads, and the page warns that the
+// data may be stale.
 
 import { ApiError, call, type RangeResponse } from "./api.js";
 import { type Bytes, type Range, rangeFields } from "./bytes.js";
 import { cluster } from "./cluster.js";
 
-/** After a read that only the member itself could answer, until the leader is asked again. */
+/** How long reads stay serializable after a linearizable one has failed. */
 const LOCAL_MS = 30_000;
 let localUntilMs = 0;
 
-/** Whether reads are answered without a leader, and may be old. */
+/** Whether reads are currently serializable, and may therefore be stale. */
 export function areReadsLocal(): boolean {
   return cluster.hasLeader === false || Date.now() < localUntilMs;
 }
 
-/** @param send gets whether a member answers alone */
+/** @param send sends the request, as a serializable one if its argument is true */
 async function read<T>(send: (serializable: boolean) => Promise<T>): Promise<T> {
   if (areReadsLocal()) return send(true);
   try {
@@ -32,12 +32,12 @@ export function range(keys: Range, more: object = {}, signal?: AbortSignal): Pro
   return read((serializable) => call("kv/range", { ...rangeFields(keys), ...more, serializable }, signal));
 }
 
-/** @param revision 0: now */
+/** @param revision 0 means the current one */
 export function getKey(key: Bytes, revision = 0, signal?: AbortSignal): Promise<RangeResponse> {
   return read((serializable) => call("kv/range", { key: btoa(key), revision, serializable }, signal));
 }
 
-/** How many keys each of at most 128 ranges has, at one revision. */
+/** Counts the keys in up to 128 ranges, all at the same revision. */
 export async function countKeys(ranges: readonly Range[], signal: AbortSignal): Promise<number[]> {
   type Counts = { readonly responses: readonly { readonly response_range: { readonly count?: string } }[] };
   const { responses } = await read((serializable) => {

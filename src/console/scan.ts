@@ -1,25 +1,26 @@
-// Reads through as many keys as there are, page by page, for what no index answers. Shows how far it is, and a button that stops it.
+// Scans any number of keys page by page, for queries that no index can serve. It shows a progress bar and a
+// Stop button.
 
 import type { KeyValue } from "./api.js";
 import type { Range } from "./bytes.js";
 import { button, fill, h, messageOf, plural } from "./dom.js";
 import { countKeys, range } from "./reads.js";
 
-/** Keys of one request. Requests for values begin with few, and have as many as fit into PAGE_BYTES. */
+/** Keys per request. Scans that include values start small, and then adapt the count to PAGE_BYTES. */
 const KEYS_MAX = 500;
 const KEYS_FIRST = 16;
 const PAGE_BYTES = 1_000_000;
-/** Ranges that are counted before the start. */
+/** At most this many ranges are counted in advance, for the progress bar. */
 const COUNTED_MAX = 100;
 
 export interface Scan {
   readonly ranges: readonly Range[];
   readonly hasValues: boolean;
-  /** Gets each page. @returns why the scan ends here; undefined: it goes on */
+  /** Is called with each page. @returns a reason to stop the scan, or undefined to continue */
   readonly onPage: (keys: readonly KeyValue[]) => string | undefined;
 }
 
-/** A line with the progress, above what `onPage` shows. The scan ends with `signal`, too. */
+/** Starts a scan and returns its progress line. Aborting `signal` stops the scan. */
 export function scanView({ ranges, hasValues, onPage }: Scan, signal: AbortSignal): HTMLElement {
   const controller = new AbortController();
   signal.addEventListener("abort", () => controller.abort());
@@ -70,7 +71,7 @@ async function* pagesOf(keys: Range, hasValues: boolean, signal: AbortSignal) {
   }
 }
 
-/** Bytes of key and value, which are in base64. */
+/** The decoded size of a key and its value, computed from their base64 lengths. */
 export function sizeOf({ key, value = "" }: KeyValue): number {
   return atob(key).length + atob(value).length;
 }

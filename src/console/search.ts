@@ -1,4 +1,4 @@
-// Keys that have a text anywhere in their names.
+// Finds keys that contain a substring, ignoring case.
 
 import type { KeyValue } from "./api.js";
 import { type Bytes, bytesOf, type Range } from "./bytes.js";
@@ -17,11 +17,11 @@ export function showSearch(root: HTMLElement, text: string, ranges: readonly Ran
     return list.childElementCount < FOUND_MAX ? undefined : "Stopped: too many keys have this text.";
   };
   const back = h("a", { class: "back", href: "#/keys/" }, "‹ All keys");
-  const title = h("h1", { class: "name" }, `Keys with “${text}”`);
+  const title = h("h1", { class: "name" }, `Keys containing “${text}”`);
   fill(root, back, title, scanView({ ranges, hasValues: false, onPage }, signal), list);
 }
 
-/** Of English letters only: bytes of others are no letters by themselves. */
+/** Only ASCII letters are folded, because other letters span several bytes. */
 function lowerCase(key: Bytes): Bytes {
   return key.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }

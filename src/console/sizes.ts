@@ -1,4 +1,4 @@
-// What takes the space: bytes of keys and values by the folders of a prefix, the largest first.
+// Shows what takes up space: the bytes of keys and values in each directory below a prefix, largest first.
 
 import { size } from "#diagnosis";
 import type { KeyValue } from "./api.js";
@@ -8,7 +8,7 @@ import { addressOfSizes, nameOf, shownName } from "./names.js";
 import { scanView, sizeOf } from "./scan.js";
 
 const ROWS_MAX = 50;
-/** Folders that are added up one by one. Those behind them count as the rest. */
+/** At most this many directories are totalled separately. Any further ones are combined. */
 const FOLDERS_MAX = 10_000;
 const REST = "";
 
@@ -39,7 +39,11 @@ export function showSizes(root: HTMLElement, prefix: Bytes, ranges: readonly Ran
     h("h1", { class: "name" }, "Sizes: ", shownName(name)),
     scanView({ ranges: wanted, hasValues: true, onPage }, signal),
     result,
-    h("p", { class: "quiet" }, "Keys and values as they are now. The database also has their history."),
+    h(
+      "p",
+      { class: "quiet" },
+      "These are the current keys and values. The database also stores their history.",
+    ),
   );
 }
 

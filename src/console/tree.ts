@@ -1,14 +1,17 @@
-// The tree of keys: "/" ends the name of a folder. Nothing is ever read as a whole: a folder shows a page of what it has, and behind a
-// subfolder the listing goes on with the next name, however many keys the subfolder holds.
+// The tree of keys, in which "/" separates directories. No directory is ever read in full: it is listed one
+// page at a time, and the listing skips over each subdirectory, however many keys that contains.
 
 import { type Bytes, common, EVERYTHING, folderOf, LAST, prefixEnd, prefixed, type Range } from "./bytes.js";
 import { button, fill, h, messageOf } from "./dom.js";
 import { addressOf, isPrefix, isSingle, nameOf, nameOfRange, shownName } from "./names.js";
 import { countKeys, range } from "./reads.js";
 
-/** Entries after which a page ends, and keys of one request. One transaction, of 128 operations at most, counts what is in its folders. */
+/**
+ * Entries per page, and keys per request. A page's directories are counted in one transaction, which allows
+ * 128 operations.
+ */
 const PAGE = 60;
-/** Requests for one page: folders with many keys take one each. */
+/** The most requests per page. Skipping a large directory takes one request. */
 const REQUESTS_MAX = 20;
 
 interface Entry {
@@ -22,21 +25,21 @@ interface Page {
   readonly next: Bytes | undefined;
 }
 
-/** Characters of a row. */
+/** The most characters shown in a row. */
 const LABEL_MAX = 80;
 
-/** What a folder of the tree shows. */
+/** The keys that a directory in the tree shows. */
 interface Folder {
   readonly label: string;
-  /** Of all its keys. What is in it is named without. */
+  /** The common prefix of its keys, which is left out of its entries' labels. */
   readonly prefix: Bytes;
   readonly keys: Range;
 }
 
-/** Of several ranges, as many are open at first. */
+/** If there are several ranges, this many start out expanded. */
 const OPEN_MAX = 5;
 
-/** @param prefix of all keys of the range; the names of subfolders end with the next "/" behind it */
+/** @param prefix the common prefix of the range; a subdirectory ends at the next "/" after it */
 async function list(keys: Range, prefix: Bytes, signal: AbortSignal): Promise<Page> {
   const entries: Entry[] = [];
   let start = keys.start;
@@ -114,7 +117,7 @@ export async function addPage(tree: HTMLElement, keys: Range, prefix: Bytes, sig
     });
     tree.append(h("li", {}, more));
   }
-  // The only folder of a level is opened at once.
+  // A directory that is the only entry on its level is expanded automatically.
   if (entries.length === 1 && next === undefined && folders.length === 1)
     items[0].querySelector("button")!.click();
 }
@@ -157,18 +160,18 @@ function folderItem({ label, prefix, keys }: Folder, signal: AbortSignal): HTMLL
   return h("li", {}, row, inside);
 }
 
-/** Adds how many keys the folders hold: one transaction counts them all. */
+/** Adds the number of keys to each directory, using one transaction for all of them. */
 async function addCounts(folders: readonly (readonly [Folder, HTMLElement])[], signal: AbortSignal) {
   const counted = folders.slice(0, PAGE);
   if (counted.length === 0) return;
   const ranges = counted.map(([{ keys }]) => keys);
-  // A tree without counts is a tree all the same.
+  // The counts are optional, so the tree stays usable if this request fails.
   const counts = await countKeys(ranges, signal).catch(() => []);
   for (const [i, count] of counts.entries())
     counted[i][1].querySelector(".count")!.textContent = count.toLocaleString("en");
 }
 
-/** Up and down go from row to row, right and left open and close folders. */
+/** The up and down keys move between rows; right and left expand and collapse directories. */
 function moveFocus(event: KeyboardEvent): void {
   const row = (event.target as Element).closest<HTMLElement>(".row");
   const tree = (event.currentTarget as Element).querySelectorAll<HTMLElement>(".row");

@@ -1,4 +1,5 @@
-// Users with their roles, and roles with what they allow. Users without the role root see themselves.
+// The Users view: users with their roles, and roles with their permissions. A user without the root role sees
+// only their own.
 
 import { type Permission, permissionsOf, rangeOf, rolesOf } from "./access.js";
 import { ApiError, call, change, session } from "./api.js";
@@ -16,7 +17,7 @@ interface Role {
   readonly permissions: readonly Permission[];
 }
 
-/** Changes something in the cluster, and draws the view anew. */
+/** Sends a change to the cluster, and redraws the view. */
 type Act = (method: string, request: object) => Promise<void>;
 
 const ACCESS = { READ: "read", WRITE: "write", READWRITE: "read and write" } as const;
@@ -31,7 +32,7 @@ export async function usersView(root: HTMLElement, signal: AbortSignal): Promise
     };
     const isOn = (await call<{ enabled?: boolean }>("auth/status", {}, signal)).enabled === true;
     const off =
-      "Users are not switched on: every client may do everything. Add the user root with the role root, then: etcdctl auth enable.";
+      "Authentication is disabled, so every client has full access. To enable it, add the user root with the root role, then run etcdctl auth enable.";
     fill(
       root,
       !isOn && h("p", { class: "notice" }, off),
@@ -39,7 +40,7 @@ export async function usersView(root: HTMLElement, signal: AbortSignal): Promise
       users.length === 0 && h("p", { class: "quiet" }, "There are no users."),
       ...users.map((user) => userCard(user, roles, act)),
       line(
-        "Add the user",
+        "Add user",
         ({ name, password }) => act("auth/user/add", { name, password }),
         input("name", "Name of the new user", "new user", { required: true }),
         input("password", "Password", "password", NEW_PASSWORD),
@@ -48,7 +49,7 @@ export async function usersView(root: HTMLElement, signal: AbortSignal): Promise
       roles.length === 0 && h("p", { class: "quiet" }, "There are no roles."),
       ...roles.map((role) => roleCard(role, act)),
       line(
-        "Add the role",
+        "Add role",
         ({ name }) => act("auth/role/add", { name }),
         input("name", "Name of the new role", "new role", { required: true }),
       ),
@@ -57,7 +58,7 @@ export async function usersView(root: HTMLElement, signal: AbortSignal): Promise
   await draw();
 }
 
-/** Everything, or what concerns the user himself. */
+/** Loads all users and roles or, if that is denied, only the signed-in user's. */
 async function load(signal: AbortSignal): Promise<{ users: User[]; roles: Role[] }> {
   type Names = { readonly users?: readonly string[]; readonly roles?: readonly string[] };
   let names: Names;
@@ -84,10 +85,10 @@ async function load(signal: AbortSignal): Promise<{ users: User[]; roles: Role[]
 function userCard({ name, roles }: User, all: readonly Role[], act: Act): HTMLElement {
   const granted = roles.map((role) => {
     const revoke = (): Promise<void> => act("auth/user/revoke", { name, role });
-    return h("li", {}, role, sureButton("Take away", "Really", revoke));
+    return h("li", {}, role, sureButton("Revoke", "Really revoke", revoke));
   });
   const others = all.filter((role) => !roles.includes(role.name));
-  // Without a value of its own, an option has its text without superfluous spaces.
+  // An option without an explicit value would submit its text with the whitespace collapsed.
   const options = others.map((role) => h("option", { value: role.name }, role.name));
   return card(
     name,
@@ -95,12 +96,12 @@ function userCard({ name, roles }: User, all: readonly Role[], act: Act): HTMLEl
     granted.length > 0 ? granted : [h("li", { class: "quiet" }, "no role")],
     options.length > 0 &&
       line(
-        "Give the role",
+        "Grant role",
         ({ role }) => act("auth/user/grant", { user: name, role }),
         h("select", { name: "role", "aria-label": `Role for ${name}` }, ...options),
       ),
     line(
-      "Change the password",
+      "Change password",
       ({ password }) => act("auth/user/changepw", { name, password }),
       input("password", `New password of ${name}`, "new password", NEW_PASSWORD),
     ),
@@ -112,7 +113,7 @@ function roleCard({ name, permissions }: Role, act: Act): HTMLElement {
     const { key = "", range_end = "", permType = "READ" } = permission;
     const revoke = (): Promise<void> => act("auth/role/revoke", { role: name, key, range_end });
     const keys = h("code", {}, nameOfRange(rangeOf(permission)));
-    return h("li", {}, `${ACCESS[permType]} `, keys, sureButton("Take away", "Really", revoke));
+    return h("li", {}, `${ACCESS[permType]} `, keys, sureButton("Revoke", "Really revoke", revoke));
   });
   const isRoot = name === "root";
   const nothing = h("li", { class: isRoot ? undefined : "quiet" }, isRoot ? "everything" : "allows nothing");
@@ -123,18 +124,18 @@ function roleCard({ name, permissions }: Role, act: Act): HTMLElement {
     isRoot || allows.length === 0 ? [nothing] : allows,
     !isRoot &&
       line(
-        "Allow it",
+        "Grant permission",
         ({ access, prefix }) => {
           const perm = { permType: access, ...rangeFields(prefixed(bytesOf(prefix))) };
           return act("auth/role/grant", { name, perm });
         },
-        h("select", { name: "access", "aria-label": `What ${name} may do` }, ...choices),
-        input("prefix", "Keys that begin with", "keys that begin with", { spellcheck: false }),
+        h("select", { name: "access", "aria-label": `Permission for ${name}` }, ...choices),
+        input("prefix", "Key prefix", "key prefix", { spellcheck: false }),
       ),
   );
 }
 
-/** A user or a role: what it has, and forms for what it can get. */
+/** The card of a user or role: what it has been granted, and forms for granting more. */
 function card(
   name: string,
   remove: () => Promise<void>,
@@ -145,7 +146,7 @@ function card(
   return h("article", { class: "card" }, title, h("ul", { class: "grants" }, ...grants), ...forms);
 }
 
-/** A form on one line. @param text of its button */
+/** A form on one line. @param text the label of its button */
 function line(text: string, work: Parameters<typeof form>[1], ...fields: readonly HTMLElement[]) {
   return form({ class: "line edits" }, work, ...fields, h("button", {}, text));
 }

@@ -1,11 +1,11 @@
-// A value as people read it: JSON with indentation, text as it is, everything else as bytes.
+// Displays a value: JSON is pretty-printed, text is shown as it is, and anything else as a hex dump.
 
 import { size } from "#diagnosis";
 import { type Bytes, hexDump, indentedJson, textOf } from "./bytes.js";
 import { button, fill, h } from "./dom.js";
 import { shownText } from "./names.js";
 
-/** Characters, or bytes of a dump, that are shown at first. */
+/** How many characters, or bytes of a hex dump, are shown before the user asks for all. */
 const SHOWN_MAX = 64 * 1024;
 const DUMPED_MAX = 4096;
 

@@ -1,4 +1,4 @@
-// Changes of keys as they happen, the newest first.
+// The Changes view: a live list of changes to keys, newest first.
 
 import { readableRanges } from "./access.js";
 import { follow, type WatchEvent } from "./api.js";
@@ -7,14 +7,14 @@ import { fill, h, keyForm, messageOf, table } from "./dom.js";
 import { addressOf, nameOf, shownName, shownText } from "./names.js";
 import { range } from "./reads.js";
 
-/** Older changes leave the page. */
+/** The number of changes shown. Older ones are dropped. */
 const ROWS_MAX = 300;
 const PREVIEW_CHARS = 200;
 
 export async function watchView(root: HTMLElement, signal: AbortSignal): Promise<(rest: string) => void> {
-  // Without a majority it may be unknown what the user may watch. The cluster refuses the rest.
+  // Without a quorum the user's permissions may be unknown. The cluster then rejects what they do not allow.
   const known = await readableRanges(signal);
-  const search = keyForm("Keys that begin with", "all keys", "Watch", (prefix) => {
+  const search = keyForm("Key prefix", "all keys", "Watch", (prefix) => {
     location.hash = `#/watch/${encodeURIComponent(prefix)}`;
   });
   const state = h("p", { class: "quiet", role: "status" });
@@ -33,7 +33,8 @@ export async function watchView(root: HTMLElement, signal: AbortSignal): Promise
     fill(body);
     const all = prefixed(bytesOf(prefix));
     const wanted = (known ?? [all]).map((one) => common(one, all)).filter(({ start, end }) => start < end);
-    state.textContent = wanted.length === 0 ? "You may read no keys with this prefix." : "Connecting…";
+    state.textContent =
+      wanted.length === 0 ? "You are not allowed to read any keys with this prefix." : "Connecting…";
     if (wanted.length === 0) return;
     const add = (rows: readonly HTMLElement[]): void => {
       state.textContent = "";

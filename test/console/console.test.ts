@@ -40,6 +40,10 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByRole("heading", { name: "Healthy" }).waitFor();
     await page.getByRole("row", { name: /default leader [0-9a-f]+ 3\.7\S* 0 / }).waitFor();
     expect(await page.locator(".plot canvas").count()).toBe(4);
+    const { header } = await client.must(rpcpb.Maintenance.method.status, {});
+    await page.getByText(`cluster ${header!.clusterId.toString(16)} at `).waitFor();
+    await page.getByRole("cell", { name: header!.memberId.toString(16) }).waitFor();
+    await page.getByText("no scheduled backups").waitFor();
     expect(complaints).toEqual([]);
   });
 
@@ -65,7 +69,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByText("00 01 ff").waitFor();
     await page.getByRole("link", { name: "config.json" }).click();
     await page.getByText('"size": 12345678901234567890').waitFor();
-    await page.getByRole("button", { name: "Show the history" }).click();
+    await page.getByRole("button", { name: "Show history" }).click();
     await page.getByText('-   "size": 1', { exact: true }).waitFor();
     expect(complaints).toEqual([]);
   });
@@ -79,7 +83,7 @@ describe.runIf(have("chromium"))("without users", () => {
     expect((await title.boundingBox())!.y).toBeGreaterThanOrEqual(0);
     await page.getByRole("textbox", { name: "Open" }).fill("/many/14");
     await page.getByRole("button", { name: "Open" }).click();
-    await page.getByRole("link", { name: "Keys that begin so" }).click();
+    await page.getByRole("link", { name: "Keys with this prefix" }).click();
     await page.locator(".detail").getByRole("link", { name: "9", exact: true }).waitFor();
   });
 
@@ -89,7 +93,7 @@ describe.runIf(have("chromium"))("without users", () => {
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/gone")}`);
     await page.getByText("There is no such key.").waitFor();
     const revision = String(header!.revision - 1n);
-    await page.getByLabel("As it was at revision").fill(revision);
+    await page.getByLabel("View at revision").fill(revision);
     await page.getByRole("button", { name: "Show" }).click();
     await page.getByText("it was here").waitFor();
     await page.getByText(`etcdctl get --rev=${revision} /gone`).waitFor();
@@ -97,11 +101,11 @@ describe.runIf(have("chromium"))("without users", () => {
 
   test("keys that contain a text, and sizes by folder", async () => {
     const page = await open(member.endpoint, "#/keys");
-    await page.getByRole("textbox", { name: "Find a text inside keys" }).fill("CONFIG");
+    await page.getByRole("textbox", { name: "Search in key names" }).fill("CONFIG");
     await page.getByRole("button", { name: "Find" }).click();
     await page.getByText("Done.").waitFor();
     expect(await page.locator(".found li").allTextContents()).toEqual(["/app/config.json"]);
-    await page.getByRole("link", { name: "Sizes by folder" }).click();
+    await page.getByRole("link", { name: "Sizes by prefix" }).click();
     // 9 bytes of each key, and no value.
     await page.getByRole("row", { name: /^\/many\/ 150 1.4 kB/ }).waitFor();
   });
@@ -152,14 +156,14 @@ describe.runIf(have("chromium"))("without users", () => {
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/lines")}`);
     await page.getByRole("switch", { name: "Editing" }).check();
     await page.getByRole("button", { name: "Edit" }).click();
-    await page.getByText("A page cannot edit this value without damage").waitFor();
+    await page.getByText("Editing this value here would corrupt it").waitFor();
 
     const name = "two  spaces ";
     await client.must(AUTH.roleAdd, { name });
     await client.must(AUTH.userAdd, { name: "u", password: "p" });
     await page.getByRole("link", { name: "Users" }).click();
-    await page.getByRole("button", { name: "Give the role" }).click();
-    await page.getByRole("button", { name: "Take away" }).waitFor();
+    await page.getByRole("button", { name: "Grant role" }).click();
+    await page.getByRole("button", { name: "Revoke" }).waitFor();
     expect((await client.must(AUTH.userGet, { name: "u" })).roles).toEqual([name]);
   });
 
@@ -247,7 +251,7 @@ describe.runIf(have("chromium"))("with users", () => {
     await page.getByRole("button", { name: "Save" }).click();
     await page.getByText("permission denied").waitFor();
     await page.goto(`http://${member.endpoint}/console/#/keys/${encodeURIComponent("/secret/b")}`);
-    await page.getByText("The roles of reader do not allow to read this key. They allow:").waitFor();
+    await page.getByText("The roles of reader do not allow reading this key. They allow:").waitFor();
     await page.locator(".detail").getByRole("link", { name: "/open/…" }).click();
     await page.locator(".detail").getByRole("link", { name: "a", exact: true }).waitFor();
     await page.getByRole("link", { name: "Users" }).click();
@@ -260,13 +264,13 @@ describe.runIf(have("chromium"))("with users", () => {
     await signIn(page, "reader");
     await page.getByText("Waiting for changes").waitFor();
     await page.route("**/v3/kv/range", () => {}); // is never answered
-    const prefix = page.getByRole("textbox", { name: "Keys that begin with" });
+    const prefix = page.getByRole("textbox", { name: "Key prefix" });
     await prefix.fill("/open/a");
     await prefix.press("Enter");
     await page.getByText("Connecting").waitFor();
     await prefix.fill("/secret/");
     await prefix.press("Enter");
-    await page.getByText("You may read no keys with this prefix.").waitFor();
+    await page.getByText("You are not allowed to read any keys with this prefix.").waitFor();
   });
 
   test("a page that comes back to the front after its session has ended asks for the password", async () => {
@@ -289,10 +293,10 @@ describe.runIf(have("chromium"))("with users", () => {
     await page.getByRole("switch", { name: "Editing" }).check();
     await page.getByLabel("Name of the new user").fill("carla");
     await page.getByLabel("Password", { exact: true }).fill("c");
-    await page.getByRole("button", { name: "Add the user" }).click();
+    await page.getByRole("button", { name: "Add user" }).click();
     await page.getByLabel("Role for carla").selectOption("reader");
     const card = page.locator(".card", { has: page.getByRole("heading", { name: /^carla/ }) });
-    await card.getByRole("button", { name: "Give the role" }).click();
+    await card.getByRole("button", { name: "Grant role" }).click();
     await card.locator("li", { hasText: "reader" }).waitFor();
   });
 });

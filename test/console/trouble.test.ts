@@ -63,6 +63,27 @@ test.runIf(have("chromium"))(
 );
 
 test.runIf(have("chromium"))(
+  "a frozen member is not shown as healthy, not even by the page that it serves",
+  async () => {
+    const cluster = await TestCluster.start(["process", "process", "process"], ["--enable-console"]);
+    const [serving, other] = cluster.members;
+    try {
+      const page = await open(serving.endpoint);
+      await page.getByRole("heading", { name: "Healthy" }).waitFor();
+      process.kill(other.pid, "SIGSTOP");
+      await page.getByRole("row", { name: /^m2 no response/ }).waitFor();
+      expect(await page.getByRole("heading", { name: "Healthy" }).count()).toBe(0);
+      process.kill(serving.pid, "SIGSTOP");
+      await page.getByRole("heading", { name: "Unknown" }).waitFor();
+      expect(complaints).toEqual([]);
+    } finally {
+      for (const { pid } of [serving, other]) if (pid !== 0) process.kill(pid, "SIGCONT");
+      await cluster.destroy();
+    }
+  },
+);
+
+test.runIf(have("chromium"))(
   "a certificate signs in the user whom it names, and otherwise a form does",
   async () => {
     const folder = mkdtempSync(join(tmpdir(), "etcd-ts-console-"));

@@ -1,4 +1,4 @@
-// etcdctl console: the console for any cluster, served to the browser of the same machine.
+// etcdctl console: serves the web console for any cluster to a browser on this machine.
 
 import { whenAborted } from "#client";
 import { serveConsole } from "#embed";
@@ -7,13 +7,15 @@ import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 
 export const CONSOLE: CtlCommand = {
-  long: `Serves a page for browsers that shows the cluster: members, keys and their history, changes as they happen, leases, users and roles. It
-prints the page's address, which only this machine can reach, and runs until it is interrupted.
+  long: `Serves a web page that shows the cluster: findings, members, keys and their history, live changes, leases,
+users and roles. The command prints the page's URL, which is reachable only from this machine, and runs until
+it is interrupted.
 
---endpoints and the flags for TLS say which cluster. --user is not used: the page signs in. Without users in the cluster, and with a
-certificate that names a user, everybody on this machine can do there what you can, for as long as the command runs.
+--endpoints and the TLS flags select the cluster. --user is ignored, because you sign in on the page. If
+authentication is disabled, or the client certificate names a user, then everyone on this machine has your
+access to the cluster for as long as the command runs.
 `,
-  flags: [flag("port", 0, "port on 127.0.0.1 (0: a free one)", { type: "uint" })],
+  flags: [flag("port", 0, "port on 127.0.0.1 (0 picks a free one)", { type: "uint" })],
   run: serve,
 };
 
