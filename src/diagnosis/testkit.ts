@@ -2,7 +2,8 @@
 
 import { type ClusterFacts, type MemberFacts, metricsIn } from "./facts.js";
 
-export const NOW = Date.parse("2027-01-01");
+/** 1 January 2027, in Unix milliseconds. */
+export const NOW = 1_798_761_600_000;
 export const SECONDS = NOW / 1000;
 const DAY = 86_400;
 

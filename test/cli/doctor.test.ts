@@ -1,5 +1,5 @@
-// `etcdctl doctor` at clusters in which something is wrong: 15 conditions, planted in three clusters. Its other rules are tested beside them, in
-// findings.test.ts.
+// `etcdctl doctor` at clusters in which something is wrong: 15 conditions, planted in three clusters. Its
+// other rules are tested beside them, in findings.test.ts.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -103,12 +103,37 @@ test("a user who may not compare the data is told so, also by the exit code", as
   const users = ["user add root:x", "user grant-role root root", "user add monitor:x", "auth enable"];
   for (const command of users) expect(await run(command)).toMatchObject({ code: 0 });
   const refused = await run("doctor --quiet --user monitor:x");
-  expect(refused).toMatchObject({ code: 1, stdout: expect.stringMatching(/^not examined: m0 .*: data \(/m) });
+  expect(refused).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/^not examined: m0 .*pass --user root/m),
+  });
   expect(await run("doctor --quiet --user monitor:x --compare-data=false")).toMatchObject({
     code: 0,
     stdout: "",
   });
   expect(await run("doctor --quiet --user root:x")).toMatchObject({ code: 0, stdout: "" });
+});
+
+test("a member that serves its metrics at another URL is not healthy until the doctor is given that URL", async () => {
+  const metricsUrl = `http://127.0.0.1:${await freePort()}`;
+  const urls = {
+    listenPeerUrls: [],
+    listenClientUrls: ["http://127.0.0.1:0"],
+    listenClientHttpUrls: [metricsUrl],
+  };
+  await using member = await Etcd.start(urls, { memory: true });
+  // A compaction at the current revision must not keep the data from being compared.
+  const { header } = await member.client().kv.put("k", "v");
+  await member.client().kv.compact(header.revision);
+  const doctor = (...flags: string[]) =>
+    runOurs({ args: ["doctor", `--endpoints=127.0.0.1:${member.clientPort()}`, ...flags] });
+  const incomplete = /^incomplete: .*\nnot examined: default .*--metrics-endpoints\)\n$/;
+  expect(await doctor()).toEqual({ code: 1, stdout: expect.stringMatching(incomplete), stderr: "" });
+  expect(await doctor(`--metrics-endpoints=${metricsUrl}`)).toEqual({
+    code: 0,
+    stdout: "nothing found (members: 1)\n",
+    stderr: "",
+  });
 });
 
 test("members that do not fit together, data that differs and alarms are found; the learner's command works as it is printed", async () => {

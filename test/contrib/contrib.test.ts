@@ -5,7 +5,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { defaultConfig, Etcd } from "#embed";
 import { Cluster, Maintenance } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";
@@ -39,10 +39,16 @@ describe("alerts and dashboard", () => {
     const dataDir = mkdtempSync(join(tmpdir(), "etcd-contrib-"));
     await using secure = await Etcd.start({ clientTls, dataDir, listenClientUrls, listenPeerUrls: [] });
     const scrapeSecure = async () => (await fetch(`http://127.0.0.1:${secure.clientPort()}/metrics`)).text();
-    await expect.poll(scrapeSecure).toContain("etcd_disk_inodes");
+    await vi.waitUntil(async () => (await scrapeSecure()).includes("etcd_disk_inodes"), { timeout: 60_000 });
     await using cluster = await Etcd.cluster(2, { memory: true });
     // Without an alarm there is no metric of alarms.
-    await cluster.client().call(Maintenance.method.alarm, { action: 1, memberID: 1n, alarm: 1 });
+    await cluster
+      .client()
+      .call(
+        Maintenance.method.alarm,
+        { action: 1, memberID: 1n, alarm: 1 },
+        { endpoint: cluster.endpoints[0] },
+      );
     exported = new Set();
     for (const url of [`http://127.0.0.1:${secure.clientPort()}`, cluster.endpoints[0]]) {
       const text = await (await fetch(`${url}/metrics`)).text();

@@ -113,9 +113,7 @@ describe("our members", () => {
   });
 
   test.runIf(have("freeze"))("a hung disk", async () => {
-    await withHungDisk(cluster, () =>
-      expect.poll(() => found(cluster)).toEqual(["EtcdDiskHung m2"]),
-    );
+    await withHungDisk(cluster, () => expect.poll(() => found(cluster)).toEqual(["EtcdDiskHung m2"]));
     await expect.poll(() => found(cluster)).toEqual([]);
   });
 
