@@ -166,6 +166,16 @@ groups:
           risk: after that, new TLS connections that depend on it are rejected
           remedy: overwrite the file given to --{{ if ne $labels.side "server" }}{{ $labels.side }}-{{ end }}{{ if eq $labels.kind "authority" }}trusted-ca{{ else }}cert{{ end }}-file with a new {{ if eq $labels.kind "authority" }}CA {{ end }}certificate; the member reloads it without a restart
           guide: docs/operating.md#expiring-and-expired-certificates
+      - alert: EtcdSharedCA
+        expr: etcd_certificate_peer_port_accepts_clients{job="etcd"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}its peer port trusts the CA that signs client certificates"
+          risk: any client can connect as a peer, bypass RBAC, and read or change all data
+          remedy: give the peer port its own CA (etcdctl certificates authority --peer), or admit only the members' names with --peer-cert-allowed-cn
+          guide: docs/operating.md#adding-a-peer-ca
       - alert: EtcdDiskHung
         expr: |-
           (label_replace(etcd_disk_wal_write_pending_seconds{job="etcd"} > 2, "write", "WAL write", "", "")

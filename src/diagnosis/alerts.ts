@@ -217,6 +217,7 @@ export const ALERTS: readonly Alert[] = [
   ),
   certificateExpires(0, 7, "critical"),
   certificateExpires(7, 30, "warning"),
+  alert("EtcdSharedCA", "instance", "5m", `etcd_certificate_peer_port_accepts_clients${ETCD} == 1`, {}),
   alert("EtcdDiskHung", "instance", "30s", HUNG_DISK, { write: "{{ $labels.write }}", time: TIME }),
   inodesExhausted(`${FREE_INODES} < 16`, "critical"),
   inodesExhausted(`${FREE_INODES} >= 16 < etcd_disk_inodes${ETCD} / 100`, "warning"),

@@ -56,6 +56,7 @@ const SECTION = {
   greedyClients: "Greedy clients",
   lostQuorum: "Continue with a survivor",
   partitions: "Network partitions",
+  peerCa: "Adding a peer CA",
   replacement: "Replace a member",
   setup: "A cluster of three",
   slowMembers: "Slow members",
@@ -155,6 +156,12 @@ export const CAUSES = {
       remedy: replaceFile(kind, flag),
     }),
   ),
+  EtcdSharedCA: cause("certificate", "warning", SECTION.peerCa, () => ({
+    cause: "its peer port trusts the CA that signs client certificates",
+    risk: "any client can connect as a peer, bypass RBAC, and read or change all data",
+    remedy:
+      "give the peer port its own CA (etcdctl certificates authority --peer), or admit only the members' names with --peer-cert-allowed-cn",
+  })),
   EtcdDiskHung: cause<"write" | "time">("hung disk", "critical", SECTION.hungDisk, ({ write, time }) => ({
     cause: `its disk is hung: a ${write} has been waiting for fsync for ${time}`,
     risk: "the member persists nothing, so all writes stop if the quorum needs it",

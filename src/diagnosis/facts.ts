@@ -50,6 +50,7 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_backup_last_success_timestamp_seconds",
   "etcd_build_info",
   "etcd_certificate_expiry_timestamp_seconds",
+  "etcd_certificate_peer_port_accepts_clients",
   "etcd_clock_timestamp_seconds",
   "etcd_cluster_version",
   "etcd_debugging_lease_active",

@@ -62,6 +62,7 @@ const FAULTS: readonly [name: CauseName, who: string, facts: ClusterFacts, text:
     cluster(member(1), member(2), silent(3, "certificate has expired")),
     /--cert-file/,
   ],
+  ["EtcdSharedCA", "m3", third({ etcd_certificate_peer_port_accepts_clients: 1 }), /authority --peer/],
   ["EtcdCertificateExpired", "m3", third(expiry("peer", "certificate", -1)), /--peer-cert-file/],
   [
     "EtcdCertificateEnds",

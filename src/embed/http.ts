@@ -16,6 +16,7 @@ import { debugRoutes } from "./debug-routes.js";
 import { directoriesOf, InodeMetrics } from "./inode-metrics.js";
 import type { ZapShapedLogger } from "./logger.js";
 import { processMetrics } from "./process-metrics.js";
+import { registerSharedCa } from "./shared-ca.js";
 
 /** Background work that feeds the HTTP endpoints. It starts once the server serves clients, and ends with it. */
 export interface Poller {
@@ -44,6 +45,7 @@ export function createHttp(
   metrics.add(inodes.rows);
   registerBackups(metrics, backups);
   registerExpiry(metrics, certificates);
+  registerSharedCa(metrics, certificates);
   const samples =
     config.enableConsole === true
       ? new MemberSamples(metricsSources(server, metrics, checks, certificates))

@@ -318,6 +318,21 @@ test("a certificate and a key that do not belong together, and authorities that 
     expect(() => rules({ ca: Buffer.from(ca) })).toThrow();
 });
 
+test("whether one port accepts the clients of another", async () => {
+  const intermediate = await authority.subordinate("intermediate");
+  const trusting = (...cas: Authority[]) =>
+    rules({ ca: Buffer.from(cas.map(({ cert }) => cert).join("\n")) });
+  await listen(mutual());
+  expect(trusting(stranger, authority).acceptsClientsOf(trusting(authority))).toBe(true);
+  expect(trusting(intermediate).acceptsClientsOf(trusting(intermediate))).toBe(true);
+  expect(trusting(authority).acceptsClientsOf(trusting(intermediate))).toBe(true);
+  expect(trusting(intermediate).acceptsClientsOf(trusting(authority))).toBe(false);
+  expect(trusting(stranger).acceptsClientsOf(trusting(authority))).toBe(false);
+  expect(mutual({ allowedCn: ["m1"] }).acceptsClientsOf(mutual())).toBe(false);
+  expect(mutual({ allowedHostnames: ["m1.test"] }).acceptsClientsOf(mutual())).toBe(false);
+  expect(mutual().acceptsClientsOf(rules())).toBe(false);
+});
+
 test("common names", async () => {
   await listen(mutual({ allowedCn: ["carol", "alice"] }));
   expect(await call(alice)).toBe("hello alice");

@@ -153,6 +153,20 @@ export class TlsRules implements ServerTls {
     return addressMismatch(certificate, socket.remoteAddress, this.resolver);
   }
 
+  /**
+   * Whether this port trusts a CA that `other` trusts for its clients, or that CA's issuer, and accepts any
+   * name.
+   */
+  acceptsClientsOf(other: TlsRules): boolean {
+    const { cert, allowedCn = [], allowedHostnames = [] } = this.settings;
+    if (cert === undefined || allowedCn.length + allowedHostnames.length > 0) return false;
+    return other.authorities.some((theirs) =>
+      this.authorities.some(
+        (ours) => theirs.raw.equals(ours.raw) || (theirs.checkIssued(ours) && theirs.verify(ours.publicKey)),
+      ),
+    );
+  }
+
   /** Whether the certificate has a name that the flags allow. */
   private allows(certificate: X509Certificate): boolean {
     const { allowedCn = [], allowedHostnames = [] } = this.settings;

@@ -112,6 +112,7 @@ const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Serie
     {},
   ],
   EtcdCertificateExpired: [{}, {}, expiry(0)],
+  EtcdSharedCA: [{}, {}, { etcd_certificate_peer_port_accepts_clients: 1 }],
   EtcdCertificateEnds: [{}, {}, expiry(20)],
   EtcdDiskFull: [alarm("NOSPACE"), alarm("NOSPACE"), { ...alarm("NOSPACE"), etcd_disk_full: 1 }],
   EtcdNoSpace: [alarm("NOSPACE"), alarm("NOSPACE"), { ...alarm("NOSPACE"), ...FULL }],

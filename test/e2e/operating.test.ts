@@ -224,6 +224,8 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
     const accepted = (name: string) => Promise.all([1, 2, 3].map((n) => acceptsAsPeer(n, name)));
     await Promise.all([1, 2, 3].map((n) => start([n], command(n, flags.replaceAll(".peer.", ".")))));
     expect(await accepted("client")).toEqual([true, true, true]);
+    const doctor = () => run(settings, "etcdctl doctor --patience 0s -w json || true");
+    expect(await doctor()).toContain('"EtcdSharedCA"');
 
     await run(next("Adding a peer CA"));
     for (const n of [1, 3, 2]) await restart(n);
@@ -233,6 +235,8 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
     await eventually("the peer ports reject clients", async () => !(await accepted("client")).includes(true));
     expect(await accepted("m1")).toEqual([false, false, false]);
     expect(await accepted("m1.peer")).toEqual([true, true, true]);
+    const { findings } = JSON.parse(await doctor()) as { findings: { alert: string }[] };
+    expect(findings.map(({ alert }) => alert)).not.toContain("EtcdSharedCA");
   }, 600_000);
 
   test("mTLS and RBAC: a CA rotation, a renewal, a backup and the metrics", async () => {

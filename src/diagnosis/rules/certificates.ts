@@ -1,7 +1,7 @@
 // Rules about TLS certificates and their CAs.
 
 import { type ParamsOf, PEER_TLS_FILES } from "../causes.js";
-import { certificatesOf, type MemberFacts } from "../facts.js";
+import { certificatesOf, figureOf, type MemberFacts } from "../facts.js";
 import type { Situation } from "../situation.js";
 import { duration, namesOf } from "../texts.js";
 import { mismatchedPeers, tlsFailureOf } from "../tls-failures.js";
@@ -36,6 +36,11 @@ export const CERTIFICATE_RULES = {
         member,
         severity: leftMs < CRITICAL_MS ? "critical" : "warning",
       })),
+
+  EtcdSharedCA: ({ responding }) =>
+    responding
+      .filter((member) => figureOf(member, "etcd_certificate_peer_port_accepts_clients") === 1)
+      .map((member) => ({ params: {}, member })),
 } satisfies Rules;
 
 function mismatchWithObserver(member: MemberFacts): Match<ParamsOf<"EtcdWrongCA">>[] {

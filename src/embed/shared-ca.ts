@@ -1,0 +1,15 @@
+// Exports a metric that shows whether the peer port accepts the certificates of clients. RBAC does not apply
+// at that port, so `etcdctl doctor`, the console and an alert report such a member.
+
+import type { Metrics } from "#server";
+import type { ServerCertificates } from "./certificates.js";
+
+export function registerSharedCa(metrics: Metrics, { clients, peers }: ServerCertificates): void {
+  const help =
+    "1 if the peer port accepts any certificate from a CA that the client port trusts, otherwise 0.";
+  const samples = () => {
+    if (clients === undefined || peers === undefined) return [];
+    return [{ labels: {}, value: Number(peers.rules.acceptsClientsOf(clients.rules)) }];
+  };
+  metrics.add({ gauges: [["etcd_certificate_peer_port_accepts_clients", help, samples]] });
+}
