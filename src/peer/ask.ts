@@ -165,6 +165,7 @@ function standingIn(body: Uint8Array): Standing | undefined {
     hasLeader: fields.hasLeader === true,
     isVoter: fields.isVoter === true,
     leaderPriority: Number.isSafeInteger(fields.leaderPriority) ? Number(fields.leaderPriority) : 0,
+    isDiskFull: fields.isDiskFull === true,
   };
 }
 

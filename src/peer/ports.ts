@@ -64,6 +64,8 @@ export interface Standing {
   readonly isVoter?: boolean;
   /** The responder's `--leader-priority`. */
   readonly leaderPriority?: number;
+  /** True if the responder's WAL or database lacks space or inodes. */
+  readonly isDiskFull?: boolean;
 }
 
 /**

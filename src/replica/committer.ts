@@ -12,8 +12,8 @@
 //   - It is written only after the WAL has the entries up to that index. Entries can be applied before they are
 //     durable on this member, but a database that is ahead of its WAL could not be opened again.
 //
-// A full disk is not fatal: the WAL has what was applied, and the next commit tries again. Meanwhile the member
-// rejects requests that need space (server/duties/no-space.ts).
+// A full disk is not fatal: the WAL has what was applied, and the next commit tries again. Whether the cluster
+// rejects writes meanwhile is decided in server/duties/full-disk.ts.
 
 import { type DiskError, type Histogram, isFullDisk, panic } from "#base";
 import type { Environment } from "#config";

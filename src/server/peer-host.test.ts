@@ -39,7 +39,7 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
   return createPeerHost(
     state,
     replica,
-    unused,
+    { fullDisk: { problem: undefined } as never, hashKv: unused, votingRight: unused },
     { cluster: unused, lease: unused },
     { clock: unused, config: defaultConfig(), failure: unused },
   );

@@ -17,7 +17,7 @@ import { standingOf } from "./voting/standing.js";
 export function createPeerHost(
   state: State,
   replica: Replica,
-  duties: Pick<Duties, "hashKv" | "votingRight">,
+  duties: Pick<Duties, "fullDisk" | "hashKv" | "votingRight">,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
   { clock, config, failure }: Pick<Environment, "clock" | "config" | "failure">,
 ): PeerHost {
@@ -50,7 +50,8 @@ export function createPeerHost(
       const member = members.member(id);
       const isPublished = (member?.clientUrls.length ?? 0) > 0 || isPublishing(id, replica);
       const standing = standingOf(id, replica.node, member !== undefined, isPublished);
-      return { ...standing, leaderPriority: config.leaderPriority ?? 0 };
+      const isDiskFull = duties.fullDisk.problem !== undefined;
+      return { ...standing, leaderPriority: config.leaderPriority ?? 0, isDiskFull };
     },
     promote: (id) => cluster.reconfigure.promote(id),
     renewLease: (id) => lease.renewals.renew(id),

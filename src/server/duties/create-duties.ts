@@ -15,6 +15,7 @@ import { CorruptionCheck } from "./corruption-check.js";
 import { Defragment } from "./defragment.js";
 import { together } from "./duties.js";
 import { followMembers } from "./follow-members.js";
+import { FullDisk } from "./full-disk.js";
 import { KeepHeads } from "./keep-heads.js";
 import { NoSpace } from "./no-space.js";
 import { PlaceLeader } from "./place-leader.js";
@@ -42,10 +43,11 @@ export function createDuties(
   const compact = new Compact(store, environment);
   const corruptionCheck = new CorruptionCheck(state, replica, ask, hashKv, environment);
   const leader = new Leader(replica, members, ask, environment.clock, requestTimeoutMs(environment.config));
-  const noSpace = new NoSpace(state, replica, wal, environment.logger);
+  const transferLeadership = new TransferLeadership(replica, environment);
+  const fullDisk = new FullDisk(members, replica, wal, transferLeadership, ask, environment);
+  const noSpace = new NoSpace(state, replica, wal, fullDisk, environment.logger);
   const defragment = new Defragment(store, backend, noSpace, statistics, environment);
   const revokeLeases = new RevokeLeases(leases, auth, replica, environment);
-  const transferLeadership = new TransferLeadership(replica, environment);
   const votingRight = new VotingRight(booted, members, replica, ask, environment);
   const readiness = new Readiness(members, replica, ask, votingRight, corruptionCheck, environment);
   const all = together([
@@ -58,6 +60,7 @@ export function createDuties(
     autoCompact(store, replica, environment),
     defragment,
     new KeepHeads(keptHeads, backend),
+    fullDisk,
     noSpace,
     transferLeadership,
     new PlaceLeader(members, replica, transferLeadership, ask, environment),
@@ -70,6 +73,7 @@ export function createDuties(
     all,
     compact,
     defragment,
+    fullDisk,
     hashKv,
     leader,
     noSpace,

@@ -6,6 +6,7 @@ import { DiskError, SILENT } from "#base";
 import { rpcpb } from "#proto";
 import { Quota, type Replica } from "#replica";
 import { Alarms, AlarmType, type State } from "#state";
+import type { Verdict } from "./full-disk.js";
 import { NoSpace } from "./no-space.js";
 
 const LOCAL = 1n;
@@ -16,6 +17,7 @@ class PlayedMember {
   size = 100;
   hasLeader = true;
   proposals = 0;
+  verdict: Verdict = "needed";
   /** Segments that the disk has room for. */
   room = 0;
   readonly log = {
@@ -45,7 +47,7 @@ class PlayedMember {
     const { log, alarms, removed } = this;
     const members = { isRemoved: (id: bigint) => removed.has(id) };
     const state = { alarms, members, store: this } as unknown as State;
-    this.duty = new NoSpace(state, replica, log, SILENT);
+    this.duty = new NoSpace(state, replica, log, this, SILENT);
     if (hadAlarm) this.alarms.activate(LOCAL, AlarmType.NOSPACE);
     this.duty.onTick(0);
   }
@@ -171,4 +173,22 @@ test("a member whose clients write through others raises the alarm when their wr
   expect(member.pass(1).alarms.noSpace, "without a write").toBe(false);
   member.counters.puts++;
   expect(member.pass(1).alarms.isActive(LOCAL, AlarmType.NOSPACE)).toBe(true);
+});
+
+test("a full disk raises the alarm only while the quorum depends on this member", () => {
+  const member = new PlayedMember();
+  member.size = 10;
+  member.log.spaceProblem = new DiskError("ENOSPC", "write", "wal/0.tmp");
+  const alarms = (["unknown", "spared", "needed", "unknown", "spared", "needed"] as const).map((verdict) => {
+    member.verdict = verdict;
+    return member.pass(4).alarms.noSpace;
+  });
+  expect(alarms).toEqual([false, false, true, true, false, true]);
+});
+
+test("the quota raises the alarm whatever the other members have", () => {
+  const member = new PlayedMember();
+  member.verdict = "spared";
+  expect(member.put()).toBe(false);
+  expect(member.pass(100).alarms.noSpace).toBe(true);
 });

@@ -1,11 +1,12 @@
-// Keeps the cluster from running out of space. When the backend has outgrown its quota, or the disk is full, this duty raises the NOSPACE
-// alarm for this member, and every member refuses growth. Reads, deletions and compactions continue, and nothing is damaged. Once a
-// compaction has freed space, the file is made smaller at once (defragment.ts), and the duty ends the alarm, as it does when a full disk
-// has room again.
+// Keeps the cluster from running out of space. This task raises the NOSPACE alarm for this member when its database
+// has outgrown the quota, or when its disk is full and the quorum depends on it (full-disk.ts). Every member then
+// rejects writes that need space, while reads, deletions and compactions continue. The task clears the alarm once
+// its cause is gone: a compaction and the defragmentation after it have freed space, the disk has free space
+// again, or the other members can go on without this one.
 //
-// The log keeps its next segment ready, so it is the first to learn that the disk is full, while the current segment still has its space.
-// Under the alarm a segment is tried again only with room for two, so that the alarm does not come and go. Once an operator has disarmed it, room
-// for one is enough; without that it returns.
+// The WAL preallocates its next segment, so it finds the disk full while the current segment still has space.
+// Under the alarm, preallocation is retried only with space for two segments, so that the alarm does not flap.
+// After an operator has disarmed the alarm, space for one is enough; with less, the alarm is raised again.
 
 import { type DiskError, isFullDisk, type Logger } from "#base";
 import { ErrNoSpace, type MemberId, Operation, type RpcError, rpcpb } from "#proto";
@@ -13,6 +14,7 @@ import type { Replica } from "#replica";
 import { AlarmType, type State } from "#state";
 import { proposeOwn } from "../own-requests.js";
 import type { Duty } from "./duties.js";
+import type { FullDisk } from "./full-disk.js";
 
 /** What this duty needs of the write-ahead log. */
 export interface LogSpace {
@@ -46,6 +48,7 @@ export class NoSpace implements Duty {
     private readonly state: Pick<State, "alarms" | "members" | "store">,
     private readonly replica: Replica,
     private readonly log: LogSpace,
+    private readonly fullDisk: Pick<FullDisk, "verdict">,
     private readonly logger: Logger,
   ) {}
 
@@ -75,7 +78,9 @@ export class NoSpace implements Duty {
     const { log } = this;
     const problem = log.spaceProblem;
     if (!isFullDisk(problem)) return;
-    if (this.isKnown || problem === this.reported) return log.retrySpace(this.isKnown);
+    const { verdict } = this.fullDisk;
+    if (this.isKnown || verdict !== "needed") return log.retrySpace(true);
+    if (problem === this.reported) return log.retrySpace(false);
     this.reported = problem;
     this.reportFull("no room for the next segment of the log", problem);
   }
@@ -83,7 +88,7 @@ export class NoSpace implements Duty {
   /** The database grows later than the log, and may be on another disk. */
   private watchDatabase(): void {
     const { spaceProblem } = this.replica;
-    if (spaceProblem !== undefined && !this.isKnown)
+    if (spaceProblem !== undefined && !this.isKnown && this.fullDisk.verdict === "needed")
       this.reportFull("no room for the database", spaceProblem);
   }
 
@@ -103,7 +108,8 @@ export class NoSpace implements Duty {
   private watchRoom(nowMs: number): void {
     const isOwn = this.hasAlarm;
     const { log, replica } = this;
-    const isFull = (log.spaceProblem ?? replica.spaceProblem) !== undefined || !replica.quota.hasRoom;
+    const lacksSpace = (log.spaceProblem ?? replica.spaceProblem) !== undefined;
+    const isFull = (lacksSpace && this.fullDisk.verdict !== "spared") || !replica.quota.hasRoom;
     this.wasFull = (isOwn || this.proposed) && (this.wasFull || isFull || !this.hasCaughtUp);
     this.hasCaughtUp ||= replica.hasAppliedInTerm;
     if (!isOwn || isFull) {
@@ -113,7 +119,8 @@ export class NoSpace implements Duty {
     this.roomSince ??= nowMs;
     if (this.proposed || nowMs < this.roomSince + (this.wasFull ? ROOM_MS : DOUBTFUL_ROOM_MS)) return;
     this.roomSince = undefined;
-    this.logger.info("there is room again; ending NOSPACE alarm");
+    const reason = lacksSpace ? "the other members have a quorum with free space" : "there is room again";
+    this.logger.info(`${reason}; ending NOSPACE alarm`);
     this.propose(rpcpb.AlarmRequest_AlarmAction.DEACTIVATE);
   }
 

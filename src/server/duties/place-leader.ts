@@ -83,7 +83,8 @@ export class PlaceLeader implements Duty {
     const { localId, origin } = this.replica;
     this.ask.standing(this.members.member(id)?.peerUrls ?? [], origin.clusterId, localId).then(
       (standing) => {
-        if (standing === undefined) return;
+        // A voter with a full disk would hand leadership back, so it is asked again later.
+        if (standing === undefined || (standing !== "unsupported" && standing.isDiskFull === true)) return;
         voter.priority = standing === "unsupported" ? 0 : (standing.leaderPriority ?? 0);
       },
       (error: unknown) => this.environment.failure.report(error),

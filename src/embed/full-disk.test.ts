@@ -1,0 +1,60 @@
+// Three members whose disks report that they are full, one after the other.
+
+import { expect, onTestFinished, test } from "vitest";
+import { ErrNoSpace } from "#proto";
+import { MemoryDisk } from "#storage";
+import { until } from "#testing";
+import { freePort } from "../../test/support/ports.js";
+import type { EtcdSettings } from "./config.js";
+import { Etcd } from "./etcd.js";
+
+/** Five of these fill a WAL segment of a member in memory. */
+const VALUE = "x".repeat(250_000);
+
+test("a full disk stops writes only when the other members have no quorum with free space", async () => {
+  const urls = (await Promise.all([freePort(), freePort(), freePort()])).map(
+    (port) => `http://127.0.0.1:${port}`,
+  );
+  const freeBytes = urls.map(() => 2 ** 40);
+  const members = await Promise.all(
+    urls.map((url, i) => {
+      const memoryDisk = Object.assign(new MemoryDisk(), { freeBytes: async () => freeBytes[i] });
+      const settings: EtcdSettings = {
+        name: `m${i}`,
+        listenClientUrls: ["http://127.0.0.1:0"],
+        listenPeerUrls: [url],
+        initialAdvertisePeerUrls: [url],
+        initialCluster: urls.map((one, j) => `m${j}=${one}`).join(),
+        logLevel: "fatal",
+      };
+      return Etcd.start(settings, { memory: true, memoryDisk });
+    }),
+  );
+  onTestFinished(async () => void (await Promise.all(members.map((member) => member.stop()))));
+  const clients = members.map((member) => member.client());
+  const leaderId = async (): Promise<bigint> => (await clients[0].maintenance.status()).leader;
+  const alarms = async (): Promise<number> => (await clients[0].maintenance.alarms()).alarms.length;
+  const first = await leaderId();
+  const ids = await Promise.all(
+    clients.map(async (client) => (await client.maintenance.status()).header.memberId),
+  );
+  const leader = ids.indexOf(first);
+  const other = (leader + 1) % 3;
+
+  freeBytes[leader] = 0;
+  for (let i = 0; i < 10; i++) await clients[other].kv.put("key", VALUE);
+  await until(
+    async () => ![first, 0n].includes(await leaderId()),
+    "the leader with the full disk hands over",
+  );
+  for (const client of clients) await client.kv.put("key", "small");
+  expect(await alarms()).toBe(0);
+
+  freeBytes[other] = 0;
+  const put = (): Promise<unknown> => clients[other].kv.put("key", VALUE).catch((error: unknown) => error);
+  await expect.poll(put).toMatchObject({ row: ErrNoSpace });
+
+  freeBytes[leader] = 2 ** 40;
+  await until(async () => (await alarms()) === 0, "the alarm ends, although one disk is still full");
+  await clients[other].kv.put("key", "small");
+});
