@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { CAUSES, type CauseName } from "./causes.js";
 import { type ClusterFacts, clockAhead } from "./facts.js";
 import { diagnose } from "./findings.js";
-import { unlistedMembers } from "./members.js";
+import { unlistedMembers, withRead } from "./members.js";
 import { Patience } from "./patience.js";
 import {
   all,
@@ -245,6 +245,11 @@ test("a hung disk counts from when its write began, so a brief stall is only pen
     new Patience().judge(diagnose(third({ etcd_disk_wal_write_pending_seconds: seconds })), NOW);
   expect(judge(3)).toMatchObject({ confirmed: [], pending: [{ alert: "EtcdDiskHung" }] });
   expect(judge(15)).toMatchObject({ confirmed: [{ alert: "EtcdDiskHung" }], pending: [] });
+});
+
+test("a read over an existing connection does not hide that the certificate has since expired", () => {
+  const expired = withRead(silent(3, "certificate has expired"), "");
+  expect(names(cluster(member(1), member(2), expired))).toEqual(["EtcdCertificateExpired"]);
 });
 
 test.each(FAULTS)("%s %s", (name, who, facts, text) => {

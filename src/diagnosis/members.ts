@@ -3,6 +3,7 @@
 // members are inferred from the peers that each endpoint reports in its metrics.
 
 import { type MemberFacts, samplesOf } from "./facts.js";
+import { tlsFailureOf } from "./tls-failures.js";
 
 /** An endpoint's response, or the reason why there was none. */
 export interface Answer extends Omit<MemberFacts, keyof Listed | "isUnstarted" | "hash"> {
@@ -19,9 +20,11 @@ export function noAnswer(endpoint: string, failure: string): Answer {
 
 /**
  * Adds the result of a linearizable read. A member that served it counts as responding, even without metrics.
+ * A TLS failure is the exception: the read may have used an older connection, but no new client can connect.
  */
 export function withRead<T extends Answer>(answer: T, readFailure: string | undefined): T {
-  if (answer.failure === "" || readFailure !== "") return { ...answer, readFailure };
+  if (answer.failure === "" || readFailure !== "" || tlsFailureOf(answer) !== undefined)
+    return { ...answer, readFailure };
   return { ...answer, readFailure, failure: "", metricsFailure: answer.failure };
 }
 

@@ -28,7 +28,7 @@ const PATTERNS: readonly (readonly [TlsFailure, RegExp])[] = [
 ];
 
 /** Undefined if the member responded, or failed for another reason than TLS. */
-export function tlsFailureOf({ failure }: MemberFacts): TlsFailure | undefined {
+export function tlsFailureOf({ failure }: Pick<MemberFacts, "failure">): TlsFailure | undefined {
   return PATTERNS.find(([, pattern]) => pattern.test(failure))?.[0];
 }
 

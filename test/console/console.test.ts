@@ -48,12 +48,12 @@ describe.runIf(have("chromium"))("without users", () => {
   });
 
   test("the clients with what they do", async () => {
-    await put("/jobs/mail/1", "");
+    await put("/queue/mail/1", "");
     const page = await open(member.endpoint, "#/clients");
     await page.getByRole("heading", { name: "Member default" }).waitFor();
-    await put("/jobs/mail/2", "");
+    await put("/queue/mail/2", "");
     await page.getByRole("row", { name: /127\.0\.0\.1/ }).waitFor();
-    await page.getByRole("row", { name: /Put \/jobs\/mail\// }).waitFor();
+    await page.getByRole("row", { name: /Put \/queue\/mail\// }).waitFor();
     expect(complaints).toEqual([]);
   });
 
