@@ -6,10 +6,10 @@ import type { ServerCertificates } from "./certificates.js";
 
 export function registerSharedCa(metrics: Metrics, { clients, peers }: ServerCertificates): void {
   const help =
-    "1 if the peer port accepts any certificate from a CA that the client port trusts, otherwise 0.";
+    "1 if the peer port uses mTLS and accepts any certificate from a CA of the client port, otherwise 0.";
   const samples = () => {
-    if (clients === undefined || peers === undefined) return [];
-    return [{ labels: {}, value: Number(peers.rules.acceptsClientsOf(clients.rules)) }];
+    if (clients === undefined) return [];
+    return [{ labels: {}, value: Number(peers?.rules.acceptsClientsOf(clients.rules) === true) }];
   };
   metrics.add({ gauges: [["etcd_certificate_peer_port_accepts_clients", help, samples]] });
 }
