@@ -15,6 +15,7 @@ import {
 import {
   applyEnvironment,
   CONFLICT_TEXT,
+  envName,
   FlagError,
   type FlagValues,
   goFlagReason,
@@ -27,7 +28,8 @@ import { ConfigFile } from "./config-file.js";
 import { applyFlag } from "./flag-row.js";
 import { ETCD_FLAGS } from "./flags.js";
 import { flagsText, USAGE, versionText } from "./help.js";
-import { adviceFor } from "./removed-flags.js";
+import { ACCEPTED_FLAGS, adviceFor, translateOldFlags } from "./old-flags.js";
+import type { ReadFile } from "./yaml-file.js";
 
 export interface Notice {
   readonly level: Exclude<LogLevel, "debug">;
@@ -49,15 +51,17 @@ type Environment = Readonly<Record<string, string | undefined>>;
 /**
  * @param args without the program's name
  * @param packageVersion this package's own version, for --version
+ * @param readFile reads the configuration file
  */
 export function parseArguments(
   args: readonly string[],
   env: Environment,
   packageVersion: string,
+  readFile?: ReadFile,
 ): ParsedArguments {
   let values: FlagValues;
   try {
-    const parsed = parseGoFlags(ETCD_FLAGS, args);
+    const parsed = parseGoFlags(ACCEPTED_FLAGS, args);
     values = parsed.values;
     if (parsed.rest.length > 0) {
       const reason = `${JSON.stringify(parsed.rest[0])} is not a valid flag`;
@@ -73,16 +77,18 @@ export function parseArguments(
   }
   if (values.bool("version"))
     return { kind: "print", stdout: versionText(packageVersion), stderr: "", code: 0 };
-  return configure(values, env);
+  return configure(values, env, readFile);
 }
 
-function configure(given: FlagValues, env: Environment): ParsedArguments {
+function configure(given: FlagValues, env: Environment, readFile: ReadFile | undefined): ParsedArguments {
   const notices: Notice[] = [];
   const file = given.text("config-file") || (env["ETCD_CONFIG_FILE"] ?? "");
-  const values = file === "" ? given : new Values(ETCD_FLAGS);
+  const values = file === "" ? given : new Values(ACCEPTED_FLAGS);
   try {
-    if (file !== "") applyFile(new ConfigFile(file), values, notices);
+    if (file !== "") applyFile(new ConfigFile(file, readFile), values, notices);
     else if (!applyVariables(values, env, notices)) return { kind: "fatal", notices };
+    for (const fields of translateOldFlags(values))
+      notices.push(warning("flag of an earlier etcd release", { ...fields }));
     const config = configOf(values, file !== "");
     checkJournal(config, env);
     notices.push(...warnings(values, config));
@@ -105,11 +111,16 @@ function applyFile(file: ConfigFile, values: FlagValues, notices: Notice[]): voi
     notices.push(warning("the configuration file sets nothing: all defaults count", { path: file.path }));
 }
 
-/** Returns false when a setting is both a flag and a variable. */
+/** Returns false when a flag and a variable give one setting different values. */
 function applyVariables(values: FlagValues, env: Environment, notices: Notice[]): boolean {
-  const { ETCD_VERSION: version, ...rest } = env;
+  const { ETCD_VERSION: version, ...rest }: Record<string, string | undefined> = env;
   if (version !== undefined && version !== "")
     notices.push(warning("cannot set special environment variable", { key: "ETCD_VERSION", value: version }));
+  // Red Hat's units pass variables on as flags, such as --data-dir="${ETCD_DATA_DIR}".
+  for (const flag of values.flags) {
+    const name = envName("ETCD", flag);
+    if (values.has(flag.name) && rest[name] === String(values.value(flag.name))) delete rest[name];
+  }
   const report = applyEnvironment(values, "ETCD", rest, { reason: goFlagReason });
   for (const { name, value } of report.used) {
     const fields = { "variable-name": name, "variable-value": withoutPassword(name, value) };

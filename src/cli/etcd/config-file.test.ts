@@ -193,10 +193,8 @@ tls-max-version: 'TLS1.3'
       strictReconfigCheck: false,
     });
     expect(notices.map(({ fields }) => fields)).toContainEqual({
-      path,
-      line: 15,
-      key: "proxy",
-      remedy: "leave it out: the API of etcd 2 is gone",
+      flag: "--proxy",
+      ignored: "it was removed without a successor",
     });
   });
 

@@ -15,7 +15,8 @@ import {
 } from "../flags/index.js";
 import type { EtcdFlag } from "./flag-row.js";
 import { ETCD_FLAGS } from "./flags.js";
-import { readYamlFile, type YamlEntry } from "./yaml-file.js";
+import { ACCEPTED_FLAGS } from "./old-flags.js";
+import { type ReadFile, readYamlFile, type YamlEntry } from "./yaml-file.js";
 
 /** Smallest and largest value of the types that are whole numbers. */
 const BOUNDS: Readonly<Partial<Record<EtcdFlag["type"], readonly [min: bigint, max: bigint]>>> = {
@@ -43,8 +44,11 @@ export class ConfigFile {
   private readonly entries = new Map<string, YamlEntry>();
 
   /** @throws ConfigError */
-  constructor(readonly path: string) {
-    for (const [key, entry] of readYamlFile(path)) this.add(key, entry);
+  constructor(
+    readonly path: string,
+    read?: ReadFile,
+  ) {
+    for (const [key, entry] of readYamlFile(path, read)) this.add(key, entry);
   }
 
   private add(key: string, entry: YamlEntry): void {
@@ -67,7 +71,7 @@ export class ConfigFile {
    * @throws ConfigError
    */
   applyTo(values: FlagValues): YamlEntry[] {
-    for (const flag of ETCD_FLAGS) {
+    for (const flag of ACCEPTED_FLAGS) {
       const entry = this.take(fileKeyOf(flag));
       if (entry === undefined) continue;
       const value = this.convert(flag, entry);

@@ -67,27 +67,10 @@ function otherValue({ name, type, default: fallback, values }: EtcdFlag): FlagVa
   return typeof fallback === "number" ? fallback + 1e9 : "other";
 }
 
-describe("a flag that was removed", () => {
-  test.each([
-    ["experimental-corrupt-check-time", "use --corrupt-check-time"],
-    ["experimental-initial-corrupt-check", "use --feature-gates=InitialCorruptCheck=true"],
-    ["enable-v2", "leave it out: the API of etcd 2 is gone"],
-    ["discovery", "use --discovery-token and --discovery-endpoints, or --discovery-srv"],
-  ])("--%s names its successor", (name, advice) => {
-    const refused = parseArguments([`--${name}=1`], {}, "");
-    const text = `flag provided but not defined: -${name}. It was removed: ${advice}`;
-    expect(refused).toMatchObject({ kind: "print", code: 2 });
-    expect(refused.kind === "print" && refused.stderr.split("\n")[0]).toBe(text);
-  });
-
-  test("names its successor in the environment too", () => {
-    const parsed = parseArguments([], { ETCD_EXPERIMENTAL_MEMORY_MLOCK: "true" }, "");
-    const notices = parsed.kind === "print" ? [] : parsed.notices;
-    expect(notices.map(({ fields }) => fields)).toContainEqual({
-      "environment-variable": "ETCD_EXPERIMENTAL_MEMORY_MLOCK=true",
-      remedy: "use --memory-mlock",
-    });
-  });
+test("a setting may be both a flag and a variable only if the values are the same", () => {
+  const parse = (value: string) => parseArguments(["--data-dir=/data"], { ETCD_DATA_DIR: value }, "");
+  expect(parse("/data")).toMatchObject({ kind: "config", config: { dataDir: "/data" } });
+  expect(parse("/other").kind).toBe("fatal");
 });
 
 test("a flag that etcd 3.8 will refuse is warned of", () => {
@@ -150,7 +133,7 @@ const INTRODUCTION = `# Configuration of \`etcd\`
 Names and meanings are those of etcd 3.7.
 
 - **Flags**: \`--name value\` or \`--name=value\`. Boolean flags need the \`=\`: \`--pre-vote=false\`. Durations look like \`100ms\`, \`5s\` or \`1h30m\`.
-- **Environment**: \`--${EXAMPLE.name}\` is \`${envName("ETCD", EXAMPLE)}\`. A setting given both ways is refused. An empty variable counts as none.
+- **Environment**: \`--${EXAMPLE.name}\` is \`${envName("ETCD", EXAMPLE)}\`. Different values for both are rejected. An empty variable counts as none.
 - **File**: with \`--config-file FILE\` everything else is ignored. The file is YAML or JSON. Its keys are the names of the flags, or those in
   parentheses. Durations are whole nanoseconds, URLs are text with commas, lists are YAML lists.
 `;

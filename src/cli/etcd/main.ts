@@ -1,10 +1,12 @@
 // The `etcd` command: runs a proxy if the first argument names one, else a member.
 
+import { existsSync } from "node:fs";
 import { withoutPasswords } from "#config";
 import { defaultConfig, type EtcdConfig, type ZapShapedLogger } from "#embed";
 import { BUILD } from "#proto";
 import { exit, outliveTerminal, PROCESS_STREAMS, rawArguments } from "../command/process.js";
 import { type ParsedArguments, parseArguments } from "./arguments.js";
+import { bitnamiProblem } from "./bitnami.js";
 import { createProcessLogger } from "./process-logger.js";
 import { runMember } from "./run.js";
 
@@ -34,8 +36,12 @@ async function run(parsed: ParsedArguments): Promise<void> {
   for (const { level, message, fields } of parsed.notices) logger[level](message, fields);
   if (parsed.kind === "fatal") process.exit(1);
   logger.info("Running: ", { args: ["etcd", ...withoutPasswords(args)], build: BUILD });
-  if (parsed.kind === "config") return runMember(parsed.config, logger);
-  logger.warn("failed to verify flags", { error: parsed.reason });
+  if (parsed.kind === "invalid") logger.warn("failed to verify flags", { error: parsed.reason });
+  else {
+    const error = bitnamiProblem(parsed.config, process.env, existsSync);
+    if (error === undefined) return runMember(parsed.config, logger);
+    logger.fatal("failed to start etcd", { error });
+  }
   process.exit(1);
 }
 

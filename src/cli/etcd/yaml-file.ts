@@ -18,14 +18,16 @@ export interface YamlEntry {
   readonly line: number;
 }
 
+export type ReadFile = (path: string) => Buffer;
+
 type Yaml = typeof import("yaml");
 
 /**
  * The entries by their keys in lower case: as in etcd, the case of a key does not matter.
  * @throws ConfigError with path, line and reason
  */
-export function readYamlFile(path: string): Map<string, YamlEntry> {
-  const text = readText(path);
+export function readYamlFile(path: string, read: ReadFile = readFileSync): Map<string, YamlEntry> {
+  const text = readText(path, read);
   // Loading the parser takes tens of milliseconds, and most members start without a file.
   const yaml = createRequire(import.meta.url)("yaml") as Yaml;
   const lines = new yaml.LineCounter();
@@ -44,9 +46,9 @@ export function readYamlFile(path: string): Map<string, YamlEntry> {
 }
 
 /** The text of the file, whatever editor has saved it: UTF-8 or UTF-16, with the line ends of any system. */
-function readText(path: string): string {
+function readText(path: string, read: ReadFile): string {
   const bytes = orConfigError(
-    () => readFileSync(path),
+    () => read(path),
     (error) => errorText(error, path),
   );
   const text = utf16Text(bytes) ?? rawText(bytes);

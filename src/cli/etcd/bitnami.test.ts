@@ -1,0 +1,26 @@
+import { expect, test } from "vitest";
+import { defaultConfig, type EtcdConfig } from "#embed";
+import { bitnamiProblem } from "./bitnami.js";
+
+const PASSWORD = { ETCD_ROOT_PASSWORD: "secret" };
+const BITNAMI = "/bitnami/etcd/data/member/wal";
+
+function problemOf(config: Partial<EtcdConfig>, env: Record<string, string>, wal = ""): string | undefined {
+  return bitnamiProblem({ ...defaultConfig(), ...config }, env, (path) => `${wal}/`.startsWith(`${path}/`));
+}
+
+test("a member that would pass over the data on Bitnami's volume says what to set", () => {
+  expect(problemOf({}, {}, BITNAMI)).toContain("set ETCD_DATA_DIR=/bitnami/etcd/data");
+  expect(problemOf({ dataDir: "/bitnami/etcd" }, {}, BITNAMI)).toContain("ETCD_DATA_DIR=/bitnami/etcd/data");
+});
+
+test("a new cluster does not start without the password that it was given", () => {
+  expect(problemOf({}, PASSWORD)).toContain("etcdctl auth enable");
+});
+
+test("a member starts if it has data, joins a cluster, or has nothing of Bitnami's", () => {
+  expect(problemOf({ dataDir: "/bitnami/etcd/data" }, PASSWORD, BITNAMI)).toBeUndefined();
+  expect(problemOf({}, PASSWORD, "default.etcd/member/wal")).toBeUndefined();
+  expect(problemOf({ initialClusterState: "existing" }, PASSWORD)).toBeUndefined();
+  expect(problemOf({}, { ETCD_ROOT_PASSWORD: "" })).toBeUndefined();
+});
