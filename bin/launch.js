@@ -4,9 +4,8 @@
 // leaves the code for its own Node in dist/bundle/compiled. Elsewhere the first run keeps what it has compiled when it ends: there,
 // or, if the package cannot be written to, in the user's cache folder. Without either the programs only start more slowly.
 
-const { closeSync, fstatSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } =
-  require("node:fs");
-const { basename, join } = require("node:path");
+const fs = require("node:fs");
+const { basename, dirname, join, resolve } = require("node:path");
 const { pathToFileURL } = require("node:url");
 const { Script } = require("node:vm");
 
@@ -70,7 +69,7 @@ function becomeProgram(program) {
   const args = process.argv.slice(2).join(" ");
   if (basename(process.argv0) !== program && !args.includes("\ufffd")) process.title = `${program} ${args}`;
   try {
-    writeFileSync("/proc/self/comm", program);
+    fs.writeFileSync("/proc/self/comm", program);
   } catch {
     // Some containers have no /proc that can be written to.
   }
@@ -80,7 +79,7 @@ function load(name) {
   const known = modules.get(name);
   if (known !== undefined) return known.exports;
   const path = join(BUNDLE, name);
-  const source = readFileSync(path, "latin1"); // the bundle is ASCII
+  const source = fs.readFileSync(path, "latin1"); // the bundle is ASCII
   const { href } = pathToFileURL(path);
   const script = compile(source, href, source.slice(3, NAME_CHARS));
   const module = { exports: {} };
@@ -143,13 +142,13 @@ function folders() {
   const name = `${process.version}-${process.arch}${suffix.slice(0, 100)}`;
   const { HOME, XDG_CACHE_HOME = HOME && join(HOME, ".cache") } = process.env;
   const own = join(BUNDLE, "compiled", name);
-  return XDG_CACHE_HOME ? [own, join(XDG_CACHE_HOME, "etcd-ts", name)] : [own];
+  return XDG_CACHE_HOME ? [own, resolve(XDG_CACHE_HOME, "etcd-ts", name)] : [own];
 }
 
 function compiledBefore(name) {
   for (const [i, folder] of folders().entries()) {
     try {
-      return i === 0 ? readFileSync(join(folder, name)) : readOwn(join(folder, name));
+      return i === 0 ? fs.readFileSync(join(folder, name)) : readOwn(join(folder, name));
     } catch {
       // It is not there, or not ours.
     }
@@ -159,14 +158,32 @@ function compiledBefore(name) {
 
 /** Code from outside the package is run only if no other user can have written it. */
 function readOwn(path) {
-  const file = openSync(path, "r");
-  try {
-    const { uid, mode } = fstatSync(file);
-    if (uid !== process.geteuid?.() || (mode & 0o022) !== 0) throw new Error(`${path} may be another user's`);
-    return readFileSync(file);
-  } finally {
-    closeSync(file);
+  if (!isProtected(path)) throw new Error(`${path} may be another user's`);
+  return fs.readFileSync(path);
+}
+
+/**
+ * Whether only root and the current user can change what the absolute `path` leads to. The owner of the file
+ * alone does not tell: under sudo, HOME may be the directory of a user who can put links there.
+ * src/cli/command/privileges.ts has the same rule, but is part of the code that this one guards.
+ */
+function isProtected(path) {
+  const stats = fs.lstatSync(path);
+  const parent = dirname(path);
+  const isSticky = stats.isDirectory() && (stats.mode & 0o1000) !== 0;
+  if (stats.uid !== 0 && stats.uid !== process.geteuid?.()) return false;
+  if (parent !== path && !isProtected(parent)) return false;
+  if (!stats.isSymbolicLink()) return (stats.mode & 0o022) === 0 || isSticky;
+  return fs.existsSync(path) && isProtected(resolve(fs.realpathSync(parent), fs.readlinkSync(path)));
+}
+
+/** Creates a directory of the user's cache level by level, and never below one that another user controls. */
+function makeProtected(directory) {
+  if (!fs.existsSync(directory)) {
+    makeProtected(dirname(directory));
+    fs.mkdirSync(directory, { recursive: true, mode: 0o755 });
   }
+  if (!isProtected(directory)) throw new Error(`${directory} may be another user's`);
 }
 
 function keepCompiled() {
@@ -183,15 +200,16 @@ function keepCompiled() {
 function write(folder, name, data) {
   const path = join(folder, `${name}.${process.pid}`);
   try {
-    mkdirSync(folder, { recursive: true, mode: 0o755 });
-    const file = openSync(path, "wx", 0o644);
+    if (folder.startsWith(BUNDLE)) fs.mkdirSync(folder, { recursive: true, mode: 0o755 });
+    else makeProtected(folder);
+    const file = fs.openSync(path, "wx", 0o644);
     try {
-      writeFileSync(file, data);
-      fsyncSync(file);
+      fs.writeFileSync(file, data);
+      fs.fsyncSync(file);
     } finally {
-      closeSync(file);
+      fs.closeSync(file);
     }
-    renameSync(path, join(folder, name));
+    fs.renameSync(path, join(folder, name));
     return true;
   } catch {
     return false; // a folder that is read-only, or a full disk

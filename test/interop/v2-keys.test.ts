@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { beforeEach, describe, expect, test } from "vitest";
+import { v2KeysObstacle } from "#embed";
 import { EtcdProcess } from "../e2e/etcd-process.js";
 import { useScratch } from "../e2e/scratch.js";
 import { freePort, have, referenceRelease } from "../support/index.js";
@@ -84,6 +85,8 @@ describe.runIf(have("reference") && referenceRelease() === "3.5")("keys of the v
     await v2("PUT", "/gone", "value=1");
     await v2("DELETE", "/gone");
     for (let i = 0; i < 5; i++) await v2("GET", "/?quorum=true");
+    const obstacle = () => v2KeysObstacle(join(scratch.root, "m1"), "", "3.5.0");
+    expect(await obstacle()).toContain('("/service/config", "/service/leader", "/service/queue/');
     await stop(go);
     const failure = await failureOf(startOurs(m1));
     expect(failure.replaceAll("\\", "")).toMatch(
@@ -94,6 +97,7 @@ describe.runIf(have("reference") && referenceRelease() === "3.5")("keys of the v
     expect(await v2("GET", "/service/config")).toContain("precious");
     await v2("DELETE", "/service?recursive=true");
     await stop(go);
+    expect(await obstacle()).toBeUndefined();
     await startOurs(m1).ready();
   });
 

@@ -8,6 +8,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   statSync,
@@ -113,6 +114,23 @@ describe("a launched program", () => {
     expect(run()).toBe("hello\n");
     const after = statSync(join(cache, file));
     expect([after.ino === ino, after.mode & 0o777]).toEqual([false, 0o644]);
+  });
+
+  test("neither reads nor writes a cache in a directory that another user can change", () => {
+    writeFileSync(join(root, "dist/bundle/compiled"), "in the way");
+    mkdirSync(cache);
+    chmodSync(cache, 0o777);
+    run();
+    expect(readdirSync(cache)).toEqual([]);
+
+    chmodSync(cache, 0o755);
+    run();
+    // V8 takes the code of another source of the same length, which shows whose code runs.
+    const word = join(root, "dist/bundle/word.js");
+    writeFileSync(word, readFileSync(word, "utf8").replace("hello", "fresh"));
+    expect(run()).toBe("hello\n");
+    chmodSync(cache, 0o777);
+    expect(run()).toBe("fresh\n");
   });
 
   test("replaces compiled code that V8 refuses", () => {

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { splitAddresses } from "#base";
@@ -66,7 +67,7 @@ async function status(context: Context): Promise<undefined> {
   const [path] = context.args;
   context.check(path);
   const { snapshotStatus, withSnapshotFile } = await import("#embed");
-  const copy = join(tmpdir(), `etcd-status-${process.pid}.db`);
+  const copy = join(tmpdir(), `etcd-status-${randomUUID()}.db`);
   const found = await withSnapshotFile(path, copy, snapshotStatus);
   const { hash, revision, totalKey, totalSize, version } = found;
   return context.print(

@@ -4,6 +4,7 @@ import { systemErrorText } from "#base";
 import { API_VERSION, ETCD_VERSION } from "#proto";
 import { badArgs, type Command, ExitCode, ExitError } from "../command/command.js";
 import { HELP_FLAG } from "../command/find.js";
+import { asOwnerOf } from "../command/privileges.js";
 import { type Flag, flag, parsed, parseInt64, SECOND } from "../flags/index.js";
 import { FORMATS } from "../print/index.js";
 import type { Context } from "./context.js";
@@ -73,7 +74,8 @@ async function defrag(context: Context): Promise<undefined> {
   const dataDir = context.flags.text("data-dir");
   const { defragmentDataDir } = await import("#embed");
   try {
-    await defragmentDataDir(dataDir, context, await context.logger());
+    const logger = await context.logger();
+    await asOwnerOf(dataDir, (path) => defragmentDataDir(path, context, logger));
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     const reason = systemErrorText(error) ?? error.message;
@@ -99,7 +101,8 @@ async function migrate(context: Context): Promise<undefined> {
   const target = parseTarget(flags.text("target-version"));
   const { migrateDataDir } = await import("#embed");
   const options = { target, force: flags.bool("force"), lockTimeoutMs };
-  await migrateDataDir(flags.text("data-dir"), options, await context.logger());
+  const logger = await context.logger();
+  await asOwnerOf(flags.text("data-dir"), (path) => migrateDataDir(path, options, logger));
 }
 
 function parseTarget(text: string): { major: number; minor: number; patch: number } {

@@ -44,7 +44,9 @@ export class BackupFolder {
   async write(image: DatabaseImage, madeAt: number, isStopped: () => boolean): Promise<string | undefined> {
     const partial = join(this.directory, this.partial);
     const disk = new NodeDisk();
-    const file = await disk.open(partial, "w+");
+    // Others who write to a shared directory may have left a link under this name, which must not be followed.
+    await disk.remove(partial);
+    const file = await disk.open(partial, "wx+");
     try {
       if (await this.isTaken()) return undefined;
       await file.truncate(1); // tells the others that this member goes on

@@ -46,7 +46,9 @@ export async function withSnapshotFile<T>(
 }
 
 async function copyTo(path: string, place: string, name: string): Promise<void> {
-  const file = await open(path, "w", 0o600);
+  // Another user may have left a link under this name, which must not be followed.
+  await rm(path, { force: true });
+  const file = await open(path, "wx", 0o600);
   try {
     for await (const chunk of contentIn(place, name)) await file.appendFile(chunk);
     await file.datasync();

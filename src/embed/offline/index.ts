@@ -9,4 +9,5 @@ export { OfflineError } from "./offline-error.js";
 export { type RestoreOptions, restoreSnapshot } from "./restore.js";
 export { checkSnapshotHash } from "./snapshot-hash.js";
 export { type SnapshotStatus, snapshotStatus } from "./snapshot-status.js";
+export { v2KeysObstacle } from "./v2-keys-obstacle.js";
 export { type SnapshotContent, verifySnapshot } from "./verify.js";

@@ -48,14 +48,24 @@ export async function withDataDir(
   }
 }
 
-/** The user that a member runs as could not open what root has written. */
+/**
+ * Gives the files that root has written to the member's user, who could not open them otherwise. This is for
+ * programs that call the library as root; etcdutl takes the identity of that user beforehand.
+ */
 function leaveToOwner(directory: string): void {
   const { uid, gid } = statSync(directory);
-  if (uid === 0 || process.getuid?.() !== 0) return;
-  for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
-    const path = join(directory, name);
-    if (lstatSync(path).uid === 0) lchownSync(path, uid, gid);
-  }
+  if (uid === 0 || process.geteuid?.() !== 0) return;
+  const handOver = (parent: string): void => {
+    for (const name of readdirSync(parent)) {
+      const path = join(parent, name);
+      const stats = lstatSync(path);
+      // Links of either kind may lead to files outside the directory.
+      if (stats.isDirectory()) handOver(path);
+      else if (stats.nlink > 1) continue;
+      if (stats.uid === 0) lchownSync(path, uid, gid);
+    }
+  };
+  handOver(directory);
 }
 
 async function openWithin(dataDir: string, timeoutMs: number): ReturnType<typeof openDataDir> {

@@ -19,7 +19,7 @@ import { openLocked } from "./flock.js";
 
 /** Takes the lock at `lockFile`, whose directory must exist. Undefined: a live process has it. */
 export async function lockPath(lockFile: string): Promise<DiskLock | undefined> {
-  const directory = path.dirname(path.resolve(lockFile));
+  const directory = path.dirname(lockFile);
   const { dev, ino } = fs.statSync(directory, { bigint: true });
   const name = `${dev}:${ino}:${path.basename(lockFile)}`;
   const held = new HeldLock();

@@ -72,7 +72,10 @@ async function targetOf(path: string): Promise<string> {
 /** Writes the stream to `part`, which becomes `target`. Returns the server's storage version, or "". */
 async function download(context: Context, part: string, target: string): Promise<string> {
   const client = await context.client();
-  const file = await new NodeDisk().open(part, "w+");
+  const disk = new NodeDisk();
+  // Another user may have left a link under this name, which must not be followed.
+  await disk.remove(part);
+  const file = await disk.open(part, "wx+");
   return allOrNothing([part], async () => {
     const version = await receive(context, client, file).finally(() => file.close());
     await rename(part, target);

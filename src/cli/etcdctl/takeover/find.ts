@@ -1,111 +1,122 @@
-// Finds the etcd of this machine: the processes that run, or else what its systemd unit would start.
+// Finds the etcd of this machine: the running processes, and what its systemd unit would start. Any local user
+// can start a process called etcd, so nothing that a process says about itself is trusted.
 
-import { execFileSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename, join } from "node:path";
+import { errorCode } from "#base";
+import type { Account } from "../../command/privileges.js";
+import { ETCD_NAME, type Machine, namesIn, THIS_MACHINE, textOf } from "./machine.js";
 import { type Started, startedBy } from "./unit.js";
+import { UNIT, unitFiles } from "./unit-files.js";
 
 export interface Found extends Started {
   readonly pid?: number;
   readonly unit?: string;
   /** The id of its container. */
   readonly container?: string;
-  /** As the program says; empty if that is not known. */
+  /** Whose permissions apply to the files that it names. Undefined for a unit's user who is not in /etc/passwd. */
+  readonly account?: Account;
+  /** As the program reports it; empty if that is unknown. */
   readonly version: string;
+  /** The unit starts a script or another program, so the flags of etcd are unknown. */
+  readonly isWrapped?: boolean;
 }
 
-const UNIT = "etcd.service";
-const UNIT_FOLDERS = ["/etc/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 const CONTAINER = /(?:docker|containerd|crio|libpod)[-/:]([0-9a-f]{12,64})|\/([0-9a-f]{64})/;
 
-/** @param root where the machine's files are, for tests */
-export function findEtcd(root = "/", versionOf = askVersion): Found[] {
-  const running = processes(root).flatMap((pid) => {
+export function findEtcd(machine: Machine = THIS_MACHINE): Found[] {
+  const service = ofUnit(machine);
+  const pids = namesIn(machine, "/proc").map(Number).filter(Number.isInteger);
+  const running = pids.flatMap((pid) => {
     try {
-      return runningAs(root, pid, versionOf) ?? [];
-    } catch {
-      return []; // it has ended, or is another user's
+      return ofProcess(machine, pid, service) ?? [];
+    } catch (error) {
+      if (errorCode(error) === undefined) throw error;
+      return []; // it has exited, or belongs to another user
     }
   });
-  const stopped = running.some(({ unit }) => unit === UNIT) ? undefined : ofUnit(root, versionOf);
-  return stopped === undefined ? running : [...running, stopped];
+  // What a wrapper starts may run outside the unit, as a container does.
+  const isRunning = running.some(({ unit, container }) => unit === UNIT || (service?.isWrapped && container));
+  return service === undefined || isRunning ? running : [...running, service];
 }
 
-function processes(root: string): number[] {
-  const folder = join(root, "proc");
-  const names = existsSync(folder) ? readdirSync(folder) : [];
-  return names
-    .map(Number)
-    .filter((pid) => Number.isInteger(pid) && textOf(root, `proc/${pid}/comm`) === "etcd\n");
-}
-
-function runningAs(root: string, pid: number, versionOf: typeof askVersion): Found | undefined {
-  const folder = `proc/${pid}`;
-  const words = readFileSync(join(root, folder, "cmdline"), "utf8")
-    .replace(/\0+$/, "")
-    .split("\0");
-  // A process that has changed its title has one text.
+function ofProcess(machine: Machine, pid: number, service: Found | undefined): Found | undefined {
+  const read = (name: string): string => textOf(machine, `/proc/${pid}/${name}`) ?? "";
+  const link = (name: string): string => readlinkSync(join(machine.root, `proc/${pid}/${name}`));
+  if (read("comm") !== "etcd\n") return undefined;
+  const words = read("cmdline").replace(/\0+$/, "").split("\0");
+  // A process that has changed its title has a single string.
   const [, ...args] = words.length === 1 ? words[0].trim().split(/\s+/) : words;
   // The proxies have no data.
   if (args.length > 0 && !args[0].startsWith("-")) return undefined;
-  const variables = readFileSync(join(root, folder, "environ"), "utf8").split("\0");
-  const set = variables.filter((text) => text.startsWith("ETCD_"));
-  const env = Object.fromEntries(set.map((text) => text.split(/=(.*)/s, 2)));
-  const group = textOf(root, `${folder}/cgroup`) ?? "";
-  const found = CONTAINER.exec(group);
-  const container = found?.[1] ?? found?.[2];
-  const program = readlinkSync(join(root, folder, "exe"));
-  const unit = /([^/\n]+\.service)\s*$/m.exec(group)?.[1];
+  const account = accountIn(read("status"));
+  if (account === undefined) return undefined;
+  const variables = read("environ").split("\0");
+  const env = variables.filter((text) => /^ETCD_\w+=/.test(text)).map((text) => text.split(/=(.*)/s, 2));
+  const cgroup = read("cgroup");
+  const container = CONTAINER.exec(cgroup)?.slice(1).find(Boolean);
+  // Users can name their own units and cgroups as they like.
+  const isService = container === undefined && !cgroup.includes("/user.slice/");
+  const unit = isService ? /([^/\n]+\.service)\s*$/m.exec(cgroup)?.[1] : undefined;
+  const program = link("exe");
   return {
-    ...{ pid, container, unit: container === undefined ? unit : undefined, program, args, env },
-    user: userName(root, statSync(join(root, folder)).uid),
-    folder: readlinkSync(join(root, folder, "cwd")),
-    takesNotice: unit !== UNIT || (ofUnit(root, () => "")?.takesNotice ?? true),
-    // A program of a container is not run outside.
-    version: container === undefined ? versionOf(program) : "",
+    pid,
+    container,
+    unit,
+    program,
+    args,
+    env: Object.fromEntries(env),
+    account,
+    user: rowsOf(machine, "passwd").find(([, , uid]) => uid === `${account.uid}`)?.[0] ?? `${account.uid}`,
+    workingDirectory: link("cwd"),
+    acceptsNotification: unit !== UNIT || (service?.acceptsNotification ?? true),
+    // The path of a container's program means something else outside the container.
+    version: container === undefined ? machine.versionOf(program) : "",
   };
 }
 
-function ofUnit(root: string, versionOf: typeof askVersion): Found | undefined {
-  const unit = UNIT_FOLDERS.map((folder) => textOf(root, `${folder}/${UNIT}`)).find(
-    (text) => text !== undefined,
+/** From /proc/PID/status. A set-user-ID program counts as its caller's. */
+function accountIn(status: string): Account | undefined {
+  const ids = (name: string): number[] =>
+    (new RegExp(`^${name}:(.*)$`, "m").exec(status)?.[1].match(/\d+/g) ?? []).map(Number);
+  const [uids, [gid]] = [ids("Uid"), ids("Gid")];
+  if (gid === undefined) return undefined;
+  return { uid: uids.find((uid) => uid !== 0) ?? 0, gid, groups: ids("Groups") };
+}
+
+function ofUnit(machine: Machine): Found | undefined {
+  const files = unitFiles(machine);
+  const read = (path: string): string | undefined => textOf(machine, path);
+  const started = startedBy(
+    files.map((path) => read(path) ?? ""),
+    hostname(),
+    read,
   );
-  if (unit === undefined) return undefined;
-  const additions = UNIT_FOLDERS.toReversed().flatMap((folder) => {
-    const path = join(root, folder, `${UNIT}.d`);
-    const names = existsSync(path) ? readdirSync(path).sort() : [];
-    return names.map((name) => textOf(root, `${folder}/${UNIT}.d/${name}`) ?? "");
-  });
-  const started = startedBy([unit, ...additions], hostname(), (path) => textOf(root, path));
   if (started === undefined) return undefined;
-  // The unit of a package is replaced with it.
-  const takesNotice = started.takesNotice || textOf(root, `${UNIT_FOLDERS[0]}/${UNIT}`) === undefined;
-  return { ...started, takesNotice, unit: UNIT, version: versionOf(started.program) };
+  const user = rowsOf(machine, "passwd").find(([name, , uid]) => [name, uid].includes(started.user));
+  const groups = rowsOf(machine, "group").filter(
+    ([name, , gid, members = ""]) =>
+      started.groups.some((group) => group === name || group === gid) ||
+      members.split(",").includes(started.user),
+  );
+  const isWrapped = !ETCD_NAME.test(basename(started.program));
+  return {
+    ...started,
+    unit: UNIT,
+    account: user && {
+      uid: Number(user[2]),
+      gid: Number(user[3]),
+      groups: groups.map((row) => Number(row[2])),
+    },
+    workingDirectory: started.workingDirectory === "~" ? (user?.[5] ?? "/") : started.workingDirectory,
+    // Our package replaces the unit of etcd's package.
+    acceptsNotification: started.acceptsNotification || /^(?:\/usr)?\/lib\//.test(files[0]),
+    version: isWrapped ? "" : machine.versionOf(started.program),
+    isWrapped,
+  };
 }
 
-function textOf(root: string, path: string): string | undefined {
-  try {
-    return readFileSync(join(root, path), "utf8");
-  } catch {
-    return undefined;
-  }
-}
-
-function userName(root: string, id: number): string {
-  const users = (textOf(root, "etc/passwd") ?? "").split("\n").map((line) => line.split(":"));
-  return users.find(([, , uid]) => uid === String(id))?.[0] ?? String(id);
-}
-
-function askVersion(program: string): string {
-  // A process of that name that is Node's.
-  if (basename(program) === "node") return "etcd-ts";
-  if (basename(program) !== "etcd") return "";
-  try {
-    const text = execFileSync(program, ["--version"], { encoding: "utf8", timeout: 10_000, stdio: "pipe" });
-    const found = /^(etcd-ts) Version: (\S+)/m.exec(text) ?? /^(etcd) Version: (\S+)/m.exec(text);
-    return found?.slice(1).join(" ") ?? "";
-  } catch {
-    return "";
-  }
+function rowsOf(machine: Machine, database: "passwd" | "group"): string[][] {
+  return (textOf(machine, `/etc/${database}`) ?? "").split("\n").map((line) => line.split(":"));
 }

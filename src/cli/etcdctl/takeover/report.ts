@@ -1,4 +1,4 @@
-// What changes when etcd-ts goes on with the data of an etcd, what stands against it, and the steps. PURE.
+// The report of a takeover: the etcd that was found, what must be done first, and the steps. PURE.
 
 import { withoutPassword, withoutPasswords } from "#config";
 import type { Found } from "./find.js";
@@ -16,6 +16,10 @@ export interface Member {
 /** The first release of 3.5 whose databases list neither removed members nor promoted learners. */
 const SOUND_3_5 = 26;
 
+const UNKNOWN_VERSION =
+  "a program is not run if it is in a container or another user can change it. " +
+  `Check that etcd 3.5 is at least 3.5.${SOUND_3_5}`;
+
 export interface Report {
   readonly text: string;
   /** Whether something must be done first. */
@@ -29,14 +33,20 @@ export function reportOf(found: Found, member: Member): Report {
   const lines = [
     `${found.version || "etcd of unknown version"}, ${placeOf(found)}`,
     `  user:      ${found.user}`,
-    `  data:      ${member.dataDir}${clusterText(member)}`,
+    `  data:      ${member.dataDir || "unknown"}${clusterText(member)}`,
     `  flags:     ${[...withoutPasswords(found.args), ...variables(found)].join(" ") || "none"}`,
+    ...(found.version === "" && !found.isWrapped ? [`  version:   ${UNKNOWN_VERSION}`] : []),
     ...obstacles.map((text) => `  first:     ${text}`),
     ...(isOurs
       ? []
-      : ["  etcd-ts goes on with user, data and flags:", ...steps, `  back:      ${wayBack(found)}`]),
+      : ["  etcd-ts keeps the user, the data and the flags:", ...steps, `  back:      ${wayBack(found)}`]),
   ];
-  return { text: `${lines.join("\n")}\n`, hasObstacles: obstacles.length > 0 };
+  return { text: `${lines.map(withoutControlCharacters).join("\n")}\n`, hasObstacles: obstacles.length > 0 };
+}
+
+/** Another user chooses the flags of a process, and must not send escape sequences to the reader's terminal. */
+function withoutControlCharacters(line: string): string {
+  return line.replace(/\p{Cc}/gu, (found) => `\\x${found.charCodeAt(0).toString(16).padStart(2, "0")}`);
 }
 
 function placeOf({ unit, container, pid }: Found): string {
@@ -54,33 +64,38 @@ function variables({ env }: Found): string[] {
   return names.map((name) => `${name}=${withoutPassword(name, env[name])}`);
 }
 
-function obstaclesOf({ version, takesNotice }: Found, { refused }: Member): string[] {
+function obstaclesOf(
+  { version, acceptsNotification, isWrapped, program }: Found,
+  { refused }: Member,
+): string[] {
   const obstacles = [...refused];
+  if (isWrapped)
+    obstacles.push(`the unit starts ${program}, which hides the flags of etcd: start it, and run this again`);
   const patch = /^etcd 3\.5\.(\d+)/.exec(version)?.[1];
   if (patch !== undefined && Number(patch) < SOUND_3_5)
     obstacles.push(
       `update all members to etcd 3.5.${SOUND_3_5} or later: earlier ones may list removed members`,
     );
-  if (!takesNotice)
+  if (!acceptsNotification)
     obstacles.push("add NotifyAccess=all to the unit: systemd would not learn that the member is ready");
   return obstacles;
 }
 
 function stepsOf({ container, unit }: Found): string[] {
-  let exchange = "stop it, and start etcd-ts with the same user, folder, variables and flags";
+  let exchange = "stop it, and start etcd-ts with the same user, working directory, variables and flags";
   if (container !== undefined)
     exchange = "start the image of etcd-ts with the same volumes, user, variables and flags";
   else if (unit !== undefined)
-    exchange = "apt install ./etcd-ts_VERSION_ARCH.deb, or put etcd-ts in the unit's program's place";
+    exchange = "apt install ./etcd-ts_VERSION_ARCH.deb, or replace the unit's program with etcd-ts";
   return [
     "etcdctl snapshot save before.db",
     exchange,
-    "etcdctl endpoint health; in a larger cluster go on with the next member only then",
+    "etcdctl endpoint health; in a larger cluster, continue with the next member once it succeeds",
   ];
 }
 
 function wayBack({ container, unit }: Found): string {
   if (container !== undefined || unit === undefined)
     return "etcdutl migrate --target-version, then start the old program";
-  return "apt install etcd-server, where the package of Debian was";
+  return "apt install etcd-server, if Debian's package was installed before";
 }

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { findEtcd } from "./find.js";
+import type { Machine } from "./machine.js";
 import { reportOf } from "./report.js";
 import { startedBy } from "./unit.js";
 
@@ -19,14 +20,17 @@ User=etcd
 ExecStart=/usr/bin/etcd $DAEMON_ARGS
 `;
 
-function machine(files: Readonly<Record<string, string>>): string {
+function machine(files: Readonly<Record<string, string>>, more: Partial<Machine> = {}): Machine {
   const root = mkdtempSync(join(tmpdir(), "etcd-takeover-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);
   }
-  return root;
+  const systemctl = (): never => {
+    throw new Error("Failed to connect to bus");
+  };
+  return { root, versionOf: () => "etcd 3.4.23", systemctl, ...more };
 }
 
 test("a stopped service is found with the settings of its unit, its drop-ins and its file", () => {
@@ -36,7 +40,7 @@ test("a stopped service is found with the settings of its unit, its drop-ins and
     "etc/default/etcd":
       "# one a line\nETCD_NAME=\"m1\"\r\nDAEMON_ARGS=--quota-backend-bytes=100 --log-level 'warn'\n",
   });
-  const [etcd, ...others] = findEtcd(root, () => "etcd 3.4.23");
+  const [etcd, ...others] = findEtcd(root);
   expect(others).toEqual([]);
   expect(etcd).toMatchObject({
     program: "/usr/bin/etcd",
@@ -47,13 +51,84 @@ test("a stopped service is found with the settings of its unit, its drop-ins and
   });
 });
 
+const ETC = "etc/systemd/system/etcd.service";
+const DATA = ["--data-dir", "/opt/data"];
+
+test.each([
+  ["a continued line", "ExecStart=/bin/etcd \\\n  --data-dir /opt/data", DATA],
+  ["a flag that is commented out", "ExecStart=/bin/etcd \\\n#  --debug \\\n  --data-dir /opt/data", DATA],
+  ["indentation", "  ExecStart = /bin/etcd --data-dir /opt/data", DATA],
+  ["CRLF", "ExecStart=/bin/etcd \\\r\n  --data-dir /opt/data\r\n", DATA],
+  ["quotes", `ExecStart=/bin/etcd --name "a b" --token='c d'`, ["--name", "a b", "--token=c d"]],
+  ["specifiers", "ExecStart=/bin/etcd %S/%N 100%% $$a", ["/var/lib/etcd", "100%", "$a"]],
+  ["variables", `Environment="A=x y" B=z\nExecStart=/bin/etcd $A \${A} $C`, ["x", "y", "x y"]],
+  ["a reset environment", "Environment=A=x\nEnvironment=\nExecStart=/bin/etcd $A", []],
+  ["an environment file", "EnvironmentFile=-/conf\nExecStart=/bin/etcd $ARGS", DATA],
+  ["another section", "ExecStart=/bin/etcd\n[X-Old]\nExecStart=/bin/etcd --debug", []],
+  ["prefixes", "ExecStart=-@/bin/etcd title --data-dir /opt/data", DATA],
+  ["env", "ExecStart=/usr/bin/env A=1 /bin/etcd --data-dir /opt/data", DATA],
+  ["exec", "EnvironmentFile=/conf\nExecStart=/bin/sh -ec 'exec /bin/etcd $ARGS'", DATA],
+  [
+    "a shell, as in Red Hat's packages",
+    `EnvironmentFile=/conf\nExecStart=/bin/bash -c "GOMAXPROCS=$(nproc) /bin/etcd --data-dir=\\"\${DIR}\\""`,
+    ["--data-dir=/opt/data"],
+  ],
+])("a unit with %s is read as systemd reads it", (_, settings, args) => {
+  const conf = '\ufeffDIR = "/opt/data"\r\n#DIR=/old\nARGS="--data-dir \\\n  /opt/data"';
+  const found = findEtcd(machine({ [ETC]: `[Service]\n${settings}`, conf }));
+  expect(found).toMatchObject([{ program: "/bin/etcd", args, isWrapped: false }]);
+});
+
+const startingWith = (flag: string): string => `[Service]\nExecStart=\nExecStart=/bin/etcd ${flag}\n`;
+
+test("drop-ins apply in the order of their names, and only if they end in .conf and are not hidden", () => {
+  const files = {
+    [ETC]: startingWith("unit"),
+    [`${ETC}.d/10-first.conf`]: startingWith("first"),
+    "usr/lib/systemd/system/etcd.service.d/20-second.conf": startingWith("second"),
+    "usr/lib/systemd/system/etcd.service.d/30-hidden.conf": startingWith("hidden"),
+    [`${ETC}.d/30-hidden.conf`]: "",
+    [`${ETC}.d/override.conf.bak`]: startingWith("copy"),
+  };
+  expect(findEtcd(machine(files))).toMatchObject([{ args: ["second"] }]);
+});
+
+test("a running systemd says which files define the unit", () => {
+  const files = {
+    "run/systemd/system/other.service": "",
+    [ETC]: startingWith("searched"),
+    "generated/etcd.service": startingWith("generated"),
+    "a.conf": "[Service]\nUser=a\n",
+    "b.conf": "[Service]\nUser=b\n",
+  };
+  const shown = "LoadState=loaded\nFragmentPath=/generated/etcd.service\nDropInPaths=/a.conf /b.conf\n";
+  expect(findEtcd(machine(files, { systemctl: () => shown }))).toMatchObject([
+    { args: ["generated"], user: "b" },
+  ]);
+  expect(findEtcd(machine(files, { systemctl: () => "LoadState=masked\n" }))).toEqual([]);
+  expect(findEtcd(machine(files))).toMatchObject([{ args: ["searched"] }]);
+});
+
+test.each(["/opt/start-etcd.sh", '/bin/sh -c "cd /opt && etcd"', '/bin/sh -c "etcd --name $(hostname)"'])(
+  "the flags behind %s are not guessed",
+  (command) => {
+    const [found] = findEtcd(machine({ [ETC]: `[Service]\nExecStart=${command}` }));
+    expect(reportOf(found, { dataDir: "", refused: [] })).toEqual({
+      hasObstacles: true,
+      text: expect.stringContaining("hides the flags of etcd"),
+    });
+  },
+);
+
 test("a running member is found in its unit or container, and a proxy is none", () => {
   const root = machine({
-    "etc/passwd": `store:x:${process.getuid?.()}:0::/:/bin/sh\n`,
+    "etc/passwd": "store:x:4711:0::/:/bin/sh\n",
     "proc/11/comm": "etcd\n",
     "proc/11/cmdline": "/usr/bin/etcd\0--name\0m 1\0",
     "proc/11/environ": "HOME=/\0ETCD_DATA_DIR=/data\0",
     "proc/11/cgroup": "0::/system.slice/etcd.service\n",
+    "proc/11/status": "Uid:\t4711\t0\t0\t0\nGid:\t7\t7\t7\t7\nGroups:\t8 9 \n",
+    "proc/12/status": "Uid:\t0\t0\t0\t0\nGid:\t0\t0\t0\t0\nGroups:\t\n",
     "proc/12/comm": "etcd\n",
     "proc/12/cmdline": "etcd --data-dir /etcd-data",
     "proc/12/environ": "",
@@ -63,14 +138,15 @@ test("a running member is found in its unit or container, and a proxy is none", 
     "proc/14/comm": "bash\n",
   });
   for (const pid of [11, 12, 13]) {
-    symlinkSync("/usr/bin/etcd", join(root, `proc/${pid}/exe`));
-    symlinkSync("/var/lib", join(root, `proc/${pid}/cwd`));
+    symlinkSync("/usr/bin/etcd", join(root.root, `proc/${pid}/exe`));
+    symlinkSync("/var/lib", join(root.root, `proc/${pid}/cwd`));
   }
   const asked: string[] = [];
-  const [service, contained, ...others] = findEtcd(root, (program) => {
+  const versionOf = (program: string): string => {
     asked.push(program);
     return "etcd 3.5.9";
-  });
+  };
+  const [service, contained, ...others] = findEtcd({ ...root, versionOf });
   expect(others).toEqual([]);
   const args = ["--name", "m 1"];
   const env = { ETCD_DATA_DIR: "/data" };
@@ -78,7 +154,8 @@ test("a running member is found in its unit or container, and a proxy is none", 
     pid: 11,
     unit: "etcd.service",
     user: "store",
-    folder: "/var/lib",
+    workingDirectory: "/var/lib",
+    account: { uid: 4711, gid: 7, groups: [8, 9] },
     args,
     env,
   });
@@ -93,7 +170,7 @@ test("a running member is found in its unit or container, and a proxy is none", 
 test("the report names what must be done first, and the steps", () => {
   const unit = DEBIAN_UNIT.replace("$DAEMON_ARGS", "--enable-v2");
   const started = startedBy([unit], "host1", () => undefined)!;
-  expect(started.takesNotice).toBe(false);
+  expect(started.acceptsNotification).toBe(false);
   const found = { ...started, unit: "etcd.service", version: "etcd 3.5.9" };
   const cluster = { version: "3.5.0", names: ["host1"] };
   const member = { dataDir: "/var/lib/etcd/default", cluster, refused: ["--enable-v2: leave it out"] };
@@ -107,15 +184,15 @@ test("the report names what must be done first, and the steps", () => {
       first:     --enable-v2: leave it out
       first:     update all members to etcd 3.5.26 or later: earlier ones may list removed members
       first:     add NotifyAccess=all to the unit: systemd would not learn that the member is ready
-      etcd-ts goes on with user, data and flags:
+      etcd-ts keeps the user, the data and the flags:
       1. etcdctl snapshot save before.db
-      2. apt install ./etcd-ts_VERSION_ARCH.deb, or put etcd-ts in the unit's program's place
-      3. etcdctl endpoint health; in a larger cluster go on with the next member only then
-      back:      apt install etcd-server, where the package of Debian was
+      2. apt install ./etcd-ts_VERSION_ARCH.deb, or replace the unit's program with etcd-ts
+      3. etcdctl endpoint health; in a larger cluster, continue with the next member once it succeeds
+      back:      apt install etcd-server, if Debian's package was installed before
     "
   `);
   expect(
-    reportOf({ ...found, version: "etcd 3.4.23", takesNotice: true }, { ...member, refused: [] })
+    reportOf({ ...found, version: "etcd 3.4.23", acceptsNotification: true }, { ...member, refused: [] })
       .hasObstacles,
   ).toBe(false);
 });

@@ -1,11 +1,18 @@
-// etcdctl doctor --takeover: how etcd-ts takes the place of the etcd that is on this machine.
+// etcdctl doctor --takeover: reports how etcd-ts can replace the etcd on this machine.
+//
+// The command usually runs as root, and the paths come from processes of any user. Each member's files are
+// therefore read with the permissions of that member.
 
+import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { errorText } from "#base";
 import { ExitError } from "../../command/command.js";
+import { become } from "../../command/privileges.js";
 import type { Context } from "../context.js";
 import { type Found, findEtcd } from "./find.js";
 import { type Member, reportOf } from "./report.js";
+
+const CONFIG_BYTES_MAX = 1 << 20;
 
 export async function printTakeover(context: Context): Promise<void> {
   const found = findEtcd();
@@ -20,24 +27,57 @@ export async function printTakeover(context: Context): Promise<void> {
   if (hasObstacles) throw new ExitError(1);
 }
 
-/** What etcd-ts makes of the flags and variables, and finds in the data directory. */
-async function memberOf({ args, env, folder, pid }: Found): Promise<Member> {
+/** What etcd-ts makes of the flags and variables, and what it finds in the data directory. */
+async function memberOf(etcd: Found): Promise<Member> {
+  if (etcd.isWrapped) return { dataDir: "", refused: [] };
   const { parseArguments } = await import("../../etcd/arguments.js");
-  const { dataDirOf, membersOf } = await import("#embed");
-  const parsed = parseArguments(args, env, "");
+  const { dataDirOf, membersOf, v2KeysObstacle } = await import("#embed");
+  const parsed = parseArguments(etcd.args, etcd.env, "", (path) => readConfigFile(etcd, path));
   if (parsed.kind === "print") return { dataDir: "", refused: [parsed.stderr.split("\n", 1)[0]] };
-  const refused = parsed.notices.flatMap(({ fields }) => {
-    const { remedy, "environment-variable": variable } = fields;
-    return remedy === undefined ? [] : [`${variable ?? fields["key"]}: ${remedy}`];
+  const refused = parsed.notices.flatMap(({ level, message, fields }) => {
+    const { remedy = level === "fatal" ? message : undefined, flag, key } = fields;
+    return remedy === undefined ? [] : [`${fields["environment-variable"] ?? flag ?? key}: ${remedy}`];
   });
   if (parsed.kind === "invalid") refused.push(parsed.reason);
   if (parsed.kind !== "config") return { dataDir: "", refused };
-  const dataDir = resolve(folder, dataDirOf(parsed.config));
-  // The file of a running member changes while it is read.
-  if (pid !== undefined) return { dataDir, refused };
+  const { config } = parsed;
+  const dataDir = resolve(etcd.workingDirectory, dataDirOf(config));
+  const walDir = config.walDir === "" ? "" : pathOf(etcd, config.walDir);
+  const restore = become(etcd.account);
   try {
-    return { dataDir, cluster: membersOf(dataDir), refused };
+    // The database of a running member is locked, and changes while it is read.
+    const cluster = etcd.pid === undefined ? membersOf(dataDir) : undefined;
+    const version = cluster?.version ?? /^etcd (\S+)/.exec(etcd.version)?.[1] ?? "";
+    const isRunningOurs = etcd.pid !== undefined && etcd.version.startsWith("etcd-ts");
+    if (!config.discardV2Keys && !isRunningOurs) {
+      const obstacle = await v2KeysObstacle(pathOf(etcd, dataDir), walDir, version);
+      if (obstacle !== undefined) refused.push(obstacle);
+    }
+    return { dataDir, cluster, refused };
   } catch (error) {
     return { dataDir, refused: [...refused, `the data cannot be read: ${errorText(error)}`] };
+  } finally {
+    restore();
+  }
+}
+
+/** Where a path of the member's configuration is for this process. */
+function pathOf({ container, pid, workingDirectory }: Found, path: string): string {
+  return (container === undefined ? "" : `/proc/${pid}/root`) + resolve(workingDirectory, path);
+}
+
+/** A FIFO or a device would block the command forever, or fill its memory. */
+function readConfigFile(etcd: Found, path: string): Buffer {
+  const restore = become(etcd.account);
+  let fd: number | undefined;
+  try {
+    fd = openSync(pathOf(etcd, path), constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
+    const stats = fstatSync(fd);
+    if (!stats.isFile() || stats.size > CONFIG_BYTES_MAX)
+      throw new Error(`${path} is not a regular file of at most 1 MiB`);
+    return readFileSync(fd);
+  } finally {
+    if (fd !== undefined) closeSync(fd);
+    restore();
   }
 }

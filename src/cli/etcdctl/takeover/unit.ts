@@ -1,67 +1,95 @@
-// What a systemd unit starts: program, flags, environment, user and folder. PURE.
+// Works out what a systemd unit starts: the program, its flags and environment, its user and its working
+// directory. PURE.
 
-import { splitWords } from "../words.js";
+import { environmentFile, serviceSettings, shellWords, unitWords, type Variables } from "./unit-syntax.js";
 
 export interface Started {
   readonly program: string;
   readonly args: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: Variables;
   readonly user: string;
-  readonly folder: string;
-  /** Whether systemd takes the message that the service is ready from every process of it, or waits for none. */
-  readonly takesNotice: boolean;
+  readonly workingDirectory: string;
+  /** Whether systemd accepts our readiness notification, which comes from a child process, or needs none. */
+  readonly acceptsNotification: boolean;
+}
+
+export interface StartedByUnit extends Started {
+  /** The names in Group= and SupplementaryGroups=. */
+  readonly groups: readonly string[];
 }
 
 /**
- * @param texts of the unit and its drop-ins, in their order
- * @param readFile gives the text of an EnvironmentFile; undefined if there is none
+ * Undefined if the unit starts nothing.
+ * @param texts the unit file and its drop-ins, in the order in which they apply
+ * @param readFile returns the content of a file, or undefined if there is none
  */
 export function startedBy(
   texts: readonly string[],
   host: string,
   readFile: (path: string) => string | undefined,
-): Started | undefined {
-  const env: Record<string, string> = {};
-  const fromFiles: Record<string, string> = {};
-  const last = new Map<string, string>();
-  for (const [name, written] of texts.flatMap(settingsOf)) {
-    const value = written.replaceAll("%H", host).replaceAll("%p", "etcd").replaceAll("%N", "etcd");
-    if (name === "Environment") Object.assign(env, assignments(splitWords(value)));
-    else if (name === "EnvironmentFile")
-      Object.assign(fromFiles, variablesIn(readFile(value.replace(/^-/, "")) ?? ""));
-    else last.set(name, value);
+): StartedByUnit | undefined {
+  const specifiers = specifiersOf(host, readFile("/etc/machine-id")?.trim() ?? "");
+  const settings = new Map<string, string[]>();
+  for (const [name, written] of texts.flatMap(serviceSettings)) {
+    const value = written.replace(/%(.)/g, (all, letter: string) => specifiers[letter] ?? all);
+    // An empty assignment resets the setting.
+    settings.set(name, value === "" ? [] : [...(settings.get(name) ?? []), value]);
   }
-  Object.assign(env, fromFiles);
-  const words = (last.get("ExecStart") ?? "").replace(/^[-@:+!]+/, "").split(/\s+/);
-  const line = words.flatMap((word) => {
-    const variable = /^\$(\w+)$/.exec(word)?.[1];
-    const text = word.replace(/\$\{(\w+)\}/g, (_, name) => env[name] ?? "");
-    return variable === undefined ? splitWords(text) : splitWords(env[variable] ?? "");
-  });
-  const [program, ...args] = line[0] === "/usr/bin/env" ? line.slice(1) : line;
-  if (program === undefined || program === "") return undefined;
-  const user = last.get("User") ?? "root";
-  const takesNotice = user === "root" || last.get("Type") !== "notify" || last.get("NotifyAccess") === "all";
-  return { program, args, env, user, folder: last.get("WorkingDirectory") ?? "/", takesNotice };
+  const all = (name: string): string[] => settings.get(name) ?? [];
+  const last = (name: string): string | undefined => all(name).at(-1);
+  const env = assignments(all("Environment").flatMap(unitWords));
+  for (const path of all("EnvironmentFile"))
+    Object.assign(env, environmentFile(readFile(path.replace(/^-/, "")) ?? ""));
+  const command = unwrap(commandOf(last("ExecStart") ?? "", env), env);
+  if (command === undefined) return undefined;
+  const user = last("User") ?? "root";
+  return {
+    ...command,
+    user,
+    groups: [...all("Group").slice(-1), ...all("SupplementaryGroups").flatMap(unitWords)],
+    workingDirectory: last("WorkingDirectory")?.replace(/^-/, "") ?? "/",
+    acceptsNotification:
+      user === "root" || user === "0" || last("Type") !== "notify" || last("NotifyAccess") === "all",
+  };
 }
 
-function settingsOf(text: string): [string, string][] {
-  const lines = text.replace(/\\\n/g, " ").split("\n");
-  return lines.flatMap((line): [string, string][] => {
-    const found = /^([A-Za-z]+)\s*=\s*(.*?)\s*$/.exec(line);
-    return found === null ? [] : [[found[1], found[2]]];
-  });
+function specifiersOf(host: string, machineId: string): Variables {
+  const names = { H: host, l: host.split(".")[0], m: machineId, n: "etcd.service", N: "etcd", p: "etcd" };
+  const directories = { C: "/var/cache", E: "/etc", L: "/var/log", S: "/var/lib", t: "/run" };
+  return { "%": "%", ...names, ...directories };
 }
 
-/** Of a file such as /etc/default/etcd. */
-function variablesIn(text: string): Record<string, string> {
-  const lines = text.split(/\r?\n/).map((line) => line.trim());
-  const set = lines.filter((line) => /^\w+=/.test(line));
-  return assignments(set.map((line) => line.replace(/=(["'])(.*)\1$/, "=$2")));
+/** The words of an ExecStart= line after systemd has expanded its variables. */
+function commandOf(line: string, env: Variables): string[] {
+  const [first = "", ...rest] = unitWords(line);
+  const program = first.replace(/^[-@:+!]+/, "");
+  const prefixes = first.slice(0, first.length - program.length);
+  // With "@", the first argument is the name of the process.
+  const args = prefixes.includes("@") ? rest.slice(1) : rest;
+  if (prefixes.includes(":")) return [program, ...args];
+  const expanded = args.flatMap((word) => {
+    if (/^\$\w+$/.test(word)) return unitWords(env[word.slice(1)] ?? "");
+    return word.replace(/\$\$|\$\{(\w+)\}/g, (_, name?: string) => (name ? (env[name] ?? "") : "$"));
+  });
+  return [program, ...expanded];
+}
+
+/** Looks through `env`, `exec` and `sh -c`. Any other wrapper is returned as the program. */
+function unwrap(
+  words: readonly string[],
+  env: Variables,
+): Pick<Started, "program" | "args" | "env"> | undefined {
+  const [program = "", ...args] = words;
+  if (program === "") return undefined;
+  if (/^\w+=/.test(program)) return unwrap(args, { ...env, ...assignments([program]) });
+  if (/(?:^|\/)(?:env|exec)$/.test(program)) return unwrap(args, env);
+  const isShell = /(?:^|\/)(?:ba|da)?sh$/.test(program) && /^-\w*c\w*$/.test(args[0] ?? "");
+  const inner = isShell ? shellWords(args[1] ?? "", env) : undefined;
+  return inner === undefined ? { program, args, env } : unwrap(inner, env);
 }
 
 function assignments(words: readonly string[]): Record<string, string> {
   return Object.fromEntries(
-    words.map((word) => [word.slice(0, word.indexOf("=")), word.slice(word.indexOf("=") + 1)]),
+    words.filter((word) => word.includes("=")).map((word) => word.split(/=(.*)/s, 2)),
   );
 }

@@ -1,0 +1,34 @@
+// Looks for keys of the v2 API in a data directory without changing or locking it, so the member may be running.
+
+import { decodeEntry, type Entry } from "#proto";
+import { findV2Keys, mayServeV2, v2KeysProblem } from "#server";
+import { dataDirPaths, NodeDisk, RecordType, readSnapFile, walkWal } from "#storage";
+
+/**
+ * Returns why a member would refuse to start on the data, or undefined if it has no such keys.
+ * @param walDir empty if the WAL is in the data directory
+ * @param version of the cluster; empty if it is unknown
+ */
+export async function v2KeysObstacle(
+  dataDir: string,
+  walDir: string,
+  version: string,
+): Promise<string | undefined> {
+  if (!mayServeV2(version)) return undefined;
+  const disk = new NodeDisk();
+  const { snap, wal } = dataDirPaths(dataDir, walDir);
+  if ((await disk.stat(snap)) === undefined) return undefined;
+  const newest = (await disk.list(snap)).findLast((name) => name.endsWith(".snap"));
+  const snapshot = newest === undefined ? undefined : await readSnapFile(disk, `${snap}/${newest}`);
+  const first = (snapshot?.index ?? 0) + 1;
+  const entries: Entry[] = [];
+  await walkWal(disk, wal, ({ type, data }) => {
+    if (type !== RecordType.Entry) return;
+    const entry = decodeEntry(new Uint8Array(data), 0, data.length);
+    // An entry replaces those from its index on, which were not committed.
+    while ((entries.at(-1)?.index ?? 0) >= entry.index) entries.pop();
+    if (entry.index >= first) entries.push(entry);
+  });
+  const keys = findV2Keys(snapshot?.data, entries, Date.now());
+  return keys.length === 0 ? undefined : v2KeysProblem("the data directory", keys);
+}
