@@ -3,11 +3,12 @@
 
 import * as fs from "node:fs";
 import { join } from "node:path";
+import { copyGuide } from "./guide.mjs";
 import { packFolder } from "./tar.mjs";
 
 const DEBIAN_ARCH = { x64: "amd64", arm64: "arm64" };
 /** What the package runs when it is installed and removed. */
-const SCRIPTS = ["postinst", "prerm", "postrm"];
+const SCRIPTS = ["preinst", "postinst", "prerm", "postrm"];
 
 /** In the order of the commits: their hashes alone would make every other build an older one. The first releases had only those. */
 function versionOf({ version, date }) {
@@ -39,10 +40,10 @@ export function writeDebian(content, out) {
   const [data, meta] = [join(work, "data"), join(work, "meta")];
   writePrograms(join(data, "usr/bin"), executable);
   const unit = fs.readFileSync(join(root, "contrib/systemd/etcd.service"), "utf8");
-  write(
-    join(data, "usr/lib/systemd/system/etcd.service"),
-    unit.replace("/usr/bin/env etcd", "/usr/bin/etcd"),
-  );
+  // postinst restores the unit from the second copy if dpkg has deleted it.
+  for (const directory of ["usr/lib/systemd/system", "usr/share/etcd-ts"])
+    write(join(data, directory, "etcd.service"), unit.replace("/usr/bin/env etcd", "/usr/bin/etcd"));
+  copyGuide(root, join(data, "usr/share/doc/etcd-ts"));
   write(join(data, "usr/share/doc/etcd-ts/copyright"), license);
   const source = (name) => fs.readFileSync(join(root, "contrib/debian", name), "utf8");
   const kilobytes = Math.ceil(fs.statSync(executable).size / 1024);
@@ -51,7 +52,12 @@ export function writeDebian(content, out) {
     .replace("ARCHITECTURE", DEBIAN_ARCH[arch])
     .replace("KILOBYTES", kilobytes);
   write(join(meta, "control"), control);
-  for (const name of SCRIPTS) write(join(meta, name), source(name), 0o755);
+  for (const name of SCRIPTS)
+    write(
+      join(meta, name),
+      source(name).replace(". ./settings.sh\n", () => source("settings.sh")),
+      0o755,
+    );
   write(join(work, "debian-binary"), "2.0\n");
   packFolder(meta, ["."], join(work, "control.tar.gz"), date);
   packFolder(data, ["."], join(work, "data.tar.gz"), date);

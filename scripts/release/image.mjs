@@ -1,84 +1,111 @@
-// The OCI image: one layer with the programs, the libraries that they load from this machine, the authorities of its TLS, and two programs
-// that a member calls: one locks its data directory against other containers, the other gives a segment of the log its space. As in
-// contrib/docker the data directory is below /var/lib/etcd, and the user is root, who can write to the folders that Docker makes for volumes.
-// manifest.json is for the `docker load` of older releases.
+// The OCI image: an index with one single-layer image for each CPU. A layer has the programs, the libraries that
+// they load, the CA certificates of this machine, and the manual. As in contrib/docker, the data directory is
+// below /var/lib/etcd and the default user is root, who can write to the directories that Docker creates for
+// volumes. Any other user works too, also with a read-only root file system.
 
-import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
+import { copyGuide } from "./guide.mjs";
+import { librariesOf } from "./libraries.mjs";
 import { packFolder } from "./tar.mjs";
 
 const GO_ARCH = { x64: "amd64", arm64: "arm64" };
-const AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt";
+const CA_CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt";
+/** Programs that a member calls if they exist. This machine has them only for its own CPU. */
 const SYSTEM_PROGRAMS = ["/usr/bin/flock", "/usr/bin/fallocate"];
+/** kubeadm appends `/etcd` to its imageRepository. Nobody else can publish an image under `localhost`. */
+const REPOSITORY = "localhost/etcd-ts/etcd";
+const MEDIA_TYPE = "application/vnd.oci.image";
 
 const digestOf = (data) => `sha256:${createHash("sha256").update(data).digest("hex")}`;
 
-/** The libraries that the system loads for a program, and what loads them. */
-function librariesOf(executable) {
-  const listed = execFileSync("ldd", [executable], { encoding: "utf8" });
-  return [...listed.matchAll(/(\/\S+) \(0x/g)].map(([, path]) => path);
+/**
+ * kubeadm and etcd-operator read the tag as etcd's semantic version, so it starts with the release whose
+ * behaviour we have. The time of the commit makes later builds sort higher.
+ */
+export function imageName({ root, version, date }) {
+  const [, etcd] = /ETCD_VERSION = "(.+)"/.exec(fs.readFileSync(join(root, "src/proto/version.ts"), "utf8"));
+  const time = date.toISOString().replace(/\D/g, "").slice(0, 14);
+  return `${REPOSITORY}:${etcd}-ts.${time}.g${version.split("+")[1]}`;
 }
 
-function copyInto(layer, path) {
-  if (!fs.existsSync(path)) return;
-  fs.mkdirSync(join(layer, dirname(path)), { recursive: true });
-  fs.copyFileSync(path, join(layer, path));
+/** @param contents of one CPU or a list of several, all of the same version */
+export function writeImage(contents, path) {
+  const all = [contents].flat();
+  const [{ work, date }] = all;
+  const archive = join(work, "image");
+  fs.mkdirSync(join(archive, "blobs/sha256"), { recursive: true });
+  const pathOf = ({ digest }) => `blobs/${digest.replace(":", "/")}`;
+  const addBlob = (data, type) => {
+    const descriptor = { mediaType: `${MEDIA_TYPE}.${type}`, digest: digestOf(data), size: data.length };
+    fs.writeFileSync(join(archive, pathOf(descriptor)), data);
+    return descriptor;
+  };
+  const addJson = (value, type) => addBlob(Buffer.from(JSON.stringify(value)), `${type}.v1+json`);
+  const addDocument = (fields, type) =>
+    addJson({ schemaVersion: 2, mediaType: `${MEDIA_TYPE}.${type}.v1+json`, ...fields }, type);
+
+  const images = all.map((content) => {
+    const layer = layerOf(content);
+    const config = addJson(configOf(content, layer), "config");
+    return { arch: content.arch, config, layers: [addBlob(layer, "layer.v1.tar+gzip")] };
+  });
+  const manifests = images.map(({ arch, config, layers }) => ({
+    ...addDocument({ config, layers }, "manifest"),
+    platform: { architecture: GO_ARCH[arch], os: "linux" },
+  }));
+  const name = imageName(all[0]);
+  const annotations = { "io.containerd.image.name": name, "org.opencontainers.image.ref.name": name };
+  // `docker load` without containerd's store reads only manifest.json, which has one CPU for each name.
+  const { config, layers } = images.find(({ arch }) => arch === process.arch) ?? images[0];
+  const files = {
+    "index.json": { schemaVersion: 2, manifests: [{ ...addDocument({ manifests }, "index"), annotations }] },
+    "manifest.json": [{ Config: pathOf(config), RepoTags: [name], Layers: layers.map(pathOf) }],
+    "oci-layout": { imageLayoutVersion: "1.0.0" },
+  };
+  for (const [file, value] of Object.entries(files))
+    fs.writeFileSync(join(archive, file), JSON.stringify(value));
+  packFolder(archive, ["blobs", ...Object.keys(files)], path, date);
 }
 
-export function writeImage({ work, executable, addons, writePrograms, version, arch, date }, path) {
+/** @returns the compressed layer */
+function layerOf({ root, work, executable, addons, writePrograms, arch, date }) {
   const layer = join(work, "layer");
   writePrograms(join(layer, "usr/local/bin"), executable);
-  const libraries = new Set([executable, ...SYSTEM_PROGRAMS, ...addons].flatMap(librariesOf));
-  for (const file of [...libraries, ...SYSTEM_PROGRAMS, AUTHORITIES]) copyInto(layer, file);
+  const programs = arch === process.arch ? SYSTEM_PROGRAMS.filter((path) => fs.existsSync(path)) : [];
+  const files = librariesOf(executable, [...programs, ...addons], arch);
+  for (const path of [...programs, CA_CERTIFICATES]) if (fs.existsSync(path)) files.set(path, path);
+  for (const [target, source] of files) {
+    fs.mkdirSync(join(layer, dirname(target)), { recursive: true });
+    fs.copyFileSync(source, join(layer, target));
+  }
+  copyGuide(root, join(layer, "usr/share/doc/etcd-ts"));
   fs.mkdirSync(join(layer, "etc"), { recursive: true });
-  fs.writeFileSync(join(layer, "etc/passwd"), "root:x:0:0::/var/lib/etcd:/sbin/nologin\n");
-  // The option --user works too.
-  for (const [folder, mode] of Object.entries({ tmp: 0o1777, "var/lib/etcd": 0o777 })) {
-    fs.mkdirSync(join(layer, folder), { recursive: true });
-    fs.chmodSync(join(layer, folder), mode);
+  fs.writeFileSync(join(layer, "etc/passwd"), "root:x:0:0::/:/sbin/nologin\n");
+  for (const [directory, mode] of Object.entries({ tmp: 0o1777, "var/lib/etcd": 0o777 })) {
+    fs.mkdirSync(join(layer, directory), { recursive: true });
+    fs.chmodSync(join(layer, directory), mode);
   }
   packFolder(layer, ["."], join(work, "layer.tar.gz"), date);
+  return fs.readFileSync(join(work, "layer.tar.gz"));
+}
 
-  const blobs = join(work, "image/blobs/sha256");
-  fs.mkdirSync(blobs, { recursive: true });
-  const add = (data, mediaType) => {
-    const digest = digestOf(data);
-    fs.writeFileSync(join(blobs, digest.slice("sha256:".length)), data);
-    return { mediaType: `application/vnd.oci.image.${mediaType}`, digest, size: data.length };
-  };
-  const compressed = fs.readFileSync(join(work, "layer.tar.gz"));
-  const config = {
+function configOf({ version, arch, date }, layer) {
+  return {
     created: date.toISOString(),
     architecture: GO_ARCH[arch],
     os: "linux",
     config: {
-      Env: ["PATH=/usr/local/bin:/usr/bin"],
+      // The code cache must stay out of /var/lib/etcd, which is the data directory itself under kubeadm.
+      Env: ["PATH=/usr/local/bin:/usr/bin", "XDG_CACHE_HOME=/tmp"],
       Cmd: ["/usr/local/bin/etcd"],
       WorkingDir: "/var/lib/etcd",
       Volumes: { "/var/lib/etcd": {} },
       ExposedPorts: { "2379/tcp": {}, "2380/tcp": {} },
       Labels: { "org.opencontainers.image.version": version },
     },
-    rootfs: { type: "layers", diff_ids: [digestOf(gunzipSync(compressed))] },
+    rootfs: { type: "layers", diff_ids: [digestOf(gunzipSync(layer))] },
   };
-  const layers = [add(compressed, "layer.v1.tar+gzip")];
-  const manifest = {
-    schemaVersion: 2,
-    mediaType: "application/vnd.oci.image.manifest.v1+json",
-    config: add(Buffer.from(JSON.stringify(config)), "config.v1+json"),
-    layers,
-  };
-  const name = `etcd-ts:${version.replace("+", "-")}`;
-  const tag = { "org.opencontainers.image.ref.name": name };
-  const described = add(Buffer.from(JSON.stringify(manifest)), "manifest.v1+json");
-  const index = { schemaVersion: 2, manifests: [{ ...described, annotations: tag }] };
-  fs.writeFileSync(join(work, "image/index.json"), JSON.stringify(index));
-  const pathOf = ({ digest }) => `blobs/${digest.replace(":", "/")}`;
-  const older = [{ Config: pathOf(manifest.config), RepoTags: [name], Layers: layers.map(pathOf) }];
-  fs.writeFileSync(join(work, "image/manifest.json"), JSON.stringify(older));
-  fs.writeFileSync(join(work, "image/oci-layout"), JSON.stringify({ imageLayoutVersion: "1.0.0" }));
-  packFolder(join(work, "image"), ["blobs", "index.json", "manifest.json", "oci-layout"], path, date);
 }

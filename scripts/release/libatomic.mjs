@@ -3,13 +3,9 @@
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join } from "node:path";
+import { findLibrary } from "./libraries.mjs";
 
 const NAME = "libatomic.so.1";
-/** Of Debian's packages libatomic1, and libatomic1-arm64-cross or libatomic1-amd64-cross. */
-const FOLDERS = {
-  x64: ["/usr/lib/x86_64-linux-gnu", "/usr/x86_64-linux-gnu/lib"],
-  arm64: ["/usr/lib/aarch64-linux-gnu", "/usr/aarch64-linux-gnu/lib"],
-};
 
 export const LIBATOMIC_LICENSE = `
 
@@ -27,7 +23,5 @@ export function lookBeside(program) {
 }
 
 export function copyLibatomic(arch, folder) {
-  const found = FOLDERS[arch].map((place) => join(place, NAME)).find((path) => fs.existsSync(path));
-  if (found === undefined) throw new Error(`${NAME} for ${arch} is in none of ${FOLDERS[arch].join(", ")}`);
-  fs.copyFileSync(found, join(folder, NAME));
+  fs.copyFileSync(findLibrary(NAME, arch), join(folder, NAME));
 }

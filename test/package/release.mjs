@@ -9,7 +9,16 @@
 import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -82,6 +91,7 @@ function checkArchive(root) {
   check("the archive: --version names release and commit", /Git SHA: [0-9a-f]{10}\n/.test(version));
   const executable = readFileSync(join(root, "opt", home, "etcd"));
   check("the archive: code compiled before", executable.includes("dist/bundle/compiled/v"));
+  check("the archive: the guide", existsSync(join(root, "opt", home, "docs/operating.md")));
   check("the archive: etcdctl", inRoot(root, `/opt/${home}/etcdctl`, "version").includes("API version: 3.7"));
   check("the archive: etcdutl", inRoot(root, `/opt/${home}/etcdutl`, "version").includes("API version: 3.7"));
 }
@@ -199,20 +209,38 @@ function checkMacOs(system) {
   }
 }
 
-function checkImage() {
-  const image = join(folder, "image");
-  mkdirSync(image);
-  run("tar", "-xf", fileOf(/linux-x64\.oci\.tar$/), "-C", image);
+/** Runs a member as kubeadm's pod would under a strict policy: any user, a read-only root, and one volume. */
+async function checkImage(architecture) {
+  const [image, root] = ["image", "layer"].map((name) => join(folder, `${name}-${architecture}`));
+  for (const directory of [image, root]) mkdirSync(directory);
+  run("tar", "-xf", fileOf(/linux\.oci\.tar$/), "-C", image);
   const blob = ({ digest }) => join(image, "blobs", digest.replace(":", "/"));
-  const index = JSON.parse(readFileSync(join(image, "index.json"), "utf8"));
-  const manifest = JSON.parse(readFileSync(blob(index.manifests[0]), "utf8"));
-  const config = JSON.parse(readFileSync(blob(manifest.config), "utf8"));
-  const root = join(folder, "layer");
-  mkdirSync(root);
+  const json = (path) => JSON.parse(readFileSync(path, "utf8"));
+  const { manifests } = json(blob(json(join(image, "index.json")).manifests[0]));
+  const manifest = json(blob(manifests.find(({ platform }) => platform.architecture === architecture)));
+  const { Cmd, Env, WorkingDir } = json(blob(manifest.config)).config;
   run("tar", "-xzf", blob(manifest.layers[0]), "-C", root);
+  const emulator = architecture === "arm64" ? [`/usr/bin/${ARM64[0]}`] : [];
+  for (const path of emulator) cpSync(path, join(root, path));
+  mkdirSync(join(root, "proc"));
+  run("mount", "--bind", "-o", "ro", root, root);
+  mounted.push(root);
   mountProc(root);
-  const text = run("chroot", "--userspec=1000:1000", root, config.config.Cmd[0], "--version");
-  check("the image's program runs on its own libraries", text.includes("etcd-ts Version"));
+  const volume = join(root, WorkingDir);
+  run("mount", "-t", "tmpfs", "-o", "uid=4711,mode=0700", "none", volume);
+  mounted.push(volume);
+
+  const client = `http://127.0.0.1:${await freePort()}`;
+  const flags = ["--data-dir", WorkingDir, "--listen-client-urls", client, "--advertise-client-urls", client];
+  flags.push("--listen-peer-urls", "http://127.0.0.1:0", "--log-level", "error");
+  const asUser = ["-i", ...Env, "/usr/sbin/chroot", "--userspec=4711:4711", root, ...emulator];
+  const member = spawn("env", [...asUser, ...Cmd, ...flags], { stdio: "inherit" });
+  members.push(member);
+  const put = () => run("env", ...asUser, "/usr/local/bin/etcdctl", "--endpoints", client, "put", "k", "v");
+  check(`the ${architecture} image serves as any user on a read-only root`, await eventually(put, "OK"));
+  member.kill("SIGTERM");
+  await once(member, "exit");
+  check(`the ${architecture} image writes nothing but member`, readdirSync(volume).join() === "member");
 }
 
 try {
@@ -223,12 +251,12 @@ try {
   check("the Debian root has no Node", !existsSync(join(root, "usr/bin/node")));
   checkArchive(root);
   await checkDebian(root);
-  checkImage();
+  for (const architecture of ["amd64", "arm64"]) await checkImage(architecture);
   await checkArm64(root);
   for (const system of ["darwin-arm64", "darwin-x64"]) checkMacOs(system);
 } finally {
   for (const member of members) member.kill("SIGKILL");
   await Promise.all(members.map((member) => member.exitCode ?? member.signalCode ?? once(member, "exit")));
-  for (const path of mounted) run("umount", path);
+  for (const path of mounted.reverse()) run("umount", path);
   rmSync(folder, { recursive: true, force: true });
 }

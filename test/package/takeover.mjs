@@ -74,7 +74,7 @@ async function stop({ member }) {
 }
 
 /** What systemd would start: variables of the unit, then those of its file, and the program. */
-function startService() {
+function startService(...flags) {
   const unit = readFileSync(join(root, UNIT), "utf8");
   const variables = (text, pattern) =>
     Object.fromEntries([...text.matchAll(pattern)].map(([, name, value]) => [name, value]));
@@ -82,7 +82,7 @@ function startService() {
     ...variables(unit.replaceAll("%H", "host1"), /^Environment=(\w+)=(.*)$/gm),
     ...variables(readFileSync(join(root, SETTINGS), "utf8"), /^(\w+)=(.*)$/gm),
   };
-  return start(/^ExecStart=(\S+)/m.exec(unit)[1], [], env);
+  return start(/^ExecStart=(\S+)/m.exec(unit)[1], flags, env);
 }
 
 /** Runs etcdctl until it succeeds: members are still starting, or electing. */
@@ -109,6 +109,41 @@ async function ctl(endpoints, started, ...args) {
 
 const installed = (name) => inRoot("sh", "-c", `dpkg-query -W -f '\${db:Status-Status}' ${name} || true`);
 
+/** What a command that has to fail writes to standard error; empty if it succeeds. */
+function failureOf(command) {
+  try {
+    command();
+    return "";
+  } catch ({ stderr }) {
+    return stderr;
+  }
+}
+
+/** Leaves a v2 key in the data, and the setting that discards it. */
+async function checkV2Keys(client) {
+  const url = `${client}/v2/keys/config`;
+  const withV2 = async (request, ...flags) => {
+    const service = startService("--enable-v2", ...flags);
+    await ctl(client, [service], "get", "old");
+    const text = await (await fetch(url, request)).text();
+    await stop(service);
+    return text;
+  };
+  const install = () => apt("install", "/tmp/etcd-ts.deb");
+  const isRefused = () =>
+    failureOf(install).includes("ETCD_DISCARD_V2_KEYS") && !existsSync(join(root, "usr/share/etcd-ts"));
+  await withV2({ method: "PUT", body: new URLSearchParams({ value: "precious" }) });
+  check("a v2 key in the WAL stops the package before it is unpacked", isRefused());
+  apt("install", "etcd-server", "etcd-client");
+  check("etcd-server still has that key", (await withV2({}, "--snapshot-count=1")).includes("precious"));
+  // The WAL is out of sight, as if its old segments had been purged.
+  const settings = readFileSync(join(root, SETTINGS), "utf8");
+  writeFileSync(join(root, SETTINGS), `${settings}ETCD_WAL_DIR=/nonexistent\n`);
+  check("so does a v2 key in a snapshot", isRefused());
+  writeFileSync(join(root, SETTINGS), `${settings}ETCD_DISCARD_V2_KEYS=true\n`);
+  apt("install", "etcd-server", "etcd-client");
+}
+
 async function checkOneMember() {
   const [client, peer] = [await freePort(), await freePort()].map((port) => `http://127.0.0.1:${port}`);
   appendFileSync(
@@ -121,6 +156,7 @@ async function checkOneMember() {
   await ctl(client, [service], "put", "old", "1");
   await ctl(client, [service], "user", "add", "reader:secret");
   await stop(service);
+  await checkV2Keys(client);
 
   apt("install", "/tmp/etcd-ts.deb");
   check(
@@ -180,7 +216,11 @@ async function checkThreeMembers() {
   cpSync(join(root, "usr/bin/etcd"), join(root, old));
   let running = [0, 1, 2].map((i) => startMember(old, i));
   await ctl(endpoints, running, "put", "key0", "1");
-  apt("install", "/tmp/etcd-ts.deb");
+  // Without the setting, the package must find that this data has no v2 keys.
+  writeFileSync(join(root, SETTINGS), `ETCD_DATA_DIR=${folder(0)}\n`);
+  inRoot("dpkg", "-i", "/tmp/etcd-ts.deb");
+  check("dpkg -i leaves our unit", readFileSync(join(root, UNIT), "utf8").includes("NotifyAccess=all"));
+  check("the package contains the guide", existsSync(join(root, "usr/share/doc/etcd-ts/docs/operating.md")));
   for (const i of [0, 1, 2]) {
     await stop(running[i]);
     running[i] = startMember("/usr/bin/etcd", i);
@@ -195,12 +235,7 @@ async function checkThreeMembers() {
   for (const member of running) await stop(member);
   const migrate = (i, ...more) =>
     inRoot("etcdutl", "migrate", "--data-dir", folder(i), "--target-version", "3.4", ...more);
-  let refusal = "";
-  try {
-    migrate(0);
-  } catch ({ stderr }) {
-    refusal = stderr;
-  }
+  const refusal = failureOf(() => migrate(0));
   check("one of three does not go back alone", refusal.includes("stop all of them"));
   for (const i of [0, 1, 2]) migrate(i, "--force");
   running = [0, 1, 2].map((i) => startMember(old, i));

@@ -26,6 +26,7 @@ export type NeedName =
   | "pythonGateway"
   | "bash"
   | "openssl"
+  | "patchelf"
   | "mount"
   | "freeze"
   | "network"
@@ -65,6 +66,12 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
     get: "apt install openssl",
     projects: ["main"],
     isThere: () => runs("openssl", ["version"]),
+  },
+  patchelf: {
+    what: "patchelf",
+    get: "apt install patchelf",
+    projects: ["main"],
+    isThere: () => runs("patchelf", ["--version"]),
   },
   bash: {
     what: "bash",
