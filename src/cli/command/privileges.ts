@@ -3,7 +3,7 @@
 // identity instead, and the kernel then denies whatever the user could not have done.
 
 import { existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 
 const WRITABLE_BY_OTHERS = 0o022;
 const STICKY = 0o1000;
@@ -55,7 +55,8 @@ export function become(account: Account | undefined): () => void {
 export async function asOwnerOf(dataDir: string, work: (path: string) => Promise<void>): Promise<void> {
   if (process.geteuid?.() !== 0) return work(dataDir);
   const member = resolve(dataDir, "member");
-  if (!existsSync(member)) throw new Error(`stat ${dataDir}/member/snap/db: no such file or directory`);
+  if (!existsSync(member))
+    throw new Error(`stat ${join(dataDir, "member/snap/db")}: no such file or directory`);
   if (isProtected(member)) return work(dataDir);
   // The working directory stays the same if the path is replaced, and the owner needs no access to its parents.
   const previous = process.cwd();
