@@ -30,6 +30,9 @@ export const latency: Checker = {
     for (const operation of operations) {
       const { id, op, member, calledAt, returnedAt, outcome } = operation;
       if (calledAt < STARTUP_MS || !CHECKED.has(op.type)) continue;
+      // As in etcd, the renewal of an expired lease waits for the next round of revocations.
+      if (outcome.kind === "ok" && outcome.result.type === "leaseKeepAlive" && outcome.result.ttl <= 0)
+        continue;
       const call = `call ${id} (${op.type} to member ${member})`;
       const tookMs = returnedAt - calledAt;
       if (tookMs > latencyMaxMs) report.add(`${call} took ${Math.round(tookMs)} ms`, calledAt, operation);
