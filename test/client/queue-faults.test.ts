@@ -57,6 +57,21 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
     },
   );
 
+  test.each([1, 124])(
+    "finish takes %i operations, and leaves nothing under the queue's prefix",
+    async (count) => {
+      const queue = `emptied-${count}/`;
+      const puts = Array.from({ length: count }, (_, i) => op.put(`done-${count}/${i}`, ""));
+      const stop = new AbortController();
+      await client.enqueue(queue, "job");
+      const working = client.work(queue, { signal: stop.signal }, (_job, { finish }) => finish(puts));
+      await until(async () => (await keysOf(queue)).length === 0);
+      expect(await keysOf(`done-${count}/`)).toHaveLength(count);
+      stop.abort();
+      await working;
+    },
+  );
+
   test("enqueue fails when compaction hides what has become of its request", async () => {
     const { lossy, connector } = lossyClient();
     connector.loseResponseTo("compacted/waiting/", async () => {

@@ -2,12 +2,13 @@
 // claim and deletes it, so a worker that has lost the claim changes nothing, and a retried request has no
 // second effect.
 
-import { utf8Text } from "#base";
-import { StatusCode } from "#proto";
+import { errorText, utf8Text } from "#base";
+import { ErrTooManyOps, StatusCode } from "#proto";
 import { EtcdError, isTooLarge } from "../../errors.js";
 import { op } from "../../kv.js";
 import type { GetResponse } from "../../kv-messages.js";
 import { compare, type Txn, type TxnOp } from "../../txn.js";
+import { warnOnce } from "../../warn-once.js";
 import { isGone } from "../hold.js";
 import { isPassing } from "../persist.js";
 import type { BaseSession } from "../session.js";
@@ -93,7 +94,7 @@ export class ClaimedJob {
    * Completes the job together with `operations`. Returns whether that happened.
    *
    * After a lost response, the missing claim does not show whether this transaction deleted it. So the
-   * transaction also writes a receipt, which is overwritten by later jobs and expires with the lease.
+   * transaction also writes a receipt, which is deleted once the outcome is known.
    * @throws EtcdError Unavailable if the outcome cannot be determined
    */
   async finish(operations: readonly TxnOp[]): Promise<boolean> {
@@ -205,11 +206,16 @@ export class ClaimedJob {
     return [...keep, op.put(keys.failedKey(position, "parts"), "")];
   }
 
-  private async finishWithReceipt(operations: readonly TxnOp[], slot: number): Promise<boolean> {
+  private async finishWithReceipt(
+    operations: readonly TxnOp[],
+    slot: number,
+    hasReceipt = true,
+  ): Promise<boolean> {
     const { session, keys } = this.scope;
     const [receipt, proof] = [keys.receiptKey(session.lease, slot), `${this.revision} ${this.id}`];
+    const putReceipt = hasReceipt ? [op.put(receipt, proof, { lease: session.lease })] : [];
     const txn = {
-      ...this.ifClaimed([...this.release, op.put(receipt, proof, { lease: session.lease }), ...operations]),
+      ...this.ifClaimed([...this.release, ...putReceipt, ...operations]),
       failure: [op.get(receipt), op.get(this.stored.key, { keysOnly: true })],
     };
     let doubts = 0;
@@ -221,15 +227,27 @@ export class ClaimedJob {
     try {
       const { succeeded, responses } = await this.scope.persist(attempt);
       this.isOver = true;
+      if (hasReceipt && (succeeded || doubts > 0)) this.deleteReceipt(receipt, proof);
       if (succeeded || doubts === 0) return succeeded;
       const [written, job] = responses.map((response) => (response as GetResponse).kvs[0]);
       if (written !== undefined && utf8Text(written.value) === proof) return true;
       if (job?.createRevision === this.stored.createRevision) return false;
     } catch (error) {
+      // The caller's operations may fill the transaction. A lost response is then reported as such.
+      if (hasReceipt && error instanceof EtcdError && error.row === ErrTooManyOps)
+        return this.finishWithReceipt(operations, slot, false);
       if (!session.ended.aborted) throw error;
       if (doubts === 0) return false;
     }
     const text = `etcdclient: job ${this.id} may or may not have been finished: a response was lost, and then the claim`;
     throw new EtcdError(StatusCode.Unavailable, text);
+  }
+
+  /** Keeps the prefix of an idle queue empty. The comparison spares the receipt of a later job in this slot. */
+  private deleteReceipt(receipt: string, proof: string): void {
+    const txn = { compare: [compare.value(receipt, "=", proof)], success: [op.delete(receipt)] };
+    this.send(txn).catch((error: unknown) =>
+      warnOnce("ETCD_RECEIPT_KEPT", `${receipt} stays until this worker's lease ends: ${errorText(error)}`),
+    );
   }
 }

@@ -6,6 +6,9 @@
 // request is in doubt, the producer writes that key, so the request can no longer take effect, and reads the
 // queue's history between the two revisions. If the job is not in there, it is safe to send the request
 // again. Requests of other producers that the fence rejects get a definite response, and are sent again too.
+//
+// The fence has a lease, so that the prefix of an idle queue becomes empty again. A request that the network
+// delays for longer than that lease could therefore add its job a second time.
 
 import { utf8Text } from "#base";
 import { ErrPermissionDenied, type KeyValue, StatusCode } from "#proto";
@@ -24,6 +27,8 @@ import { sendOnce } from "./send-once.js";
 const REVISION_MS = 2000;
 /** Time for finding out what has become of the requests in doubt. */
 const INQUIRY_MS = 10_000;
+/** Several times as long as a member keeps a request. */
+const FENCE_TTL_SECONDS = 30;
 /** Attempts of one call. */
 const ATTEMPTS_MAX = 20;
 /** Queues for which a client remembers a producer. */
@@ -153,7 +158,9 @@ export class Producer {
     const timer = setTimeout(() => timeout.abort(), INQUIRY_MS);
     const { signal } = timeout;
     try {
-      const { header } = await client.kv.put(keys.fence, "", { repeatable: true, metadata, signal });
+      const options = { repeatable: true, metadata, signal };
+      const { id: lease } = await client.lease.grant(FENCE_TTL_SECONDS, options);
+      const { header } = await client.kv.put(keys.fence, "", { ...options, lease });
       this.observe(header.revision);
       // The cluster was restored from a backup.
       if (header.revision <= since) return undefined;
