@@ -180,7 +180,7 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
 
     await Promise.all([2, 5].map((n) => members.get(n)!.end("SIGKILL")));
     for (const flag of [" --force-new-cluster", ""]) await start([1], cluster + flag);
-    expect(await run(FIRST, next("Members that miss each other"))).toMatch(/^(.*\n){3}.* m1 .*\n.*\n$/);
+    expect(await run(FIRST, next("Network partitions"))).toMatch(/^(.*\n){3}.* m1 .*\n.*\n$/);
     expect(await run(FIRST, next("Members with different data"))).toMatch(/^http\S+, \d+/);
 
     expect(await run(FIRST, next("From etcd, and back"))).toContain("Downgrade enable success");
