@@ -496,11 +496,11 @@ test("a watcher that is cancelled while it compares ends", async () => {
   const watcher = await client.watch().prefix("k").create();
   const inside = watcher as unknown as {
     watch: { finish(error: Error): void };
-    compare(revision: number): Promise<number>;
+    resync(revision: number): Promise<number>;
   };
-  const compare = inside.compare.bind(watcher);
-  inside.compare = async (revision) => {
-    const found = await compare(revision);
+  const resync = inside.resync.bind(watcher);
+  inside.resync = async (revision) => {
+    const found = await resync(revision);
     await watcher.cancel();
     return found;
   };
@@ -526,9 +526,9 @@ test("a watch that was reading old events goes on from the last one after a comp
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new ours.Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const watcher = await client.watch().prefix("k").create();
-  const inside = watcher as unknown as { watch: Watcher; compare(revision: number): Promise<number> };
+  const inside = watcher as unknown as { watch: Watcher; resync(revision: number): Promise<number> };
   const compared = new Promise((resolve) => {
-    inside.compare = async (revision) => {
+    inside.resync = async (revision) => {
       resolve(revision);
       return revision;
     };
