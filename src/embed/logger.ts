@@ -36,11 +36,11 @@ export class ZapShapedLogger implements Logger {
    * From now on, a stalled output no longer blocks the event loop (background-sink.ts). To be called once.
    * @returns a function that writes the queued lines synchronously, which must run when the process exits
    */
-  writeInBackground(): () => void {
+  static writeInBackground(logger: ZapShapedLogger): () => void {
     const onDropped = (lines: number): void =>
-      this.warn("dropped log lines, because an output had stalled", { lines });
-    const sinks = this.outputs.map((output) => new BackgroundSink(output, onDropped));
-    if (sinks.length > 0) this.sink = allOf(sinks);
+      logger.warn("dropped log lines, because an output had stalled", { lines });
+    const sinks = logger.outputs.map((output) => new BackgroundSink(output, onDropped));
+    if (sinks.length > 0) logger.sink = allOf(sinks);
     return () => {
       for (const sink of sinks) sink.flush();
     };

@@ -3,7 +3,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { errorStack } from "#base";
-import { Etcd, type EtcdConfig, logFiles, RemovedError, type ZapShapedLogger } from "#embed";
+import { Etcd, type EtcdConfig, logFiles, RemovedError, ZapShapedLogger } from "#embed";
 import { SIGPIPE_CODE } from "../command/process.js";
 import { collectWhenIdle } from "./memory.js";
 import { notifyReady } from "./notify.js";
@@ -41,7 +41,7 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
   if (logFiles(config.logOutputs).length > 0) process.on("SIGHUP", () => logger.reopen());
   if ((await starting) === undefined) return;
   isStarted = true;
-  process.prependListener("exit", logger.writeInBackground());
+  process.prependListener("exit", ZapShapedLogger.writeInBackground(logger));
   notifyReady(process.env, logger);
   collectWhenIdle();
 
