@@ -7,10 +7,12 @@
 // queue's history between the two revisions. If the job is not in there, it is safe to send the request
 // again. Requests of other producers that the fence rejects get a definite response, and are sent again too.
 //
-// The fence has a lease, so that the prefix of an idle queue becomes empty again. A request that the network
-// delays for longer than that lease could therefore add its job a second time.
+// The producer deletes its fence after a while, so that the prefix of an idle queue becomes empty again. A
+// request that the network delays for longer than that could add its job a second time. The fence has no lease,
+// because an operator may revoke that at any moment.
 
-import { utf8Text } from "#base";
+import { randomUUID } from "node:crypto";
+import { errorText, utf8Text } from "#base";
 import { ErrPermissionDenied, type KeyValue, StatusCode } from "#proto";
 import type { BaseClient } from "../../base-client.js";
 import type { CallOptions } from "../../config.js";
@@ -18,6 +20,7 @@ import { EtcdError } from "../../errors.js";
 import { op } from "../../kv.js";
 import type { GetResponse } from "../../kv-messages.js";
 import { compare, type TxnOp } from "../../txn.js";
+import { warnOnce } from "../../warn-once.js";
 import { within } from "../../within.js";
 import { eventsOf } from "../events.js";
 import { parseIdValue, type QueueKeys } from "./keys.js";
@@ -28,7 +31,7 @@ const REVISION_MS = 2000;
 /** Time for finding out what has become of the requests in doubt. */
 const INQUIRY_MS = 10_000;
 /** Several times as long as a member keeps a request. */
-const FENCE_TTL_SECONDS = 30;
+const FENCE_MS = 30_000;
 /** Attempts of one call. */
 const ATTEMPTS_MAX = 20;
 /** Queues for which a client remembers a producer. */
@@ -158,9 +161,9 @@ export class Producer {
     const timer = setTimeout(() => timeout.abort(), INQUIRY_MS);
     const { signal } = timeout;
     try {
-      const options = { repeatable: true, metadata, signal };
-      const { id: lease } = await client.lease.grant(FENCE_TTL_SECONDS, options);
-      const { header } = await client.kv.put(keys.fence, "", { ...options, lease });
+      const token = randomUUID();
+      const { header } = await client.kv.put(keys.fence, token, { repeatable: true, metadata, signal });
+      setTimeout(() => this.deleteFence(token), FENCE_MS).unref();
       this.observe(header.revision);
       // The cluster was restored from a backup.
       if (header.revision <= since) return undefined;
@@ -187,6 +190,16 @@ export class Producer {
     } finally {
       clearTimeout(timer);
     }
+  }
+
+  /** The comparison spares a fence that another inquiry has written since. */
+  private deleteFence(token: string): void {
+    const { client, keys, metadata } = this;
+    if (client.isClosed) return;
+    const txn = { compare: [compare.value(keys.fence, "=", token)], success: [op.delete(keys.fence)] };
+    client.kv.txn(txn, { repeatable: true, metadata, timeoutMs: INQUIRY_MS }).catch((error: unknown) => {
+      if (!client.isClosed) warnOnce("ETCD_FENCE_KEPT", `${keys.fence} was not deleted: ${errorText(error)}`);
+    });
   }
 
   private ticketOf(kv: KeyValue): string | undefined {
