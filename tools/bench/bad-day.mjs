@@ -85,7 +85,7 @@ function addRows(report, name, results, calm) {
   row("held", "elections", ({ elections }) => elections, isOutage ? NONE : undefined, isOutage ? shown : {});
   if (greedy === undefined) return;
   row("greedy client", "per second", ({ rate }) => rate, undefined, { better: "higher" });
-  const kept = ({ rate, rateAlone }) => (100 * rate) / rateAlone;
+  const kept = ({ rate, rateAlone }) => (rateAlone > 0 ? (100 * rate) / rateAlone : Number.NaN);
   row("greedy client keeps", "%", kept, KEPT_PERCENT, { better: "higher" });
 }
 
