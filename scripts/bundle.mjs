@@ -45,7 +45,7 @@ async function bundle(program, options, output, input = { [program]: `dist/cli/$
     platform: "node",
     plugins: [ownUrl(folder, "__url"), DESCRIPTORS],
     preserveEntrySignatures: false,
-    // It warns that the commands which load #embed late load a few files more than they could, and that those of ONE_FILE are not loaded late.
+    // It warns that the commands which load modules late load a few files more than they could, and that those of ONE_FILE are not loaded late.
     checks: { ineffectiveChunkOptimization: false, ineffectiveDynamicImport: false },
     ...options,
   });
@@ -95,7 +95,7 @@ async function bundleConsole() {
 }
 
 /** Importing a module of ours does nothing by itself, so what is not used can be left out. There is one exception. */
-const treeshake = { moduleSideEffects: [join(root, "dist/embed/reflect-metadata.js")] };
+const treeshake = { moduleSideEffects: [join(root, "dist/certificates/reflect-metadata.js")] };
 
 rmSync(folder, { recursive: true, force: true });
 await bundleConsole();
@@ -112,7 +112,7 @@ await bundle("etcdutl", { treeshake, external }, { minify: true });
 const threads = {
   "commit-worker": "dist/storage/backend/commit-worker.js",
   "hash-worker": "dist/storage/backend/hash-worker.js",
-  "load-worker": "dist/embed/backups/load-worker.js",
+  "load-worker": "dist/backup/load-worker.js",
 };
 await bundle("worker", { treeshake }, {}, threads);
 writeFileSync(

@@ -37,7 +37,17 @@ const PURE_BANS = [
 /** Modules that put a server together: what a class uses is named where it is made. */
 const NAMES_PARTS = new Set(["state", "server"]);
 /** Modules that may touch the file system directly. */
-const MAY_USE_FS = new Set(["storage", "embed", "cli", "sim", "testing"]);
+const MAY_USE_FS = new Set([
+  "storage",
+  "certificates",
+  "offline",
+  "backup",
+  "observability",
+  "embed",
+  "cli",
+  "sim",
+  "testing",
+]);
 /** These read system files that Node does not expose: the trusted CAs, resolv.conf and the hosts file. */
 const MAY_READ_SYSTEM_FILES = new Set([
   "src/rpc/system-authorities.ts",
@@ -95,7 +105,7 @@ function withoutStrings(code) {
 
 /** What users pass to the public modules. */
 const OPTIONS = /^export interface (\w*(?:Options|Config))\b.*\{\n([\s\S]*?)^\}/gm;
-const PUBLIC = new Set(["client", "compat", "config", "embed"]);
+const PUBLIC = new Set(["client", "compat", "config", "embed", "offline", "backup", "observability"]);
 
 /** Options without a doc comment, which editors show. */
 function undocumented(text) {

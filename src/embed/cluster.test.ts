@@ -9,11 +9,11 @@ import { Panic } from "#base";
 import { Client } from "#client";
 import { hexId, Membership, memberIdOf } from "#cluster";
 import { defaultConfig, type EtcdConfig } from "#config";
+import { ZapShapedLogger } from "#observability";
 import { sha1 } from "#server";
 import { until } from "#testing";
 import { Authority } from "../../test/client/certificates.js";
 import { Etcd } from "./etcd.js";
-import { ZapShapedLogger } from "./logger.js";
 
 const open: { close(): Promise<void> | void }[] = [];
 

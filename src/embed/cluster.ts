@@ -10,12 +10,12 @@ import { join } from "node:path";
 import { sleep } from "#base";
 import type { Client, ClientConfig } from "#client";
 import { ConfigError } from "#config";
+import { ZapShapedLogger } from "#observability";
 import { NODE_CLOCK } from "#rpc";
 import { MemoryDisk } from "#storage";
 import { ANY_PORT, ClusterNetwork } from "./cluster-network.js";
 import type { EtcdSettings } from "./config.js";
 import { checkNames, type EmbedOptions, type Names } from "./embed-options.js";
-import { ZapShapedLogger } from "./logger.js";
 import type { Member } from "./member.js";
 import { OpenClients } from "./open-clients.js";
 

@@ -2,6 +2,7 @@
 // command line; the order is etcd's, so that of several mistakes both name the same one.
 
 import { isIP } from "node:net";
+import { parseBucketUrl } from "#backup";
 import { errorText, type LogLevel } from "#base";
 import {
   ConfigError,
@@ -16,10 +17,8 @@ import {
   withDefaults,
 } from "#config";
 import { parseLimit } from "#fairness";
+import { checkRotated, parseCollector, parseRotation } from "#observability";
 import { suiteOptions } from "#rpc";
-import { parseBucketUrl } from "./backups/backup-bucket.js";
-import { checkRotated, parseRotation } from "./log-file.js";
-import { parseCollector } from "./tracing/span-exporter.js";
 
 const ELECTION_MS_MAX = 50_000;
 

@@ -6,12 +6,12 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { errorText, type Logger, type PemKind, utf8Text } from "#base";
+import { readPem } from "#certificates";
 import { Client, dialTimeoutOfFlag, EtcdError, keepaliveOfFlag } from "#client";
 import { hexId, memberIdOf } from "#cluster";
 import { ConfigError, type Discovery, type EtcdConfig } from "#config";
 import { ErrCompacted } from "#proto";
 import { sha1 } from "#server";
-import { readPem } from "./certificates.js";
 import { clusterFromDns } from "./dns-cluster.js";
 
 /** Time between two attempts to reach the discovery cluster. It may start together with the members. */

@@ -1,8 +1,8 @@
 // Options of functions. Those that do not exist are refused: a misspelt `memory` would otherwise write to disk.
 
 import { ConfigError } from "#config";
+import type { ZapShapedLogger } from "#observability";
 import type { MemoryDisk } from "#storage";
-import type { ZapShapedLogger } from "./logger.js";
 
 /** The names of all options of `T`. The compiler refuses a list that lacks one. */
 export type Names<T> = { readonly [Name in keyof Required<T>]: true };

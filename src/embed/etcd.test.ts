@@ -9,13 +9,13 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { Client, compare, op } from "#client";
 import { defaultConfig, type EtcdConfig } from "#config";
+import { ZapShapedLogger } from "#observability";
 import { healthpb } from "#proto";
 import { until } from "#testing";
 import { TestClient } from "../../test/support/index.js";
 import { completeConfig } from "./config.js";
 import type { EmbedOptions } from "./embed-options.js";
 import { Etcd } from "./etcd.js";
-import { ZapShapedLogger } from "./logger.js";
 
 let root: string;
 let open: { close(): Promise<void> | void }[];

@@ -7,9 +7,12 @@
 //   4. once it is ready, clients are served
 
 import { resolve } from "node:path";
+import { Backups } from "#backup";
 import { DiskError, errorText, Failure, Panic, SeededRandom } from "#base";
+import { closeCertificates, dialOptionsOf, loadCertificates, type ServerCertificates } from "#certificates";
 import type { Client, ClientConfig } from "#client";
 import { dataDirOf, type EtcdConfig } from "#config";
+import { createLogger, SpanExporter, traceCalls, type ZapShapedLogger } from "#observability";
 import { Ask, PeerHttpClient, Peers } from "#peer";
 import { ETCD_VERSION } from "#proto";
 import { inProcessConnector } from "#proxy";
@@ -25,13 +28,6 @@ import {
   useNativeCrc32c,
 } from "#storage";
 import { createPasswords, createTokens } from "./authentication.js";
-import { Backups } from "./backups/backups.js";
-import {
-  closeCertificates,
-  dialOptionsOf,
-  loadCertificates,
-  type ServerCertificates,
-} from "./certificates.js";
 import type { ClusterOptions, EtcdCluster } from "./cluster.js";
 import { completeConfig, type EtcdSettings, localAddressOf } from "./config.js";
 import { checkConfig } from "./config-check.js";
@@ -39,14 +35,11 @@ import { discoverCluster } from "./discovery.js";
 import { checkNames, EMBED_OPTIONS, type EmbedOptions } from "./embed-options.js";
 import { createHttp, type Poller } from "./http.js";
 import { Listeners } from "./listeners.js";
-import { createLogger, type ZapShapedLogger } from "./logger.js";
 import { type Member, memberOf } from "./member.js";
 import { checkMemoryOption, takeOverJournal } from "./memory-data.js";
 import { OpenClients } from "./open-clients.js";
 import { Recipes } from "./recipes.js";
 import { logMonitoring, logServing, logStart } from "./start-log.js";
-import { traceCalls } from "./tracing/call-spans.js";
-import { SpanExporter } from "./tracing/span-exporter.js";
 
 /** How long open calls may take to end when the server stops. */
 const DRAIN_MS = 2000;

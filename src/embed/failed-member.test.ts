@@ -1,11 +1,11 @@
 // A member that has failed in a process that goes on: neither clients nor members may take it for alive.
 
 import { afterEach, expect, test } from "vitest";
+import { ZapShapedLogger } from "#observability";
 import { healthpb, rpcpb, StatusCode } from "#proto";
 import { freePort, TestClient } from "../../test/support/index.js";
 import type { EtcdSettings } from "./config.js";
 import { Etcd } from "./etcd.js";
-import { ZapShapedLogger } from "./logger.js";
 
 const open: { close(): Promise<void> | void }[] = [];
 

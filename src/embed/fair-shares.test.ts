@@ -1,8 +1,8 @@
 // Fair shares and slow-request log lines, as clients of real members see them. Order is measured in revisions, not in time.
 
 import { afterEach, expect, test } from "vitest";
+import { ZapShapedLogger } from "#observability";
 import { Etcd } from "./etcd.js";
-import { ZapShapedLogger } from "./logger.js";
 
 const open: { stop(): Promise<void> }[] = [];
 

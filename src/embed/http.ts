@@ -1,22 +1,24 @@
 // What the listeners of a server serve over HTTP: the parts of the server module, bound to this configuration and this process.
 
+import { type Backups, registerBackups } from "#backup";
+import type { ServerCertificates } from "#certificates";
+import { registerExpiry, registerSharedCa } from "#certificates";
 import type { EtcdConfig } from "#config";
+import type { ZapShapedLogger } from "#observability";
+import {
+  consoleRoutes,
+  debugRoutes,
+  directoriesOf,
+  InodeMetrics,
+  MemberSamples,
+  metricsSources,
+  processMetrics,
+} from "#observability";
 import type { Peers } from "#peer";
 import { JsonGateway } from "#proxy";
 import type { RpcServer } from "#rpc";
 import { HealthChecks, HttpApi, Metrics, registerMetrics, type Server } from "#server";
 import { NodeDisk } from "#storage";
-import { type Backups, registerBackups } from "./backups/backups.js";
-import { registerExpiry } from "./certificate-expiry.js";
-import type { ServerCertificates } from "./certificates.js";
-import { consoleRoutes } from "./console/console-routes.js";
-import { metricsSources } from "./console/member-metrics.js";
-import { MemberSamples } from "./console/member-samples.js";
-import { debugRoutes } from "./debug-routes.js";
-import { directoriesOf, InodeMetrics } from "./inode-metrics.js";
-import type { ZapShapedLogger } from "./logger.js";
-import { processMetrics } from "./process-metrics.js";
-import { registerSharedCa } from "./shared-ca.js";
 
 /** Background work that feeds the HTTP endpoints. It starts once the server serves clients, and ends with it. */
 export interface Poller {

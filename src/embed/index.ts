@@ -1,5 +1,26 @@
-// embed: a configuration becomes a running member (public).
+// The public entry point `etcd-ts/embed`. `Etcd.start` turns a configuration into a running member. The
+// functions for backups, certificates, logging and offline work live in their own modules, and are
+// re-exported here for applications.
 
+export {
+  type Backup,
+  backupOf,
+  backupsIn,
+  fetchBackup,
+  type RestoreOptions,
+  restoreSnapshot,
+  type SnapshotContent,
+  verifySnapshot,
+  withSnapshotFile,
+} from "#backup";
+export {
+  Certificates,
+  certificatesIn,
+  type Holder,
+  type Identity,
+  loadCertificates,
+  loadIssuing,
+} from "#certificates";
 export {
   type AutoCompactionMode,
   ConfigError,
@@ -28,23 +49,34 @@ export {
   type TransportSecurity,
   walDirOf,
 } from "#config";
+export {
+  type ConsoleOptions,
+  createLogger,
+  JOURNAL,
+  type LogSink,
+  logFiles,
+  type ServedConsole,
+  serveConsole,
+  ZapShapedLogger,
+} from "#observability";
+export {
+  checkSnapshotHash,
+  defragmentDataDir,
+  hashKvOfFile,
+  type MigrateOptions,
+  membersOf,
+  migrateDataDir,
+  OfflineError,
+  type OfflineOptions,
+  type SnapshotStatus,
+  snapshotStatus,
+  v2KeysObstacle,
+} from "#offline";
 export { checkInitialCluster, LostDataError, RemovedError } from "#server";
-export { backupsIn } from "./backups/backup-bucket.js";
-export { type Backup, backupOf } from "./backups/backup-files.js";
-export { fetchBackup, withSnapshotFile } from "./backups/fetch-backup.js";
-export { certificatesIn } from "./certificate-expiry.js";
-export { Certificates, loadCertificates } from "./certificates.js";
 export type { ClusterOptions, EtcdCluster } from "./cluster.js";
 export * from "./config.js";
 export * from "./config-check.js";
-export { type ConsoleOptions, type ServedConsole, serveConsole } from "./console/serve-console.js";
 export { advertisedPeerUrls, advertisedUrls } from "./default-host.js";
 export type { EmbedOptions } from "./embed-options.js";
 export { Etcd } from "./etcd.js";
-export type { Holder, Identity } from "./issuing.js";
-export type { LogSink } from "./log-file.js";
-export { JOURNAL, logFiles } from "./log-file.js";
-export * from "./logger.js";
-export * from "./offline/index.js";
-export { loadIssuing } from "./self-signed.js";
 export { GO_ARCH, GO_OS } from "./start-log.js";

@@ -5,11 +5,11 @@ import { lstatSync, unlinkSync } from "node:fs";
 import type { Server as HttpServer, ServerResponse } from "node:http";
 import { connect } from "node:net";
 import { endOf, errorCode, errorText, type Logger } from "#base";
+import type { ServerCertificates } from "#certificates";
 import { type EtcdConfig, isSecure, parseMemberUrl } from "#config";
+import { openFilesMax } from "#observability";
 import { BoundPort, type ListenAddress, NODE_CLOCK, RpcListener, type RpcServer } from "#rpc";
-import type { ServerCertificates } from "./certificates.js";
 import { hostUrl } from "./default-host.js";
-import { openFilesMax } from "./process-metrics.js";
 
 /** As in etcd. */
 const FILES_RESERVED = 150;

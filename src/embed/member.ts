@@ -2,8 +2,8 @@
 // do with a cluster is the client's; see docs/client.md.
 
 import type { EtcdConfig } from "#config";
+import type { ZapShapedLogger } from "#observability";
 import type { Server } from "#server";
-import type { ZapShapedLogger } from "./logger.js";
 
 /** What each property reads at the moment. */
 const PROPERTIES = {

@@ -6,10 +6,10 @@ import { connect } from "node:net";
 import { afterEach, expect, test } from "vitest";
 import { Client } from "#client";
 import type { EtcdConfig } from "#config";
+import { ZapShapedLogger } from "#observability";
 import { healthpb } from "#proto";
 import { TestClient } from "../../test/support/index.js";
 import { Etcd } from "./etcd.js";
-import { ZapShapedLogger } from "./logger.js";
 
 const open: { close(): Promise<void> | void }[] = [];
 

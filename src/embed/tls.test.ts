@@ -7,10 +7,10 @@ import { TLSSocket } from "node:tls";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Client } from "#client";
 import { defaultConfig, type TransportSecurity } from "#config";
+import { ZapShapedLogger } from "#observability";
 import { Authority } from "../../test/client/certificates.js";
 import { freePort } from "../../test/support/ports.js";
 import { Etcd } from "./etcd.js";
-import { ZapShapedLogger } from "./logger.js";
 
 let root: string;
 let open: { close(): Promise<void> | void }[];

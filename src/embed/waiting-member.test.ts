@@ -1,9 +1,9 @@
 // A member that waits for others can be watched from its start on, as probes and Prometheus expect.
 
 import { expect, test } from "vitest";
+import { ZapShapedLogger } from "#observability";
 import { freePort } from "../../test/support/index.js";
 import { Etcd } from "./etcd.js";
-import { ZapShapedLogger } from "./logger.js";
 
 test("--listen-metrics-urls answers while there is no majority", async () => {
   const [own, other, url] = await Promise.all([freePort(), freePort(), freePort()]).then((ports) =>

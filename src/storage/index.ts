@@ -18,6 +18,6 @@ export * from "./disk/index.js";
 export { KeptFile } from "./kept-file.js";
 export { KeptHeads } from "./kept-heads.js";
 export { KeptIndex } from "./kept-index.js";
-export { takeOverLmdb } from "./lmdb/take-over.js";
+export { takeOverLmdb } from "./lmdb-migration/take-over.js";
 export * from "./snap/snapshotter.js";
 export * from "./wal/index.js";

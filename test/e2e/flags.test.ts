@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client, op } from "#client";
 import { until } from "#testing";
-import { Collector } from "../../src/embed/tracing/testkit.js";
+import { Collector } from "../../src/observability/tracing/testkit.js";
 import { freePort, have } from "../support/index.js";
 import { EtcdProcess, ownFlags } from "./etcd-process.js";
 import { useScratch } from "./scratch.js";

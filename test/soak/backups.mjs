@@ -13,9 +13,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { listBackups } from "../../dist/backup/backup-files.js";
 import { SeededRandom } from "../../dist/base/index.js";
 import { Client } from "../../dist/client/index.js";
-import { listBackups } from "../../dist/embed/backups/backup-files.js";
 import { Ports } from "../../tools/bench/endpoints.mjs";
 import { BackupMember, verify } from "./backup-member.mjs";
 

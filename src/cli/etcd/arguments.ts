@@ -10,8 +10,8 @@ import {
   checkConfig,
   defaultConfig,
   type EtcdConfig,
-  JOURNAL,
 } from "#embed";
+import { JOURNAL } from "#observability";
 import {
   applyEnvironment,
   CONFLICT_TEXT,

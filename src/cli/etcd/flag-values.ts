@@ -2,7 +2,7 @@
 
 import type { LogLevel } from "#base";
 import { ConfigError, FEATURE_GATES, parseMemberUrls } from "#config";
-import { JOURNAL } from "#embed";
+import { JOURNAL } from "#observability";
 import { type FlagValue, parseBool, parsed, splitList, tidyList, ValueError } from "../flags/index.js";
 
 export function parseUrls(text: string): FlagValue {

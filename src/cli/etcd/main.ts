@@ -2,7 +2,8 @@
 
 import { existsSync } from "node:fs";
 import { withoutPasswords } from "#config";
-import { defaultConfig, type EtcdConfig, type ZapShapedLogger } from "#embed";
+import { defaultConfig, type EtcdConfig } from "#embed";
+import type { ZapShapedLogger } from "#observability";
 import { BUILD } from "#proto";
 import { exit, outliveTerminal, PROCESS_STREAMS, rawArguments } from "../command/process.js";
 import { type ParsedArguments, parseArguments } from "./arguments.js";

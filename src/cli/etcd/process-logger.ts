@@ -1,6 +1,6 @@
 // The log of a process that is all etcd's.
 
-import { createLogger, type ZapShapedLogger } from "#embed";
+import { createLogger, type ZapShapedLogger } from "#observability";
 import { stopWithoutReader } from "../command/process.js";
 
 /** Also logs the warnings of Node and of libraries, as lines like the others. They stay on standard error: one may be about a log file. */

@@ -3,7 +3,8 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { errorStack } from "#base";
-import { Etcd, type EtcdConfig, logFiles, RemovedError, ZapShapedLogger } from "#embed";
+import { Etcd, type EtcdConfig, RemovedError } from "#embed";
+import { logFiles, ZapShapedLogger } from "#observability";
 import { SIGPIPE_CODE } from "../command/process.js";
 import { collectWhenIdle } from "./memory.js";
 import { notifyReady } from "./notify.js";

@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { errorCode, errorText, readUint64BE } from "#base";
-import { checkSnapshotHash } from "#embed";
+import { checkSnapshotHash } from "#offline";
 import { decodeKeyValue, ErrCompacted, ErrFutureRev, isTombstoneKey } from "#proto";
 import { type DatabaseFile, openDatabaseFile } from "#storage";
 import { ExitCode, ExitError } from "../command/command.js";

@@ -32,7 +32,7 @@ export class Context {
   }
 
   async logger(): Promise<Logger> {
-    const { ZapShapedLogger } = await import("#embed");
+    const { ZapShapedLogger } = await import("#observability");
     return new ZapShapedLogger("info", "console", { write: (line) => this.streams.err(line) });
   }
 

@@ -1,4 +1,5 @@
-// etcdutl as a tool: its commands, and what each is given. What they do is in embed/offline, loaded with the command that needs it.
+// etcdutl as a tool: its commands, and what each is given. The work is done by the offline
+// and backup modules, which are loaded with the command that needs them.
 
 import { systemErrorText } from "#base";
 import { ExitCode, ExitError } from "../command/command.js";

@@ -66,7 +66,8 @@ async function status(context: Context): Promise<undefined> {
   if (context.args.length !== 1) throw badArgs("snapshot status requires exactly one argument");
   const [path] = context.args;
   context.check(path);
-  const { snapshotStatus, withSnapshotFile } = await import("#embed");
+  const { snapshotStatus } = await import("#offline");
+  const { withSnapshotFile } = await import("#backup");
   const copy = join(tmpdir(), `etcd-status-${randomUUID()}.db`);
   const found = await withSnapshotFile(path, copy, snapshotStatus);
   const { hash, revision, totalKey, totalSize, version } = found;
@@ -82,7 +83,7 @@ async function status(context: Context): Promise<undefined> {
 async function verify(context: Context): Promise<undefined> {
   const path = context.file();
   context.check(path);
-  const { verifySnapshot } = await import("#embed");
+  const { verifySnapshot } = await import("#backup");
   const { revision, keys, users, members } = await verifySnapshot(
     path,
     context.flags.bool("skip-hash-check"),
@@ -102,7 +103,7 @@ async function restore(context: Context): Promise<undefined> {
   if (bumpRevision > 0 !== flags.bool("mark-compacted")) {
     throw badArgs("--mark-compacted required if --revision-bump > 0");
   }
-  const { restoreSnapshot } = await import("#embed");
+  const { restoreSnapshot } = await import("#backup");
   const name = flags.text("name");
   const options = {
     snapshotPath: args[0],

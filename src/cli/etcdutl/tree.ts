@@ -1,4 +1,4 @@
-// The tree of commands. What they do is in embed/offline, which is loaded when one of them is called.
+// The tree of commands. The offline and backup modules do their work, and are loaded on demand.
 
 import { systemErrorText } from "#base";
 import { API_VERSION, ETCD_VERSION } from "#proto";
@@ -72,7 +72,7 @@ export const ROOT: Command<Context> = {
 
 async function defrag(context: Context): Promise<undefined> {
   const dataDir = context.flags.text("data-dir");
-  const { defragmentDataDir } = await import("#embed");
+  const { defragmentDataDir } = await import("#offline");
   try {
     const logger = await context.logger();
     await asOwnerOf(dataDir, (path) => defragmentDataDir(path, context, logger));
@@ -86,7 +86,7 @@ async function defrag(context: Context): Promise<undefined> {
 async function hashKv(context: Context): Promise<undefined> {
   const path = context.file();
   context.check(path);
-  const { hashKvOfFile } = await import("#embed");
+  const { hashKvOfFile } = await import("#offline");
   const { hash, revision, compactRevision } = hashKvOfFile(path, context.flags.number("rev"));
   const compacted = { json: "compactRevision", field: "Compact revision", header: "compact revision" };
   return context.print(
@@ -99,7 +99,7 @@ async function hashKv(context: Context): Promise<undefined> {
 async function migrate(context: Context): Promise<undefined> {
   const { flags, lockTimeoutMs } = context;
   const target = parseTarget(flags.text("target-version"));
-  const { migrateDataDir } = await import("#embed");
+  const { migrateDataDir } = await import("#offline");
   const options = { target, force: flags.bool("force"), lockTimeoutMs };
   const logger = await context.logger();
   await asOwnerOf(flags.text("data-dir"), (path) => migrateDataDir(path, options, logger));

@@ -11,8 +11,8 @@ import { DataDirError } from "../datadir.js";
 import { flock } from "../disk/flock.js";
 import { useNativeCrc32c } from "../disk/native-crc.js";
 import { NodeFile } from "../disk/node-file.js";
-import { LmdbDatabase } from "../lmdb/lmdb-database.js";
-import { isLmdb } from "../lmdb/lmdb-tree.js";
+import { LmdbDatabase } from "../lmdb-migration/lmdb-database.js";
+import { isLmdb } from "../lmdb-migration/lmdb-tree.js";
 import { EXCHANGE_BUCKETS, type StoredRecord } from "./exchange.js";
 
 /** Records that are copied at once. */

@@ -1,8 +1,9 @@
-// The database of a member in its snap directory: `db`, the file of etcd. Earlier releases kept `db.lmdb` instead (lmdb/take-over.ts).
+// The database of a member in its snap directory: `db`, the file of etcd. Earlier releases kept `db.lmdb` instead
+// (lmdb-migration/take-over.ts).
 
 import { type Logger, SILENT } from "#base";
 import { NodeDisk } from "../disk/node-disk.js";
-import { takeOverLmdb } from "../lmdb/take-over.js";
+import { takeOverLmdb } from "../lmdb-migration/take-over.js";
 import { BboltBackend, type BboltBackendOptions } from "./bbolt-backend.js";
 
 export interface MemberDatabaseOptions extends Pick<BboltBackendOptions, "unsafeNoFsync" | "lockPages"> {

@@ -14,8 +14,8 @@
 import { readFileSync } from "node:fs";
 import { crc32c } from "#base";
 import { viewOf } from "../bbolt/format.js";
-import { recordsOf } from "../lmdb/lmdb-database.js";
-import type { LmdbEntry } from "../lmdb/lmdb-tree.js";
+import { recordsOf } from "../lmdb-migration/lmdb-database.js";
+import type { LmdbEntry } from "../lmdb-migration/lmdb-tree.js";
 import { CorruptBackendError } from "./backend.js";
 import type { StoredRecord } from "./exchange.js";
 

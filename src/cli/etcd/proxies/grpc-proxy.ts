@@ -2,8 +2,9 @@
 
 import { X509Certificate } from "node:crypto";
 import type { Logger } from "#base";
+import { type Certificates, loadCertificates } from "#certificates";
 import { type ClientConfig, discoverEndpoints, keepaliveOfFlag, type Pem, verifiedEndpoints } from "#client";
-import { type Certificates, defaultConfig, loadCertificates } from "#embed";
+import { defaultConfig } from "#embed";
 import { type GrpcProxyOptions, startGrpcProxy } from "#proxy";
 import { renewedCertificates } from "../../command/client-certificates.js";
 import { type CommandBody, ExitCode, ExitError, orExit } from "../../command/command.js";

@@ -9,7 +9,7 @@
 
 import { createPrivateKey, type KeyObject, randomUUID, type X509Certificate } from "node:crypto";
 import { errorText } from "#base";
-import { type Identity, loadIssuing } from "#embed";
+import { type Identity, loadIssuing } from "#certificates";
 import { chainFrom, isAmong, isSignedBy, pemOf } from "./chains.js";
 import { type Files, failure } from "./files.js";
 import { DAY_MS, Signer } from "./signer.js";

@@ -13,7 +13,7 @@
 import type { X509Certificate } from "node:crypto";
 import { mkdirSync, realpathSync, rmSync } from "node:fs";
 import { basename } from "node:path";
-import type { Holder } from "#embed";
+import type { Holder } from "#certificates";
 import { badArgs, ExitError } from "../../command/command.js";
 import { Authority, PEER_SUFFIX } from "./authority.js";
 import { expiryOf, isAmong, isSignedBy } from "./chains.js";

@@ -2,7 +2,7 @@
 // that members would reject therefore never reaches a file.
 
 import { X509Certificate } from "node:crypto";
-import { type Holder, type Identity, loadIssuing } from "#embed";
+import { type Holder, type Identity, loadIssuing } from "#certificates";
 import { chainFrom, expiryOf, isRoot, isSignedBy, pemOf } from "./chains.js";
 import { failure, type Issued } from "./files.js";
 import { holderOf, missingHost, verificationFailure } from "./verification.js";

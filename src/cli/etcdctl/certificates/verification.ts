@@ -4,7 +4,7 @@
 
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import type { Holder, Identity } from "#embed";
+import type { Holder, Identity } from "#certificates";
 import { commonNameIn, handshakeInMemory, isValidFor, namesOf, TlsRules, Usage } from "#rpc";
 
 /**

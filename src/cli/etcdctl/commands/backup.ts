@@ -1,7 +1,7 @@
 // etcdctl backup: what members have saved into the folder of --backup-dir, or the bucket of --backup-url. It does not ask the members.
 
 import { existsSync } from "node:fs";
-import { type Backup, backupOf, backupsIn, fetchBackup } from "#embed";
+import { type Backup, backupOf, backupsIn, fetchBackup } from "#backup";
 import { badArgs, ExitCode, ExitError, orExit } from "../../command/command.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";

@@ -1,7 +1,7 @@
 // etcdctl certificates: creates CAs and the certificates of members and clients, as files in a directory. It
 // never contacts a member.
 
-import type { Holder } from "#embed";
+import type { Holder } from "#certificates";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";

@@ -1,7 +1,7 @@
 // etcdctl console: serves the web console for any cluster to a browser on this machine.
 
 import { whenAborted } from "#client";
-import { serveConsole } from "#embed";
+import { serveConsole } from "#observability";
 import { ExitCode, orExit } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";

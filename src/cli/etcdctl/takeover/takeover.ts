@@ -31,7 +31,8 @@ export async function printTakeover(context: Context): Promise<void> {
 async function memberOf(etcd: Found): Promise<Member> {
   if (etcd.isWrapped) return { dataDir: "", refused: [] };
   const { parseArguments } = await import("../../etcd/arguments.js");
-  const { dataDirOf, membersOf, v2KeysObstacle } = await import("#embed");
+  const { dataDirOf } = await import("#embed");
+  const { membersOf, v2KeysObstacle } = await import("#offline");
   const parsed = parseArguments(etcd.args, etcd.env, "", (path) => readConfigFile(etcd, path));
   if (parsed.kind === "print") return { dataDir: "", refused: [parsed.stderr.split("\n", 1)[0]] };
   const refused = parsed.notices.flatMap(({ level, message, fields }) => {

@@ -1,13 +1,13 @@
-// Operations on the files of a stopped member, for etcdutl.
+// The offline module inspects and changes snapshot files and the data directory of a stopped member. It does
+// the work of etcdutl, except for verifying and restoring snapshots, which the backup module does.
 
 export { defragmentDataDir } from "./defragment.js";
 export { hashKvOfFile } from "./hash-kv.js";
+export { type DatabaseContent, loadDatabase } from "./load-database.js";
 export type { OfflineOptions } from "./locked-data-dir.js";
-export { membersOf } from "./members-of.js";
+export { membershipIn, membersOf } from "./members-of.js";
 export { type MigrateOptions, migrateDataDir } from "./migrate.js";
 export { OfflineError } from "./offline-error.js";
-export { type RestoreOptions, restoreSnapshot } from "./restore.js";
 export { checkSnapshotHash } from "./snapshot-hash.js";
 export { type SnapshotStatus, snapshotStatus } from "./snapshot-status.js";
 export { v2KeysObstacle } from "./v2-keys-obstacle.js";
-export { type SnapshotContent, verifySnapshot } from "./verify.js";

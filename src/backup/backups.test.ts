@@ -15,11 +15,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Client } from "#client";
+import { Etcd } from "#embed";
+import { ZapShapedLogger } from "#observability";
+import { snapshotStatus } from "#offline";
 import type { DatabaseImage } from "#proto";
 import { until } from "#testing";
-import { Etcd } from "../etcd.js";
-import { ZapShapedLogger } from "../logger.js";
-import { snapshotStatus } from "../offline/index.js";
 import { listBackups } from "./backup-files.js";
 import { BackupFolder, tryToLoad } from "./backup-folder.js";
 

@@ -18,9 +18,12 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { type RestoreOptions, restoreSnapshot, verifySnapshot } from "#backup";
 import { type Logger, SILENT, utf8, utf8Text } from "#base";
 import { Client } from "#client";
 import { defaultConfig } from "#config";
+import { Etcd } from "#embed";
+import { ZapShapedLogger } from "#observability";
 import { decodeEntry, messageBytes, rpcpb } from "#proto";
 import {
   dataDirPaths,
@@ -32,14 +35,10 @@ import {
   validSnapshots,
   walkWal,
 } from "#storage";
-import { Etcd } from "../etcd.js";
-import { ZapShapedLogger } from "../logger.js";
 import { defragmentDataDir } from "./defragment.js";
 import { hashKvOfFile } from "./hash-kv.js";
 import { migrateDataDir } from "./migrate.js";
-import { type RestoreOptions, restoreSnapshot } from "./restore.js";
 import { snapshotStatus } from "./snapshot-status.js";
-import { verifySnapshot } from "./verify.js";
 
 const KEYS = 60;
 const QUIET = new ZapShapedLogger("fatal", "json", { write: () => {} });

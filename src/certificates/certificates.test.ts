@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { ConfigError, defaultConfig, type TransportSecurity } from "#config";
+import { Etcd } from "#embed";
+import { ZapShapedLogger } from "#observability";
 import { Authority, type Identity } from "../../test/client/certificates.js";
 import { Certificates, readPem } from "./certificates.js";
-import { Etcd } from "./etcd.js";
-import { ZapShapedLogger } from "./logger.js";
 
 const DAY_MS = 86_400_000;
 

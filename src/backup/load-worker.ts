@@ -2,8 +2,8 @@
 
 import { parentPort } from "node:worker_threads";
 import { assert } from "#base";
+import { loadDatabase } from "#offline";
 import { giveWay, serveRequests } from "#storage";
-import { loadDatabase } from "../offline/load-database.js";
 
 assert(parentPort !== null, "a backup is read in a worker thread");
 serveRequests(parentPort, (_, path) => {

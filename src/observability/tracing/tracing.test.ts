@@ -2,9 +2,9 @@
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { defaultConfig } from "#config";
+import { Etcd } from "#embed";
 import { dial } from "#rpc";
-import { Etcd } from "../etcd.js";
-import { ZapShapedLogger } from "../logger.js";
+import { ZapShapedLogger } from "../logging/logger.js";
 import type { Span } from "./otlp.js";
 import { SpanExporter } from "./span-exporter.js";
 import { Collector } from "./testkit.js";

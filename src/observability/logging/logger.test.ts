@@ -18,7 +18,7 @@ describe("logger", () => {
     });
     const entry = JSON.parse(lines[0]);
     expect(entry.ts).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/);
-    expect(entry.caller).toMatch(/^embed\/logger\.test\.ts:\d+$/);
+    expect(entry.caller).toMatch(/^logging\/logger\.test\.ts:\d+$/);
     delete entry.ts;
     delete entry.caller;
     expect(entry).toEqual({
@@ -35,7 +35,7 @@ describe("logger", () => {
   test("a line that may be left out in a flood names who writes it", () => {
     const { lines, logger } = capture("json");
     new LimitedLog(logger, { now: () => 0 }).warn("again", () => ({}));
-    expect(JSON.parse(lines[0]).caller).toMatch(/^embed\/logger\.test\.ts:\d+$/);
+    expect(JSON.parse(lines[0]).caller).toMatch(/^logging\/logger\.test\.ts:\d+$/);
   });
 
   test("a field named like a part of an error stays a field", () => {
@@ -55,9 +55,9 @@ describe("logger", () => {
     const { lines, logger } = capture("console");
     logger.warn("slow", { took: "1s", urls: ["a,b", "c"] });
     logger.fatal("gone");
-    expect(lines[0]).toMatch(/^\S+Z\twarn\tembed\/logger\.test\.ts:\d+\tslow\t\{/);
+    expect(lines[0]).toMatch(/^\S+Z\twarn\tlogging\/logger\.test\.ts:\d+\tslow\t\{/);
     expect(lines[0].split("\t")[4]).toBe('{"took": "1s", "urls": ["a,b", "c"]}\n');
-    expect(lines[1]).toMatch(/^\S+Z\tfatal\tembed\/logger\.test\.ts:\d+\tgone\n$/);
+    expect(lines[1]).toMatch(/^\S+Z\tfatal\tlogging\/logger\.test\.ts:\d+\tgone\n$/);
   });
 
   test("drops what is below the level", () => {

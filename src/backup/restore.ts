@@ -20,6 +20,7 @@ import {
   memberJson,
 } from "#cluster";
 import { ConfigError, checkOwnUrls, ownUrls, parseInitialCluster, parsePeerUrls } from "#config";
+import { checkSnapshotHash, OfflineError } from "#offline";
 import {
   ConfChange,
   ConfChangeType,
@@ -47,9 +48,7 @@ import {
   Wal,
   WalSnapshot,
 } from "#storage";
-import { withSnapshotFile } from "../backups/fetch-backup.js";
-import { OfflineError } from "./offline-error.js";
-import { checkSnapshotHash } from "./snapshot-hash.js";
+import { withSnapshotFile } from "./fetch-backup.js";
 
 const TERM = 1;
 

@@ -187,7 +187,7 @@ function callerOf(frame: string): string {
 /** Code that was compiled before the package was moved has its old path in the stack, so the table is looked for beside this module. */
 function moduleAt(name: string, line: number): string {
   bundled ??= JSON.parse(
-    readFileSync(new URL("../bundle/etcd.json", import.meta.url), "utf8"),
+    readFileSync(new URL("../../bundle/etcd.json", import.meta.url), "utf8"),
   ) as BundledModules;
   const path = bundled[name.slice("bundle/".length)]?.findLast(([begin]) => begin <= line)?.[1];
   return path?.split("/").slice(-2).join("/") ?? name;

@@ -2,9 +2,9 @@
 // the others over HTTP at their client URLs.
 
 import { EMPTY_BYTES, utf8Text } from "#base";
+import { dialOptionsOf, type ServerCertificates } from "#certificates";
 import { PeerHttpClient } from "#peer";
 import type { HealthChecks, Metrics, Server } from "#server";
-import { dialOptionsOf, type ServerCertificates } from "../certificates.js";
 import { DEADLINE_MS, type MetricsSource } from "./member-samples.js";
 
 /** /health performs a linearizable read, unless an alarm fails it first. Alarms have their own findings. */

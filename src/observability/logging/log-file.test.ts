@@ -17,9 +17,8 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { defaultConfig } from "#config";
+import { checkConfig, Etcd } from "#embed";
 import { until } from "#testing";
-import { checkConfig } from "./config-check.js";
-import { Etcd } from "./etcd.js";
 import { LogFile, parseRotation } from "./log-file.js";
 
 let folder: string;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Etcd } from "./etcd.js";
-import { ZapShapedLogger } from "./logger.js";
+import { Etcd } from "#embed";
+import { ZapShapedLogger } from "./logging/logger.js";
 
 const logger = new ZapShapedLogger("error", "json", { write: () => {} });
 let etcd: Etcd;

@@ -4,11 +4,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { errorText, SILENT } from "#base";
+import { type DatabaseContent, loadDatabase, membershipIn, OfflineError } from "#offline";
 import { allOrNothing, databasePaths, dataDirPaths } from "#storage";
-import { withSnapshotFile } from "../backups/fetch-backup.js";
-import { type DatabaseContent, loadDatabase } from "./load-database.js";
-import { membershipIn } from "./members-of.js";
-import { OfflineError } from "./offline-error.js";
+import { withSnapshotFile } from "./fetch-backup.js";
 import { restoreSnapshot } from "./restore.js";
 
 /** The only member of a new cluster. */

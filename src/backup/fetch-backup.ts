@@ -4,8 +4,8 @@ import { createReadStream } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { errorText } from "#base";
+import { checkSnapshotHash } from "#offline";
 import { allOrNothing } from "#storage";
-import { checkSnapshotHash } from "../offline/snapshot-hash.js";
 import { BackupBucket } from "./backup-bucket.js";
 
 const IN_A_BUCKET = /^(s3:\/\/[^/]+(?:\/.*)?)\/([^/]+)$/;

@@ -6,7 +6,7 @@ import type { LogLevel } from "#base";
 import { withoutPasswords } from "#config";
 import type { Replica } from "#replica";
 import { answer, type Exchange, type Route, refuse } from "#server";
-import type { ZapShapedLogger } from "./logger.js";
+import type { ZapShapedLogger } from "./logging/logger.js";
 
 const JSON_TYPE = "application/json; charset=utf-8";
 const LEVELS: readonly string[] = ["debug", "info", "warn", "error"] satisfies LogLevel[];
