@@ -72,6 +72,21 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
     },
   );
 
+  test("finish takes 124 operations also in a job that runs alone after a crash", async () => {
+    const puts = Array.from({ length: 124 }, (_, i) => op.put(`done-alone/${i}`, ""));
+    await client.enqueue("alone/", "job", { key: "j" });
+    // A start that is counted and has no claim is what a crashed worker leaves behind.
+    await client.kv.put("alone/started/j", "");
+    await workUntil(
+      "alone/",
+      async () => (await keysOf("alone/waiting/")).length === 0,
+      (_job, { finish }) => finish(puts),
+      { retries: 0 },
+    );
+    expect(await keysOf("done-alone/")).toHaveLength(124);
+    expect(await keysOf("alone/")).toEqual([]);
+  });
+
   test("enqueue fails when compaction hides what has become of its request", async () => {
     const { lossy, connector } = lossyClient();
     connector.loseResponseTo("compacted/waiting/", async () => {

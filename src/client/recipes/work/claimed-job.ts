@@ -143,11 +143,14 @@ export class ClaimedJob {
     return [op.delete(this.stored.key), op.delete(this.scope.keys.idKey(this.id))];
   }
 
-  private get release(): TxnOp[] {
+  private get claimRemoval(): TxnOp[] {
     const { keys } = this.scope;
-    const names = [keys.runningKey(this.id), keys.startedKey(this.id)];
-    if (this.crashes > 0) names.push(keys.aloneKey(this.id));
-    return names.map((key) => op.delete(key));
+    return [op.delete(keys.runningKey(this.id)), op.delete(keys.startedKey(this.id))];
+  }
+
+  private get release(): TxnOp[] {
+    const { claimRemoval } = this;
+    return this.crashes > 0 ? [...claimRemoval, op.delete(this.scope.keys.aloneKey(this.id))] : claimRemoval;
   }
 
   private ifClaimed(success: readonly TxnOp[]): Txn {
@@ -213,9 +216,11 @@ export class ClaimedJob {
   ): Promise<boolean> {
     const { session, keys } = this.scope;
     const [receipt, proof] = [keys.receiptKey(session.lease, slot), `${this.revision} ${this.id}`];
-    const putReceipt = hasReceipt ? [op.put(receipt, proof, { lease: session.lease })] : [];
+    const own = hasReceipt
+      ? [...this.release, op.put(receipt, proof, { lease: session.lease })]
+      : this.claimRemoval;
     const txn = {
-      ...this.ifClaimed([...this.release, ...putReceipt, ...operations]),
+      ...this.ifClaimed([...own, ...operations]),
       failure: [op.get(receipt), op.get(this.stored.key, { keysOnly: true })],
     };
     let doubts = 0;
@@ -225,9 +230,10 @@ export class ClaimedJob {
         throw error;
       });
     try {
-      const { succeeded, responses } = await this.scope.persist(attempt);
+      const { succeeded, responses, header } = await this.scope.persist(attempt);
       this.isOver = true;
       if (hasReceipt && (succeeded || doubts > 0)) this.deleteReceipt(receipt, proof);
+      if (!hasReceipt && succeeded && this.crashes > 0) await this.deleteAloneMark(header.revision);
       if (succeeded || doubts === 0) return succeeded;
       const [written, job] = responses.map((response) => (response as GetResponse).kvs[0]);
       if (written !== undefined && utf8Text(written.value) === proof) return true;
@@ -241,6 +247,12 @@ export class ClaimedJob {
     }
     const text = `etcdclient: job ${this.id} may or may not have been finished: a response was lost, and then the claim`;
     throw new EtcdError(StatusCode.Unavailable, text);
+  }
+
+  /** The comparison spares the mark of a job that was added with the same key after `revision`. */
+  private deleteAloneMark(revision: number): Promise<void> {
+    const key = this.scope.keys.aloneKey(this.id);
+    return this.send({ compare: [compare.modRevision(key, "<", revision)], success: [op.delete(key)] });
   }
 
   /** Keeps the prefix of an idle queue empty. The comparison spares the receipt of a later job in this slot. */
