@@ -1,4 +1,4 @@
-// The manual that every package contains: findings and alerts point to docs/operating.md, which links to the rest.
+// Copies the manual into a release package, because findings and alerts link to its pages by relative path.
 
 import { cpSync } from "node:fs";
 import { join } from "node:path";

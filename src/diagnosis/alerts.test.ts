@@ -1,7 +1,6 @@
 // Generates contrib/prometheus/alerts.yml from the table of alerts (`npx vitest run src/diagnosis -u`). The
 // tests in test/diagnosis evaluate that file with Prometheus.
 
-import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
@@ -11,7 +10,7 @@ import { CAUSES } from "./causes.js";
 const ROOT = resolve(import.meta.dirname, "../..");
 const RULES = resolve(ROOT, "contrib/prometheus/alerts.yml");
 const HEAD = `# Alerts on one etcd cluster, scraped as the job "etcd". This file is generated from src/diagnosis.
-# \`etcdctl doctor\` and the console report the same faults under the same names; docs/operating.md explains each.
+# \`etcdctl doctor\` and the console report the same faults under the same names; "guide" links to the manual.
 `;
 
 test("the rule file matches the table of alerts", async () => {
@@ -28,8 +27,8 @@ test("only faults that no metric reveals have no alert", () => {
   ]);
 });
 
-test("every section that a finding links to exists in the guide", () => {
-  const guide = readFileSync(resolve(ROOT, "docs/operating.md"), "utf8");
-  const sections = Object.values(CAUSES).map(({ section }) => section);
-  expect(sections.filter((section) => !guide.includes(`\n## ${section}\n`))).toEqual([]);
+// scripts/check-docs.mjs verifies the links in the rule file.
+test("every finding links to a section that an alert links to", () => {
+  const linked = new Set(ALERTS.map(({ annotations }) => annotations["guide"]));
+  expect(Object.values(CAUSES).filter(({ section }) => !linked.has(section))).toEqual([]);
 });

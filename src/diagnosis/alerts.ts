@@ -4,7 +4,7 @@
 // templates.
 
 import { CAUSES, type CauseName, type ParamsOf, PEER_TLS_FILES, type Severity, textsOf } from "./causes.js";
-import { guideOf, NEED_LEADER } from "./findings.js";
+import { NEED_LEADER } from "./findings.js";
 
 /** An alerting rule in the format of a Prometheus rule file. */
 export interface Alert {
@@ -37,7 +37,7 @@ function alert<Name extends CauseName>(
       risk,
       remedy,
       ...(command === "" ? {} : { command }),
-      guide: guideOf(CAUSES[name].section),
+      guide: CAUSES[name].section,
     },
   };
 }

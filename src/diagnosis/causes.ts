@@ -7,6 +7,9 @@
 
 export type Severity = "critical" | "warning";
 
+/** A link to a heading of the manual, relative to the root of the package. */
+type Section = `docs/${string}.md#${string}`;
+
 export interface Texts {
   /** What is wrong. It follows the member's name, or stands alone if the whole cluster is affected. */
   readonly cause: string;
@@ -27,40 +30,43 @@ export interface Cause<Param extends string = string> {
   readonly check: string;
   /** A fault is critical if requests fail or data is at risk. */
   readonly severity: Severity;
-  /** The heading in docs/operating.md that explains the fault. */
-  readonly section: string;
+  /** The section of the manual that explains the fault. */
+  readonly section: Section;
   readonly texts: (params: Readonly<Record<Param, string>>) => Texts;
 }
 
 function cause<Param extends string = never>(
   check: string,
   severity: Severity,
-  section: string,
+  section: Section,
   texts: (params: Readonly<Record<Param, string>>) => Texts,
 ): Cause<Param> {
   return { check, severity, section, texts };
 }
 
-/** Headings in docs/operating.md. */
+/** The sections of the manual that explain faults. */
 const SECTION = {
-  backups: "Backups",
-  certificates: "Expiring and expired certificates",
-  clocks: "Clocks",
-  compaction: "Compaction and space",
-  corruption: "Members with different data",
-  downgrades: "From etcd, and back",
-  hungDisk: "Slow or hung disks",
-  leaks: "Leaking leases or watchers",
-  wrongCA: "A member with the wrong CA",
-  fullDisk: "A full disk",
-  greedyClients: "Greedy clients",
-  lostQuorum: "Continue with a survivor",
-  partitions: "Network partitions",
-  peerCa: "Adding a peer CA",
-  replacement: "Replace a member",
-  setup: "A cluster of three",
-  slowMembers: "Slow members",
-  upgrades: "Upgrades",
+  backups: "docs/backup-and-recovery.md#backups",
+  certificates: "docs/security.md#expiring-and-expired-certificates",
+  clocks: "docs/troubleshooting.md#clock-skew",
+  compaction: "docs/tuning.md#compaction-and-defragmentation",
+  corruption: "docs/troubleshooting.md#data-corruption",
+  downgrades: "docs/migrating-from-etcd.md#downgrading-to-the-go-etcd",
+  fullDisk: "docs/troubleshooting.md#disk-full",
+  greedyClients: "docs/cluster-operations.md#greedy-clients",
+  hungDisk: "docs/cluster-operations.md#slow-fsync-and-hung-disks",
+  leaks: "docs/troubleshooting.md#leaking-leases-or-watchers",
+  lostQuorum: "docs/backup-and-recovery.md#lost-quorum",
+  newMember: "docs/cluster-operations.md#adding-a-member",
+  noSpace: "docs/troubleshooting.md#database-space-exceeded",
+  partitions: "docs/troubleshooting.md#network-partitions",
+  peerCa: "docs/security.md#adding-a-peer-ca",
+  quota: "docs/tuning.md#space-quota",
+  replacement: "docs/cluster-operations.md#replacing-a-member",
+  setup: "docs/installing.md#a-three-member-cluster",
+  slowMembers: "docs/troubleshooting.md#high-latency-and-frequent-elections",
+  upgrades: "docs/cluster-operations.md#rolling-upgrade",
+  wrongCA: "docs/troubleshooting.md#wrong-ca",
 } as const;
 
 /** The steps are joined with ";" because defragmenting helps even if another client has already compacted. */
@@ -125,7 +131,7 @@ export const CAUSES = {
     remedy: "restore network connectivity between these members, on the ports of their peer URLs",
     command: "etcdctl member list",
   })),
-  EtcdMemberUnstarted: cause<"id">("unstarted", "warning", SECTION.replacement, ({ id }) => ({
+  EtcdMemberUnstarted: cause<"id">("unstarted", "warning", SECTION.newMember, ({ id }) => ({
     cause: "the member was added, but has never started",
     risk: "it raises the size of the quorum without contributing a vote",
     remedy: `start it with --initial-cluster-state=existing. If it was added by mistake, remove it (etcdctl member remove ${id})`,
@@ -185,13 +191,13 @@ export const CAUSES = {
     remedy:
       "free at least 128 MB on that disk (check df -h and df -i); the member then recovers automatically",
   })),
-  EtcdNoSpace: cause<"revision">("alarm", "critical", SECTION.compaction, ({ revision }) => ({
+  EtcdNoSpace: cause<"revision">("alarm", "critical", SECTION.noSpace, ({ revision }) => ({
     cause: "its database has exceeded the space quota",
     risk: "the whole cluster rejects writes with 'database space exceeded'",
     remedy: FREE_QUOTA,
     command: `${compact(revision)}; etcdctl alarm disarm`,
   })),
-  EtcdAlarmLeft: cause<"alarm" | "why">("alarm", "critical", SECTION.compaction, ({ alarm, why }) => ({
+  EtcdAlarmLeft: cause<"alarm" | "why">("alarm", "critical", SECTION.noSpace, ({ alarm, why }) => ({
     cause: `the ${alarm} alarm is still active, although ${why}`,
     risk: "the whole cluster rejects writes",
     remedy: "disarm the alarm",
@@ -212,7 +218,7 @@ export const CAUSES = {
   EtcdQuotaNearlyUsed: cause<"share" | "revision">(
     "quota",
     "warning",
-    SECTION.compaction,
+    SECTION.noSpace,
     ({ share, revision }) => ({
       cause: `its database uses ${share} of the space quota`,
       risk: "when it reaches the quota, the whole cluster rejects writes",
@@ -242,7 +248,7 @@ export const CAUSES = {
       command: `etcdctl compaction ${revision}`,
     }),
   ),
-  EtcdQuotasDiffer: cause<"quotas">("quotas", "warning", SECTION.compaction, ({ quotas }) => ({
+  EtcdQuotasDiffer: cause<"quotas">("quotas", "warning", SECTION.quota, ({ quotas }) => ({
     cause: `the members have different space quotas: ${quotas}`,
     risk: "the whole cluster rejects writes as soon as the smallest quota is exceeded",
     remedy: "start every member with the same --quota-backend-bytes",
@@ -310,7 +316,7 @@ export const CAUSES = {
     remedy: "add or remove one member",
     command: "etcdctl member list",
   })),
-  EtcdLearnerReady: cause<"id">("learner", "warning", SECTION.replacement, ({ id }) => ({
+  EtcdLearnerReady: cause<"id">("learner", "warning", SECTION.newMember, ({ id }) => ({
     cause: "the member has caught up, but is still a learner",
     risk: "a learner does not vote, so it adds no fault tolerance",
     remedy: "promote it to a voting member",

@@ -22,7 +22,7 @@ export interface Finding {
   readonly remedy: string;
   /** The first step of the remedy as a shell command; "" if there is none. */
   readonly command: string;
-  /** The section of the operating guide that explains the fault. */
+  /** The section of the manual that explains the fault. */
   readonly guide: string;
   /** When the fault began, in Unix milliseconds; undefined if that is unknown. */
   readonly sinceMs?: number | undefined;
@@ -31,8 +31,6 @@ export interface Finding {
 interface Fault extends Match<ParamsOf<RuleName>> {
   readonly name: RuleName;
 }
-
-const GUIDE = "docs/operating.md";
 
 /** Faults whose remedy needs a leader. They are not reported until the cluster has one again. */
 export const NEED_LEADER: readonly CauseName[] = [
@@ -135,16 +133,7 @@ function findingOf({ name, member, params, severity, sinceMs }: Fault): Finding 
     member: member === undefined ? "" : titleOf(member),
     command: "",
     ...textsOf(name, params),
-    guide: guideOf(cause.section),
+    guide: cause.section,
     sinceMs,
   };
-}
-
-/** The link to a section of the guide, with the anchor that Markdown derives from its heading. */
-export function guideOf(section: string): string {
-  const anchor = section
-    .toLowerCase()
-    .replace(/[^\w\s-]/g, "")
-    .replaceAll(" ", "-");
-  return `${GUIDE}#${anchor}`;
 }

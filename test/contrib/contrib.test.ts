@@ -68,8 +68,8 @@ describe("alerts and dashboard", () => {
     expect(metricsIn(expression).filter((name) => !exported.has(name))).toEqual([]);
   });
 
-  test("the metrics in docs/debugging.md exist", () => {
-    const text = readFileSync(join(CONTRIB, "../docs/debugging.md"), "utf8");
+  test("the metrics in docs/monitoring.md exist", () => {
+    const text = readFileSync(join(CONTRIB, "../docs/monitoring.md"), "utf8");
     const names = [...text.matchAll(/`((?:etcd|nodejs)_\w+)`/g)].map(([, name]) => name);
     expect(names.length).toBeGreaterThan(9);
     expect(names.filter((name) => !exported.has(name) && !exported.has(`${name}_bucket`))).toEqual([]);

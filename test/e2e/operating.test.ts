@@ -1,6 +1,6 @@
-// The commands of docs/operating.md, run as they are printed and in the order in which the page tells them. Its blocks of the kind `sh` are run,
-// those of the kind `shell` are not: they need packages, other people's services, or somebody who looks at them. The machines 10.0.0.1 to
-// 10.0.0.5 are addresses of the loopback network, /var/lib/etcd is a folder for each of them, and /backup one for all.
+// Runs the commands of the operator's manual as they are printed. Code blocks marked `sh` are run. Those marked
+// `shell` are not, because they need packages, third-party services or a person. The machines 10.0.0.1 to
+// 10.0.0.5 become loopback addresses. /var/lib/etcd becomes one directory per machine, and /backup a shared one.
 
 import { execFile } from "node:child_process";
 import { once } from "node:events";
@@ -16,7 +16,19 @@ import { runOurs, runOurUtl } from "../cli/in-process.js";
 import { have, ownBin, referenceBin } from "../support/index.js";
 import { eventually, Program } from "../world/support.js";
 
-const TEXT = readFileSync(resolve(import.meta.dirname, "../../docs/operating.md"), "utf8");
+const PAGES = [
+  "installing",
+  "migrating-from-etcd",
+  "security",
+  "backup-and-recovery",
+  "cluster-operations",
+  "monitoring",
+  "troubleshooting",
+  "tuning",
+];
+const TEXT = PAGES.map((page) =>
+  readFileSync(resolve(import.meta.dirname, `../../docs/${page}.md`), "utf8"),
+).join("\n");
 const READY = "ready to serve client requests";
 const FIRST = "export ETCDCTL_ENDPOINTS=10.0.0.1:2379";
 
@@ -39,31 +51,30 @@ const BLOCKS: readonly Block[] = TEXT.split(/^## /m).flatMap((section) =>
     commands: text.replaceAll(new RegExp(`^${indent}`, "gm"), "").trimEnd(),
   })),
 );
-/** Of all tests. */
+/** The blocks that any test has run, and those that the current test has run. */
 const taken = new Set<Block>();
-/** Where the test is on the page. */
-let position = 0;
+const takenByTest = new Set<Block>();
 
-/** The next block of commands, which is below a heading. */
+/** Returns the first block under a heading that the current test has not run yet. */
 function next(heading: string): string {
-  const found = BLOCKS.findIndex((block, i) => i >= position && block.heading === heading);
-  if (found === -1) throw new Error(`no other block of commands below "${heading}"`);
-  position = found + 1;
-  taken.add(BLOCKS[found]);
-  return BLOCKS[found].commands;
+  const found = BLOCKS.find((block) => block.heading === heading && !takenByTest.has(block));
+  if (found === undefined) throw new Error(`no other block of commands below "${heading}"`);
+  taken.add(found);
+  takenByTest.add(found);
+  return found.commands;
 }
 
 /** The flags of a line such as `etcd --flag value ...`, which are given to a member beside its others. */
 const flagsIn = (line: string): string => line.replace(/^etcd| \.\.\.$/g, "");
 
 // The loopback network is on Linux alone.
-describe.runIf(process.platform === "linux")("docs/operating.md", () => {
+describe.runIf(process.platform === "linux")("the operator's manual", () => {
   let root: string;
   let network: string;
   const members = new Map<number, Program>();
 
   beforeEach(() => {
-    position = 0;
+    takenByTest.clear();
     root = mkdtempSync(join(tmpdir(), "etcd-operating-"));
     mkdirSync(join(root, "backup"));
     network = `127.${1 + Math.floor(Math.random() * 250)}.${1 + Math.floor(Math.random() * 250)}`;
@@ -125,12 +136,12 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
   }
 
   test("a cluster, its backups, and all that is done with members", async () => {
-    const cluster = next("A cluster of three");
-    const settings = next("A cluster of three");
+    const cluster = next("A three-member cluster");
+    const settings = next("A three-member cluster");
     await start([1, 2, 3], cluster);
     expect((await run(settings)).match(/is healthy/g)).toHaveLength(3);
     await run(settings, "etcdctl put greeting hello");
-    expect(await run(settings, next("Diagnosis"))).toContain("othing");
+    expect(await run(settings, next("etcdctl doctor"))).toContain("othing");
 
     expect(await run(settings, next("Backups"))).toContain("Snapshot saved at backup.db");
     const [scheduled, listBackups, fetched] = next("Backups").split("\n");
@@ -140,14 +151,14 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
 
     await run(settings, "etcdctl put greeting late");
     await Promise.all([...members.values()].map((member) => member.end()));
-    const restore = next("Restore");
+    const restore = next("Restoring a backup");
     for (const n of [1, 2, 3]) {
       rmSync(join(root, `m${n}`), { recursive: true });
       await runOn(n, restore);
     }
     await start([1, 2, 3], cluster);
     expect(await run(settings, "etcdctl get greeting --print-value-only")).toContain("hello\n");
-    const [again, ...drill] = next("Restore").split("\n");
+    const [again, ...drill] = next("Testing a restore").split("\n");
     await run(again);
     await start([9], drill.join("\n"));
     const count = "ETCDCTL_ENDPOINTS=http://127.0.0.1:12379 etcdctl get --prefix --count-only -w fields ''";
@@ -157,7 +168,7 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
 
     await members.get(3)!.end("SIGKILL");
     const lost = await idOf("m3");
-    const replace = next("Replace a member").replace(/(?<=member remove )\w+/, lost);
+    const replace = next("Replacing a member").replace(/(?<=member remove )\w+/, lost);
     const [list, remove, add] = replace.split("\n").slice(-3);
     await run(FIRST, list, remove);
     // Members count as healthy once they have been connected for five seconds.
@@ -169,7 +180,7 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
     await start([4], own.replace("etcd ", `env ${variables} etcd `));
     const id = await idOf("m4");
 
-    await run(FIRST, next("Another address for a member").replace(/(?<=member update )\w+/, id));
+    await run(FIRST, next("Changing a member's address").replace(/(?<=member update )\w+/, id));
     await members.get(4)!.end();
     renameSync(join(root, "m4"), join(root, "m5"));
     await start([5], own.replace("etcd ", "etcd --name m4 "));
@@ -181,14 +192,14 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
     await Promise.all([2, 5].map((n) => members.get(n)!.end("SIGKILL")));
     for (const flag of [" --force-new-cluster", ""]) await start([1], cluster + flag);
     expect(await run(FIRST, next("Network partitions"))).toMatch(/^(.*\n){3}.* m1 .*\n.*\n$/);
-    expect(await run(FIRST, next("Members with different data"))).toMatch(/^http\S+, \d+/);
+    expect(await run(FIRST, next("Data corruption"))).toMatch(/^http\S+, \d+/);
 
-    expect(await run(FIRST, next("From etcd, and back"))).toContain("Downgrade enable success");
+    expect(await run(FIRST, next("Downgrading to the Go etcd"))).toContain("Downgrade enable success");
     await members.get(1)!.end();
-    await run(next("From etcd, and back"));
-    await start([1], cluster + flagsIn(next("Compaction and space")));
-    expect(await run(FIRST, next("Compaction and space"))).toMatch(/^compacted revision \d+\n$/);
-    expect(await run(FIRST, next("Compaction and space"))).toMatch(/^Finished defragmenting/);
+    await run(next("Downgrading to the Go etcd"));
+    await start([1], cluster + flagsIn(next("Compaction and defragmentation")));
+    expect(await run(FIRST, next("Database space exceeded"))).toMatch(/^compacted revision \d+\n$/);
+    expect(await run(FIRST, next("Database space exceeded"))).toMatch(/^Finished defragmenting/);
     expect(await run(FIRST, "etcdctl get greeting --print-value-only")).toBe("again\n");
   }, 600_000);
 
@@ -208,7 +219,7 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
   }
 
   test("adding a peer CA to a running cluster, with a Go member if there is one", async () => {
-    const cluster = next("A cluster of three").replaceAll("http://", "https://");
+    const cluster = next("A three-member cluster").replaceAll("http://", "https://");
     // Earlier releases wrote the same directory, without the files of the peer CA.
     await run(next("TLS and mTLS"), "rm ./*.peer.*");
     const flags = next("TLS and mTLS");
@@ -240,7 +251,7 @@ describe.runIf(process.platform === "linux")("docs/operating.md", () => {
   }, 600_000);
 
   test("mTLS and RBAC: a CA rotation, a renewal, a backup and the metrics", async () => {
-    const cluster = next("A cluster of three").replaceAll("http://", "https://");
+    const cluster = next("A three-member cluster").replaceAll("http://", "https://");
     await run(next("TLS and mTLS"));
     await start([1, 2, 3], `${cluster} \\\n${next("TLS and mTLS")}`);
     const settings = next("TLS and mTLS");

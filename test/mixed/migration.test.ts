@@ -1,4 +1,4 @@
-// docs/operating.md's way from etcd to ours and back, on a cluster that serves all the while: each member of etcd gives its data
+// The steps of docs/migrating-from-etcd.md, on a cluster that serves all the while: each member of etcd gives its data
 // directory to one of ours; later each of ours is replaced by a new member of etcd.
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

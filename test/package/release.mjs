@@ -91,7 +91,7 @@ function checkArchive(root) {
   check("the archive: --version names release and commit", /Git SHA: [0-9a-f]{10}\n/.test(version));
   const executable = readFileSync(join(root, "opt", home, "etcd"));
   check("the archive: code compiled before", executable.includes("dist/bundle/compiled/v"));
-  check("the archive: the guide", existsSync(join(root, "opt", home, "docs/operating.md")));
+  check("the archive: the guide", existsSync(join(root, "opt", home, "docs/troubleshooting.md")));
   check("the archive: etcdctl", inRoot(root, `/opt/${home}/etcdctl`, "version").includes("API version: 3.7"));
   check("the archive: etcdutl", inRoot(root, `/opt/${home}/etcdutl`, "version").includes("API version: 3.7"));
 }

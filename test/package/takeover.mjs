@@ -220,7 +220,10 @@ async function checkThreeMembers() {
   writeFileSync(join(root, SETTINGS), `ETCD_DATA_DIR=${folder(0)}\n`);
   inRoot("dpkg", "-i", "/tmp/etcd-ts.deb");
   check("dpkg -i leaves our unit", readFileSync(join(root, UNIT), "utf8").includes("NotifyAccess=all"));
-  check("the package contains the guide", existsSync(join(root, "usr/share/doc/etcd-ts/docs/operating.md")));
+  check(
+    "the package contains the guide",
+    existsSync(join(root, "usr/share/doc/etcd-ts/docs/troubleshooting.md")),
+  );
   for (const i of [0, 1, 2]) {
     await stop(running[i]);
     running[i] = startMember("/usr/bin/etcd", i);

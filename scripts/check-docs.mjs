@@ -1,0 +1,71 @@
+#!/usr/bin/env node
+// Fails the build when the manual has gone stale in a way that a script can see: a relative link in a
+// Markdown file or in an alert leads to no file or heading, or docs/troubleshooting.md lists an error text
+// that the source does not contain.
+
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+
+const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
+const DIRECTORIES = ["docs", "src", "tools", "contrib", "examples"];
+const ALERTS = "contrib/prometheus/alerts.yml";
+const TROUBLESHOOTING = "docs/troubleshooting.md";
+
+const read = (file) => readFileSync(join(root, file), "utf8");
+const proseOf = (page) => read(page).replace(/^ *```[\s\S]*?^ *```/gm, "");
+const captures = (text, pattern) => [...text.matchAll(pattern)].map(([, capture]) => capture);
+
+/** Returns the anchors of a page: those that GitHub derives from its headings, and the explicit ones. */
+function anchorsOf(page) {
+  const prose = proseOf(page);
+  const headings = captures(prose, /^#+ (.*)$/gm).map((heading) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, "")
+      .replaceAll(" ", "-"),
+  );
+  return [...headings, ...captures(prose, /<a id="([^"]+)">/g)];
+}
+
+/** Returns true if `link`, which is relative to `directory`, leads somewhere from the file `from`. */
+function resolves(link, from, directory) {
+  const [path, anchor] = link.split("#");
+  const target = path === "" ? from : join(directory, path);
+  if (!existsSync(join(root, target))) return false;
+  return anchor === undefined || !target.endsWith(".md") || anchorsOf(target).includes(anchor);
+}
+
+function brokenLinks(from, links, directory = dirname(from)) {
+  return links
+    .filter((link) => !/^\w+:/.test(link) && !resolves(link, from, directory))
+    .map((link) => `${from}: the link ${link} leads to no file or heading`);
+}
+
+/** Checks the first column of the tables of error texts. In those, "..." stands for a variable part. */
+function unknownErrorTexts(sourceFiles) {
+  const source = sourceFiles.map(read).join("\n");
+  return captures(read(TROUBLESHOOTING), /^\| (`[^|]*)\|/gm)
+    .flatMap((cell) => captures(cell, /`([^`]+)`/g))
+    .filter((text) => !text.split(" ... ").every((part) => source.includes(part)))
+    .map((text) => `${TROUBLESHOOTING}: no file in src/ contains the error text "${text}"`);
+}
+
+const files = [
+  ...readdirSync(root),
+  ...DIRECTORIES.flatMap((directory) =>
+    readdirSync(join(root, directory), { recursive: true }).map((file) => join(directory, file)),
+  ),
+];
+const pages = files.filter((file) => file.endsWith(".md"));
+const problems = [
+  ...pages.flatMap((page) => brokenLinks(page, captures(proseOf(page), /\]\(([^)\s]+)\)/g))),
+  ...brokenLinks(ALERTS, captures(read(ALERTS), /^ +guide: (\S+)$/gm), "."),
+  ...unknownErrorTexts(files.filter((file) => /^src\/.*(?<!\.test)\.ts$/.test(file))),
+];
+
+if (problems.length > 0) {
+  console.error(problems.join("\n"));
+  process.exit(1);
+}
+console.log(`check-docs: ${pages.length} pages in order`);
