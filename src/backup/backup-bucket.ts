@@ -1,8 +1,9 @@
-// Scheduled backups in a bucket of S3, or of a server that speaks its protocol. The client is the package @aws-sdk/client-s3, which is installed by
-// those who use it, and loaded only here. It reads the standard variables (AWS_ACCESS_KEY_ID, AWS_REGION, AWS_ENDPOINT_URL and so on).
+// Stores scheduled backups in a bucket on S3 or an S3-compatible server. It uses the optional package
+// @aws-sdk/client-s3, which users install themselves and which is loaded only here. The package reads the
+// standard environment variables, such as AWS_ACCESS_KEY_ID, AWS_REGION and AWS_ENDPOINT_URL.
 //
-// A backup is sent in parts, straight from the database. The server compares the SHA-256 of each part, and the backup has its name only when all parts
-// are there.
+// A backup is streamed from the database as a multipart upload. The server verifies the checksum of each
+// part, and the object appears only when the upload is complete.
 
 import { createHash } from "node:crypto";
 import { createRequire } from "node:module";
@@ -11,26 +12,26 @@ import type { DatabaseImage } from "#proto";
 import { trustOptions } from "#rpc";
 import { type Backup, backupName, backupOf, contentOf, listBackups, STOPPING } from "./backup-files.js";
 
-/** Bytes sent at once. A bucket takes 10,000 parts. */
+/** The size of one part of an upload. S3 allows at most 10,000 parts. */
 const PART_BYTES = 16 * 1024 * 1024;
 
-/** Of the releases since January 2027 none works with Node 20. */
+/** The SDK's releases since January 2027 do not work with Node 20. */
 const FOR_NODE_20 = "@aws-sdk/client-s3@3.1194";
 
-/** A server that says nothing for so long has failed. */
+/** A request fails if the server is silent for this long. */
 const SILENCE_MS = 60_000;
-/** For the end of an upload that was broken off: the member may be stopping. */
+/** The timeout for aborting an upload. It is short because the member may be stopping. */
 const ABORT_MS = 2000;
 
-type Answer = Readonly<Record<string, unknown>>;
+type S3Response = Readonly<Record<string, unknown>>;
 type Command = new (input: Readonly<Record<string, unknown>>) => object;
 
-/** What is used of @aws-sdk/client-s3. */
+/** The part of @aws-sdk/client-s3 that this file uses. */
 export interface S3Library {
   readonly S3Client: new (
     config: object,
   ) => {
-    send(command: object, options: { abortSignal: AbortSignal }): Promise<Answer>;
+    send(command: object, options: { abortSignal: AbortSignal }): Promise<S3Response>;
     destroy(): void;
   };
   readonly AbortMultipartUploadCommand: Command;
@@ -42,12 +43,12 @@ export interface S3Library {
   readonly UploadPartCommand: Command;
 }
 
-/** @returns bucket and prefix of `s3://BUCKET/PREFIX`; undefined for another text */
-export function parseBucketUrl(url: string) {
+/** Splits `s3://BUCKET/PREFIX` into bucket and prefix. Returns undefined for any other string. */
+export function parseBucketUrl(url: string): { Bucket: string; prefix: string } | undefined {
   const found = /^s3:\/\/([^/]+)(?:\/(.*?)\/*)?$/.exec(url);
   if (found === null) return undefined;
-  const [, Bucket, folder = ""] = found;
-  return { Bucket, prefix: folder === "" ? "" : `${folder}/` };
+  const [, Bucket, path = ""] = found;
+  return { Bucket, prefix: path === "" ? "" : `${path}/` };
 }
 
 export class BackupBucket {
@@ -57,8 +58,8 @@ export class BackupBucket {
   private readonly closing = new AbortController();
 
   /**
-   * @param clusterId in hex, of the backups to list, write and delete; undefined to list all
-   * @throws Error when the URL is none of a bucket, or the package is missing
+   * @param clusterId the cluster whose backups are listed and written, in hex; undefined lists all backups
+   * @throws Error if the URL is not an S3 URL, or if the SDK is not installed
    */
   constructor(
     url: string,
@@ -66,27 +67,28 @@ export class BackupBucket {
     private readonly library: S3Library = loadLibrary(),
   ) {
     const place = parseBucketUrl(url);
-    if (place === undefined) throw new Error(`a bucket is written s3://BUCKET/PREFIX, not ${url}`);
+    if (place === undefined)
+      throw new Error(`a bucket URL must have the form s3://BUCKET/PREFIX, not ${url}`);
     ({ Bucket: this.Bucket, prefix: this.prefix } = place);
     const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_REGION, AWS_DEFAULT_REGION } = process.env;
     const hasOwnServer = (AWS_ENDPOINT_URL_S3 ?? AWS_ENDPOINT_URL ?? "") !== "";
     this.client = new library.S3Client({
-      // Names such as BUCKET.127.0.0.1 do not exist.
+      // Host names such as BUCKET.127.0.0.1 do not resolve.
       forcePathStyle: hasOwnServer,
       region: AWS_REGION ?? AWS_DEFAULT_REGION ?? (hasOwnServer ? "us-east-1" : undefined),
-      // Other servers than Amazon's do not know the newer checksums.
+      // Servers other than Amazon's do not support the newer checksums.
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",
       requestHandler: {
         connectionTimeout: SILENCE_MS,
         socketTimeout: SILENCE_MS,
-        // The system's authorities, as for other connections: a server of one's own may have a certificate of one's own.
+        // Trust the system's CAs, as other connections do, because a self-hosted server may use a private CA.
         httpsAgent: trustOptions(undefined),
       },
     });
   }
 
-  /** The backups in the bucket, the newest first. */
+  /** Returns the backups in the bucket, newest first. */
   async list(): Promise<Backup[]> {
     const { Bucket, prefix } = this;
     const backups: Backup[] = [];
@@ -105,8 +107,11 @@ export class BackupBucket {
     return backups.sort((a, b) => b.madeAt - a.madeAt);
   }
 
-  /** @param isStopped asked again and again; true breaks the writing off
-   *  @returns the name of the backup; undefined when another member has saved one meanwhile */
+  /**
+   * Uploads a backup.
+   * @param isStopped is polled before each part; true aborts the upload
+   * @returns the name of the backup, or undefined if another member has saved one in the meantime
+   */
   async write(image: DatabaseImage, madeAt: number, isStopped: () => boolean): Promise<string | undefined> {
     const { library } = this;
     const known = new Set((await this.list()).map((backup) => backup.name));
@@ -123,7 +128,8 @@ export class BackupBucket {
         const { ETag } = await this.send(new library.UploadPartCommand(part));
         Parts.push({ ETag, PartNumber });
       }
-      // No member sees what others are sending. Several backups of one moment would take the places of older ones.
+      // Members cannot see each other's uploads in progress. If all of them completed theirs, the duplicates
+      // would push older backups out of the retention window.
       if ((await this.list()).some((backup) => !known.has(backup.name))) {
         await this.abort(upload);
         return undefined;
@@ -139,11 +145,11 @@ export class BackupBucket {
   private async abort(upload: Readonly<Record<string, unknown>>): Promise<void> {
     const options = { abortSignal: AbortSignal.timeout(ABORT_MS) };
     await this.client.send(new this.library.AbortMultipartUploadCommand(upload), options).catch(() => {
-      // What went wrong before matters more; buckets can delete such remains by a rule.
+      // The original error matters more, and a lifecycle rule of the bucket can remove incomplete uploads.
     });
   }
 
-  /** The content of an object below the prefix. */
+  /** Streams an object whose name is relative to the prefix. */
   async *read(name: string): AsyncGenerator<Uint8Array, void> {
     const object = { Bucket: this.Bucket, Key: this.prefix + name };
     const { Body } = await this.send(new this.library.GetObjectCommand(object));
@@ -155,18 +161,18 @@ export class BackupBucket {
     await this.send(new this.library.DeleteObjectCommand(object));
   }
 
-  /** Breaks off what is being asked: a server that does not answer must not hold up the end of a member. */
+  /** Aborts the requests in flight, so that an unresponsive server cannot delay the member's shutdown. */
   close(): void {
     this.closing.abort();
     this.client.destroy();
   }
 
-  private send(command: object): Promise<Answer> {
+  private send(command: object): Promise<S3Response> {
     return this.client.send(command, { abortSignal: this.closing.signal });
   }
 }
 
-/** All backups in a folder or, for s3://BUCKET/PREFIX, in a bucket: the newest first. */
+/** Lists the backups in a directory or at s3://BUCKET/PREFIX, newest first. */
 export async function backupsIn(place: string): Promise<Backup[]> {
   if (!place.startsWith("s3://")) return listBackups(place);
   const bucket = new BackupBucket(place, undefined);
@@ -183,7 +189,7 @@ export async function backupsIn(place: string): Promise<Backup[]> {
  * @param used the tokens of this listing so far; the new one is added
  * @throws Error when the listing is incomplete and cannot continue
  */
-function nextToken(page: Answer, used: Set<string>): string | undefined {
+function nextToken(page: S3Response, used: Set<string>): string | undefined {
   const { IsTruncated, NextContinuationToken } = page;
   const token = typeof NextContinuationToken === "string" ? NextContinuationToken : "";
   if (IsTruncated === false || (IsTruncated === undefined && token === "")) return undefined;
@@ -196,7 +202,7 @@ function nextToken(page: Answer, used: Set<string>): string | undefined {
   return token;
 }
 
-/** Buckets with Object Lock demand it. Systems in FIPS mode do not have it. */
+/** Buckets with Object Lock require an MD5 checksum. Returns undefined in FIPS mode, which disables MD5. */
 function md5Of(part: Uint8Array): string | undefined {
   try {
     return createHash("md5").update(part).digest("base64");

@@ -1,4 +1,6 @@
-// The files that scheduled backups leave in a folder: `etcd-CLUSTER-20261220T021731Z.db`, with the time at which the state was current.
+// Defines the name and the contents of a backup, and lists the backups in a directory. A backup is named
+// `etcd-CLUSTER-20261220T021731Z.db`, after the time at which its state was current. It contains the
+// database, followed by its SHA-256.
 
 import { createHash } from "node:crypto";
 import { readdir, stat } from "node:fs/promises";
@@ -6,20 +8,20 @@ import { join } from "node:path";
 import { errorCode } from "#base";
 import type { DatabaseImage } from "#proto";
 
-/** Why a backup was broken off. */
+/** The error message of a backup that is aborted by a shutdown. */
 export const STOPPING = "the member is stopping";
 const NAME = /^etcd-([0-9a-f]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.db$/;
 
 export interface Backup {
   readonly name: string;
-  /** In hex. */
+  /** The cluster ID in hex. */
   readonly clusterId: string;
-  /** Milliseconds since 1970. */
+  /** When the backed-up state was current, in milliseconds since the Unix epoch. */
   readonly madeAt: number;
   readonly bytes: number;
 }
 
-/** @returns undefined when the name is not that of a backup */
+/** Parses a file name. Returns undefined if it is not the name of a backup. */
 export function backupOf(name: string, bytes: number): Backup | undefined {
   const found = NAME.exec(name);
   if (found === null) return undefined;
@@ -29,7 +31,7 @@ export function backupOf(name: string, bytes: number): Backup | undefined {
   return { name, clusterId, madeAt, bytes };
 }
 
-/** The backups in a folder, the newest first. */
+/** Lists the backups in a directory, newest first. */
 export async function listBackups(directory: string): Promise<Backup[]> {
   const backups: Backup[] = [];
   for (const name of await readdir(directory)) {
@@ -40,7 +42,7 @@ export async function listBackups(directory: string): Promise<Backup[]> {
   return backups.sort((a, b) => b.madeAt - a.madeAt);
 }
 
-/** Undefined for a file that another member has just deleted. */
+/** Returns undefined for a file that another member has just deleted. */
 async function sizeOf(path: string): Promise<number | undefined> {
   try {
     return (await stat(path)).size;
@@ -50,17 +52,20 @@ async function sizeOf(path: string): Promise<number | undefined> {
   }
 }
 
-/** @param clusterId in hex @param madeAt milliseconds since 1970 */
+/**
+ * @param clusterId the cluster ID in hex
+ * @param madeAt milliseconds since the Unix epoch
+ */
 export function backupName(clusterId: string, madeAt: number): string {
   return `etcd-${clusterId}-${new Date(madeAt).toISOString().replace(/[-:]|\.\d+/g, "")}.db`;
 }
 
-/** The content of a backup: the database, then its SHA-256. The next piece may take the memory of the one before. */
+/** Yields the database and then its SHA-256. Each chunk may reuse the memory of the previous one. */
 export async function* contentOf({ chunks }: DatabaseImage): AsyncGenerator<Uint8Array, void> {
-  const sum = createHash("sha256");
+  const hash = createHash("sha256");
   for await (const chunk of chunks) {
-    sum.update(chunk);
+    hash.update(chunk);
     yield chunk;
   }
-  yield sum.digest();
+  yield hash.digest();
 }

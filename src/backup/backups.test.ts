@@ -20,8 +20,8 @@ import { ZapShapedLogger } from "#observability";
 import { snapshotStatus } from "#offline";
 import type { DatabaseImage } from "#proto";
 import { until } from "#testing";
+import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import { listBackups } from "./backup-files.js";
-import { BackupFolder, tryToLoad } from "./backup-folder.js";
 
 let root: string;
 let lines: string[];
@@ -130,7 +130,7 @@ function image(between: () => Promise<void> = async () => {}): DatabaseImage {
 }
 
 test("members that share a folder write one after the other", async () => {
-  const [one, two] = [new BackupFolder(root, 0xcn, 1n), new BackupFolder(root, 0xcn, 2n)];
+  const [one, two] = [new BackupDirectory(root, 0xcn, 1n), new BackupDirectory(root, 0xcn, 2n)];
   const seen: (string | undefined)[] = [];
   const name = await one.write(
     image(async () => void seen.push(await two.write(image(), 0, goesOn))),
@@ -159,18 +159,18 @@ test("members that share a folder write one after the other", async () => {
   const aMinuteAgo = Date.now() / 1000 - 60;
   utimesSync(join(root, "etcd-c-1.partial"), aMinuteAgo, aMinuteAgo);
   expect(await two.write(image(), 3e12, goesOn)).toBeUndefined();
-  const often = new BackupFolder(root, 0xcn, 2n, undefined, 50_000);
+  const often = new BackupDirectory(root, 0xcn, 2n, undefined, 50_000);
   expect(await often.write(image(), 3e12, goesOn)).toBe("etcd-c-20650124T052000Z.db");
 });
 
 test("a backup that no member could start on gets no name", async () => {
-  const folder = new BackupFolder(root, 0xcn, 1n, tryToLoad);
+  const folder = new BackupDirectory(root, 0xcn, 1n, tryToLoad);
   await expect(folder.write(image(), 0, goesOn)).rejects.toThrow("damaged");
   expect(readdirSync(root)).toEqual([]);
 });
 
 test("a backup of an image that ends early gets no name", async () => {
-  const folder = new BackupFolder(root, 0xcn, 1n);
+  const folder = new BackupDirectory(root, 0xcn, 1n);
   await expect(folder.write({ ...image(), size: BYTES.length + 4096 }, 0, goesOn)).rejects.toThrow(
     "the backup ends after",
   );
@@ -178,7 +178,7 @@ test("a backup of an image that ends early gets no name", async () => {
 });
 
 test("a member that stops does not wait until its backup was read back", async () => {
-  const folder = new BackupFolder(root, 0xcn, 1n);
+  const folder = new BackupDirectory(root, 0xcn, 1n);
   let asked = 0;
   // Three pieces and the sum are written before.
   await expect(folder.write(image(), 0, () => ++asked > 4)).rejects.toThrow("the member is stopping");
@@ -186,11 +186,11 @@ test("a member that stops does not wait until its backup was read back", async (
 });
 
 test("what breaks off leaves nothing, and only this cluster's backups are deleted", async () => {
-  const folder = new BackupFolder(root, 0xcn, 1n);
+  const folder = new BackupDirectory(root, 0xcn, 1n);
   await expect(folder.write(image(), 0, () => true)).rejects.toThrow("the member is stopping");
   expect(readdirSync(root)).toEqual([]);
   for (const time of [1e12, 2e12, 3e12]) await folder.write(image(), time, goesOn);
-  await new BackupFolder(root, 0xdn, 1n).write(image(), 0, goesOn);
+  await new BackupDirectory(root, 0xdn, 1n).write(image(), 0, goesOn);
   writeFileSync(join(root, "etcd-c-notes.txt"), "");
   for (const { name } of (await folder.list()).slice(1)) await folder.delete(name);
   expect(readdirSync(root)).toEqual([

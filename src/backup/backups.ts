@@ -1,49 +1,50 @@
-// Scheduled backups: --backup-dir or --backup-url, --backup-interval, --backup-keep. A backup is due when the newest one in the folder is older than the
-// interval, whichever member has written it. What goes wrong is a warning, and is tried again; it never stops the member.
+// Schedules backups, as configured by --backup-dir or --backup-url, --backup-interval and --backup-keep. A
+// backup is due when the newest one at the destination is older than the interval, regardless of which member
+// wrote it. A failed backup is logged as a warning and retried; it never stops the member.
 
 import { type Clock, errorText, type Logger, systemErrorText, type Timer } from "#base";
 import { type EtcdConfig, withDefaults } from "#config";
 import { ErrNoLeader, type MemberId } from "#proto";
 import { confirmed, type Metrics, type Server } from "#server";
 import { BackupBucket } from "./backup-bucket.js";
+import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import type { Backup } from "./backup-files.js";
-import { BackupFolder, tryToLoad } from "./backup-folder.js";
 
-/** Longest pause between two looks at the folder, and after a failure. */
-const LOOK_MS = 30_000;
+/** The longest interval between two checks for whether a backup is due. It is also the retry backoff. */
+const CHECK_INTERVAL_MS = 30_000;
 
-/** Between the first looks of two members. */
-const TURN_MS = 60_000;
+/** The longest offset between the first checks of two members. */
+const STAGGER_MS = 60_000;
 
 interface BackupSettings {
   readonly intervalMs: number;
   readonly keep: number;
-  /** For the log: the flag that names the place, its value, and what to look at when it fails. */
+  /** Log fields: the flag that names the destination, with its value. */
   readonly where: Readonly<Record<string, string>>;
   readonly remedy: string;
 }
 
-const FOLDER =
-  "the member must reach a majority; the folder must exist, be writable for the member, and have room for the database";
-const BUCKET =
-  "the member must reach a majority; the bucket must exist; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, for a server of your own, AWS_ENDPOINT_URL must lead to it";
+const DIRECTORY_REMEDY =
+  "the member needs a quorum, and the directory must exist, be writable by the member, and have enough free space for the database";
+const BUCKET_REMEDY =
+  "the member needs a quorum, and the bucket must exist; check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, for a self-hosted server, AWS_ENDPOINT_URL";
 
-/** Where backups go. */
-type Place = Pick<BackupFolder | BackupBucket, "list" | "write" | "delete"> & { close?(): void };
+/** A directory or a bucket. */
+type Destination = Pick<BackupDirectory | BackupBucket, "list" | "write" | "delete"> & { close?(): void };
 
-/** The figures of a member that saves none. `newestAt` is in milliseconds since 1970. */
+/** The metric values of a member that saves no backups. `newestAt` is in Unix milliseconds. */
 const NONE = { newestAt: 0, newestBytes: 0, failures: 0, intervalMs: 0 };
 
-/** @param backups undefined for a member that saves none */
+/** @param backups undefined if the member saves no backups */
 export function registerBackups(metrics: Metrics, backups: Backups | undefined): void {
   const read = (figure: keyof typeof NONE) => () => (backups?.figures ?? NONE)[figure];
   const inSeconds = (figure: keyof typeof NONE) => () => read(figure)() / 1000;
   // biome-ignore format: a table, one metric a line
   metrics.add({
     gauges: [
-      ["etcd_backup_last_success_timestamp_seconds", "When the state of the newest backup was current. 0: there is none.", inSeconds("newestAt")],
-      ["etcd_backup_last_size_bytes", "Size of that backup.", read("newestBytes")],
-      ["etcd_backup_interval_seconds", "The value of --backup-interval. 0: this member saves no backups.", inSeconds("intervalMs")],
+      ["etcd_backup_last_success_timestamp_seconds", "When the state in the newest backup was current, or 0 if there is no backup.", inSeconds("newestAt")],
+      ["etcd_backup_last_size_bytes", "Size of the newest backup.", read("newestBytes")],
+      ["etcd_backup_interval_seconds", "The value of --backup-interval, or 0 if this member saves no backups.", inSeconds("intervalMs")],
     ],
     counters: [["etcd_backup_failures_total", "Backups that this member could not save.", read("failures")]],
   });
@@ -56,8 +57,8 @@ export class Backups {
   readonly figures = { ...NONE };
 
   /**
-   * @returns undefined for a member that is to save none
-   * @throws Error when the package for buckets is needed and missing
+   * @returns undefined if backups are not configured
+   * @throws Error if --backup-url is set and the S3 SDK is not installed
    */
   static of(config: EtcdConfig, server: Server, clock: Clock, logger: Logger): Backups | undefined {
     const { backupDir, backupUrl, backupIntervalMs, backupKeep } = withDefaults(config);
@@ -65,17 +66,17 @@ export class Backups {
     const { clusterId, localId } = server.booted;
     const times = { intervalMs: backupIntervalMs, keep: backupKeep };
     if (backupDir === "") {
-      const settings = { ...times, where: { "backup-url": backupUrl }, remedy: BUCKET };
+      const settings = { ...times, where: { "backup-url": backupUrl }, remedy: BUCKET_REMEDY };
       const bucket = new BackupBucket(backupUrl, clusterId.toString(16));
       return new Backups(bucket, settings, server, clock, logger);
     }
-    const settings = { ...times, where: { "backup-dir": backupDir }, remedy: FOLDER };
-    const folder = new BackupFolder(backupDir, clusterId, localId, tryToLoad, backupIntervalMs);
-    return new Backups(folder, settings, server, clock, logger);
+    const settings = { ...times, where: { "backup-dir": backupDir }, remedy: DIRECTORY_REMEDY };
+    const directory = new BackupDirectory(backupDir, clusterId, localId, tryToLoad, backupIntervalMs);
+    return new Backups(directory, settings, server, clock, logger);
   }
 
   private constructor(
-    private readonly place: Place,
+    private readonly destination: Destination,
     private readonly settings: BackupSettings,
     private readonly server: Server,
     private readonly clock: Clock,
@@ -84,37 +85,41 @@ export class Backups {
     this.figures.intervalMs = settings.intervalMs;
   }
 
-  /** Members with folders of their own take turns. @param members all of the cluster */
+  /**
+   * Staggers the first check by member ID, so that members with separate directories do not all write a
+   * backup at the same time.
+   * @param members all members of the cluster
+   */
   start(members: readonly { readonly id: MemberId }[]): void {
     const before = members.filter(({ id }) => id < this.server.booted.localId).length;
-    this.lookIn(before * Math.min(TURN_MS, this.settings.intervalMs / members.length));
+    this.scheduleCheck(before * Math.min(STAGGER_MS, this.settings.intervalMs / members.length));
   }
 
-  private lookIn(delayMs: number): void {
+  private scheduleCheck(delayMs: number): void {
     this.timer = this.clock.setTimer(delayMs, () => {
-      this.running = this.look().finally(() => {
-        if (!this.isClosed) this.lookIn(Math.min(LOOK_MS, this.settings.intervalMs));
+      this.running = this.backUpIfDue().finally(() => {
+        if (!this.isClosed) this.scheduleCheck(Math.min(CHECK_INTERVAL_MS, this.settings.intervalMs));
       });
     });
   }
 
-  /** Breaks off what is being written. */
+  /** Stops the schedule, and aborts a backup in progress. */
   async close(): Promise<void> {
     this.isClosed = true;
     if (this.timer !== undefined) this.clock.clearTimer(this.timer);
-    this.place.close?.();
+    this.destination.close?.();
     await this.running;
   }
 
-  private async look(): Promise<void> {
+  private async backUpIfDue(): Promise<void> {
     const { intervalMs, keep, where, remedy } = this.settings;
     try {
-      await this.noteNewest();
+      await this.listAndUpdateMetrics();
       if (this.clock.wallTime() - this.figures.newestAt < intervalMs) return;
       const name = await this.write();
       if (name === undefined) return;
-      const old = (await this.noteNewest()).slice(keep);
-      for (const { name: gone } of old) await this.place.delete(gone);
+      const old = (await this.listAndUpdateMetrics()).slice(keep);
+      for (const { name: gone } of old) await this.destination.delete(gone);
       this.logger.info("saved a backup", {
         ...where,
         name,
@@ -137,23 +142,29 @@ export class Backups {
     await this.confirmState();
     const view = await this.server.booted.origin.backend.openView();
     try {
-      return await this.place.write(await view.exportImage(), madeAt, () => this.isClosed);
+      return await this.destination.write(await view.exportImage(), madeAt, () => this.isClosed);
     } finally {
       await view.close();
     }
   }
 
-  /** A member that is cut off may have an old state. Its backups would count as the newest ones, and take the place of the others'. */
+  /**
+   * Confirms with the leader that the local state is current. A partitioned member may have stale state, and
+   * its backups would count as the newest ones and push out those of the other members.
+   */
   private async confirmState(): Promise<void> {
     const { replica } = this.server;
-    const refusal = replica.hasLeader ? await confirmed(replica) : ErrNoLeader;
-    if (refusal !== undefined) throw new Error(`the state may be old: ${refusal.message}`);
+    const error = replica.hasLeader ? await confirmed(replica) : ErrNoLeader;
+    if (error !== undefined) throw new Error(`the member's state may be stale: ${error.message}`);
   }
 
-  /** @returns the backups, the newest first, without those from the future, when a clock was ahead: they would hold up the next one. */
-  private async noteNewest(): Promise<readonly Backup[]> {
-    const latest = this.clock.wallTime() + this.settings.intervalMs; // clocks of members differ a little
-    const backups = (await this.place.list()).filter(({ madeAt }) => madeAt < latest);
+  /**
+   * Lists the backups, newest first, and updates the metrics. Backups dated in the future by a wrong clock
+   * are ignored, because they would delay the next backup.
+   */
+  private async listAndUpdateMetrics(): Promise<readonly Backup[]> {
+    const latest = this.clock.wallTime() + this.settings.intervalMs; // This allows for clock skew.
+    const backups = (await this.destination.list()).filter(({ madeAt }) => madeAt < latest);
     const [newest] = backups;
     this.figures.newestAt = newest?.madeAt ?? 0;
     this.figures.newestBytes = newest?.bytes ?? 0;

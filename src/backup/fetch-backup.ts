@@ -1,4 +1,5 @@
-// Backups as files of this machine, from a folder or a bucket.
+// Copies a backup from a directory or an S3 bucket to a local file, for `etcdctl backup` and for the etcdutl
+// commands that accept an s3:// URL as their snapshot.
 
 import { createReadStream } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
@@ -8,26 +9,28 @@ import { checkSnapshotHash } from "#offline";
 import { allOrNothing } from "#storage";
 import { BackupBucket } from "./backup-bucket.js";
 
-const IN_A_BUCKET = /^(s3:\/\/[^/]+(?:\/.*)?)\/([^/]+)$/;
+const S3_OBJECT_URL = /^(s3:\/\/[^/]+(?:\/.*)?)\/([^/]+)$/;
 
 /**
- * Copies a backup, or another snapshot with its SHA-256. The copy has its name when it is whole.
- * @param place a folder, or s3://BUCKET/PREFIX
- * @throws Error that names the backup
+ * Copies a backup, or any other snapshot that ends with a SHA-256. The file `target` appears only after the
+ * copy is complete and verified.
+ * @param place a directory, or s3://BUCKET/PREFIX
+ * @throws Error whose message names the backup
  */
 export async function fetchBackup(place: string, name: string, target: string): Promise<void> {
   const part = `${target}.part`;
   await allOrNothing([part], async () => {
     await copyTo(part, place, name);
     if (!checkSnapshotHash(part))
-      throw new Error(`${place}/${name} has no SHA-256 at its end: it is no backup, or cut off`);
+      throw new Error(`${place}/${name} has no SHA-256 at its end: it is not a backup, or it is truncated`);
     await rename(part, target);
   });
 }
 
 /**
- * Calls `use` with a snapshot file: `source`, or a copy of the backup s3://BUCKET/PREFIX/NAME, which is deleted afterwards.
- * @param copy where there is room for it
+ * Calls `use` with the path of a local snapshot file. If `source` is s3://BUCKET/PREFIX/NAME, the backup is
+ * downloaded first and deleted afterwards.
+ * @param copy the path to download to, on a file system with enough free space
  */
 export async function withSnapshotFile<T>(
   source: string,
@@ -35,7 +38,7 @@ export async function withSnapshotFile<T>(
   use: (path: string) => T | Promise<T>,
 ): Promise<T> {
   if (!source.startsWith("s3://")) return use(source);
-  const [, place, name] = IN_A_BUCKET.exec(source) ?? [];
+  const [, place, name] = S3_OBJECT_URL.exec(source) ?? [];
   if (name === undefined)
     throw new Error(`${source} names no backup: add a name that "etcdctl backup list ${source}" shows`);
   const work = async (): Promise<T> => {
@@ -46,7 +49,7 @@ export async function withSnapshotFile<T>(
 }
 
 async function copyTo(path: string, place: string, name: string): Promise<void> {
-  // Another user may have left a link under this name, which must not be followed.
+  // Another user may have left a symlink under this name, which must not be followed.
   await rm(path, { force: true });
   const file = await open(path, "wx", 0o600);
   try {

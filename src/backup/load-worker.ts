@@ -1,4 +1,5 @@
-// The thread in which a member reads a backup that it has just written.
+// The entry point of the worker thread in which a member test-loads a backup that it has just written
+// (backup-directory.ts). Loading is synchronous and would block requests on the main thread.
 
 import { parentPort } from "node:worker_threads";
 import { assert } from "#base";

@@ -1,10 +1,12 @@
-// `etcdutl snapshot restore`: a snapshot file becomes the data directory of a member of a new cluster. The keys are those of the
-// snapshot; members, cluster id and log are new, as if the cluster had been started with these flags. Every member is restored
-// from the same file with the same list of members.
+// Implements `etcdutl snapshot restore`, which turns a snapshot file into the data directory of a member of a
+// new cluster. The keys come from the snapshot. The members, the cluster ID and the WAL are new, as if the
+// cluster had just been started with these flags. Every member must be restored from the same file, with the
+// same member list.
 //
-// The files are those of a Go etcd, so either etcd starts on them. All of it is written beside its place, as `member.tmp`, and
-// renamed at the end: a directory that was restored in part cannot be mistaken for a member. A log directory elsewhere gets its name
-// last, because a member refuses to start on a database without a log, but not on a log without a database.
+// The files have etcd's formats, so both etcd-ts and the Go etcd start on them. Everything is written to
+// `member.tmp` and renamed at the end, so a partial restore cannot be mistaken for a member. A separate WAL
+// directory is renamed last, because a member rejects a database without a WAL, but not a WAL without a
+// database.
 
 import { existsSync, readdirSync, renameSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -55,27 +57,30 @@ const TERM = 1;
 type DatabaseEntry = NonNullable<DatabaseChanges["entries"]>[number];
 
 export interface RestoreOptions {
-  /** Of this member, as in the list. */
+  /** The name of this member in `initialCluster`. */
   readonly name: string;
-  /** `name=url,name=url` of all members. */
+  /** All members of the new cluster, as `name=url,name=url`. */
   readonly initialCluster: string;
-  /** Tells clusters with the same members apart. */
+  /** Distinguishes clusters that have the same members. */
   readonly initialClusterToken: string;
-  /** The peer URLs that this member tells the others. */
+  /** The peer URLs that this member advertises. */
   readonly peerUrls: readonly string[];
   /** The snapshot file, or s3://BUCKET/PREFIX/NAME. */
   readonly snapshotPath: string;
   /** The data directory to write; it must be empty or missing. */
   readonly dataDir: string;
-  /** Empty: inside the data directory. */
+  /** The WAL directory, or "" to keep the WAL inside the data directory. */
   readonly walDir: string;
-  /** Takes a file without its SHA-256, such as a copy of a member's database. */
+  /** Accepts a file without a SHA-256, such as a copy of a member's database. */
   readonly skipHashCheck: boolean;
-  /** How far the current revision is moved up; everything up to it counts as compacted then. 0: not at all. */
+  /**
+   * How much to increase the current revision, or 0 to keep it. All earlier revisions are marked as
+   * compacted.
+   */
   readonly bumpRevision: number;
 }
 
-/** Throws OfflineError when the options are refused or the file is not what it should be. */
+/** @throws OfflineError if the options are invalid or the snapshot fails its integrity check */
 export async function restoreSnapshot(options: RestoreOptions, logger: Logger): Promise<void> {
   const { dataDir } = options;
   const members = newMembers(options);
@@ -85,7 +90,7 @@ export async function restoreSnapshot(options: RestoreOptions, logger: Logger): 
   if (options.walDir !== "" && existsSync(options.walDir)) {
     throw new OfflineError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
   }
-  // Beside the data directory there is room for a database.
+  // Download next to the data directory, whose file system must have space for a database anyway.
   const copy = `${resolve(dataDir)}.download`;
   await new NodeDisk().makeDirectory(dirname(copy));
   await withSnapshotFile(options.snapshotPath, copy, (snapshotPath) =>
@@ -100,7 +105,7 @@ async function restoreFile(options: RestoreOptions, { members, local }: NewMembe
   const final = `${dataDir}/member`;
   const building = `${final}.tmp`;
   const walDir = options.walDir || `${final}/wal`;
-  // A log inside the member's directory is built with the rest of it, whichever way it is written.
+  // A WAL inside the member directory is built along with the rest of it, however its path is spelled.
   const below = relative(final, walDir);
   const isElsewhere = /^\.\.(?:\/|$)/.test(below);
   const buildingWal = isElsewhere ? `${resolve(walDir)}.tmp` : join(building, below);
@@ -113,7 +118,7 @@ async function restoreFile(options: RestoreOptions, { members, local }: NewMembe
   logger.info("restoring snapshot", fields);
   const disk = new NodeDisk();
   await allOrNothing([building, buildingWal, final], async () => {
-    await disk.removeTree(buildingWal); // of a restore that a loss of power has ended
+    await disk.removeTree(buildingWal); // A power failure may have interrupted an earlier restore.
     await disk.makeDirectory(`${building}/snap`);
     await writeDatabase(options, members, `${building}/snap`, logger);
     logMembers(members, logger);
@@ -121,7 +126,7 @@ async function restoreFile(options: RestoreOptions, { members, local }: NewMembe
       const found = JSON.stringify(readdirSync(buildingWal));
       throw new OfflineError(`expected ${JSON.stringify(walDir)} to be empty, got ${found}`);
     }
-    await writeLog(members, local, buildingWal, `${building}/snap`);
+    await writeWal(members, local, buildingWal, `${building}/snap`);
     renameSync(building, final);
     await disk.syncDirectory(dataDir);
     if (!isElsewhere) return;
@@ -136,7 +141,7 @@ interface NewMembers {
   readonly local: Member;
 }
 
-/** Throws OfflineError, in etcd's words, when the member is not in the list as it describes itself. */
+/** @throws OfflineError with etcd's message if this member's name and URLs do not match the member list */
 function newMembers(options: RestoreOptions): NewMembers {
   const { name, initialCluster, initialClusterToken } = options;
   let listed: ReadonlyMap<string, readonly string[]>;
@@ -159,7 +164,7 @@ async function writeDatabase(
   logger: Logger,
 ): Promise<void> {
   const warn = ({ message }: Error): void =>
-    logger.warn("restoring values that may be damaged", { error: message });
+    logger.warn("restoring values that may be corrupt", { error: message });
   const source = openDatabaseFile(snapshotPath, skipHashCheck ? warn : undefined);
   try {
     warnOfOldIds(source, members, logger);
@@ -175,17 +180,24 @@ async function writeDatabase(
   }
 }
 
-/** The NOSPACE alarm of an old member would refuse writes for ever, since only that member ends it. A new one that has no room raises its own. */
+/**
+ * Returns deletions for all NOSPACE alarms. An old member's alarm would block writes forever, because only
+ * that member clears it. A new member that lacks space raises its own.
+ */
 function withoutSpaceAlarms(source: DatabaseFile): DatabaseEntry[] {
-  const ended: DatabaseEntry[] = [];
+  const deletions: DatabaseEntry[] = [];
   source.scan("alarm", (key) => {
     const { alarm } = fromBinary(rpcpb.AlarmMemberSchema, key);
-    if (alarm === rpcpb.AlarmType.NOSPACE) ended.push({ bucket: "alarm", key: copyBytes(key), value: null });
+    if (alarm === rpcpb.AlarmType.NOSPACE)
+      deletions.push({ bucket: "alarm", key: copyBytes(key), value: null });
   });
-  return ended;
+  return deletions;
 }
 
-/** Ids are made of URLs and the token. With the same ids a member of the old cluster that still runs counts as one of the new. */
+/**
+ * Member IDs are derived from the peer URLs and the token. If they are unchanged, a member of the old cluster
+ * that is still running would be accepted by the new one.
+ */
 function warnOfOldIds(source: DatabaseFile, members: readonly Member[], logger: Logger): void {
   const ids = new Set(members.map(({ id }) => hexId(id)));
   let recurs = false;
@@ -194,11 +206,12 @@ function warnOfOldIds(source: DatabaseFile, members: readonly Member[], logger: 
   });
   if (!recurs) return;
   logger.warn("the new cluster has the ids of the old one", {
-    remedy: "if a member or data of the old cluster is left, restore with another --initial-cluster-token",
+    remedy:
+      "if a member or data directory of the old cluster still exists, restore with a different --initial-cluster-token",
   });
 }
 
-/** Tools wait for these lines. */
+/** Tools wait for these log lines. */
 function logMembers(members: readonly Member[], logger: Logger): void {
   const ids = members.map(({ id }) => id);
   for (const { id, peerUrls, isLearner } of members) {
@@ -216,7 +229,7 @@ function recordOf(member: Member): DatabaseEntry {
   return { bucket: "members", key: utf8(hexId(member.id)), value: utf8(memberJson(member)) };
 }
 
-/** The applied entry is the last one of the new log. */
+/** Returns the metadata that marks the last entry of the new WAL as applied. */
 function metaOf(members: readonly Member[]): DatabaseEntry[] {
   const voters = members.map(({ id }) => id).join(",");
   return [
@@ -226,7 +239,10 @@ function metaOf(members: readonly Member[]): DatabaseEntry[] {
   ];
 }
 
-/** Appends an empty record at a higher revision and asks for a compaction there, which the member does when it starts. */
+/**
+ * Appends an empty record at a higher revision, and schedules a compaction at that revision, which the member
+ * performs when it starts.
+ */
 function bump(source: DatabaseFile, amount: number, { entries = [] }: DatabaseChanges, logger: Logger) {
   let latest = 0;
   for (const { bucket, key } of source.records()) if (bucket === "key") latest = readUint64BE(key);
@@ -245,8 +261,8 @@ function bump(source: DatabaseFile, amount: number, { entries = [] }: DatabaseCh
   };
 }
 
-/** The log of a cluster that has just begun: its members were added, and a snapshot was taken right behind. */
-async function writeLog(
+/** Writes the WAL of a new cluster: one entry that adds each member, and a Raft snapshot after the last. */
+async function writeWal(
   members: readonly Member[],
   local: Member,
   walDirectory: string,

@@ -1,4 +1,5 @@
-// `etcdutl snapshot verify`: proves that a snapshot can be restored, by doing it in a temporary folder.
+// Implements `etcdutl snapshot verify`. It proves that a snapshot can be restored by restoring it into a
+// temporary directory and loading the result as a member would.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,32 +10,36 @@ import { allOrNothing, databasePaths, dataDirPaths } from "#storage";
 import { withSnapshotFile } from "./fetch-backup.js";
 import { restoreSnapshot } from "./restore.js";
 
-/** The only member of a new cluster. */
+/** The snapshot is restored as the only member of a new cluster. */
 const MEMBER = {
-  ...{ name: "trial", peerUrls: ["http://localhost:2380"], initialCluster: "trial=http://localhost:2380" },
-  ...{ initialClusterToken: "trial", walDir: "", bumpRevision: 0 },
+  name: "trial",
+  peerUrls: ["http://localhost:2380"],
+  initialCluster: "trial=http://localhost:2380",
+  initialClusterToken: "trial",
+  walDir: "",
+  bumpRevision: 0,
 };
 
 export interface SnapshotContent extends DatabaseContent {
-  /** Members of the cluster that the snapshot is from. */
+  /** The number of members in the cluster from which the snapshot was taken. */
   readonly members: number;
 }
 
 /**
  * @param source a file, or s3://BUCKET/PREFIX/NAME
- * @param skipHashCheck takes a file without its SHA-256, such as a copy of a member's database
- * Throws OfflineError or CorruptImageError when the file is damaged.
+ * @param skipHashCheck accepts a file without a SHA-256, such as a copy of a member's database
+ * @throws OfflineError or CorruptImageError if the file is corrupt
  */
 export async function verifySnapshot(source: string, skipHashCheck: boolean): Promise<SnapshotContent> {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-verify-"));
-  const dataDir = join(folder, "data");
+  const directory = mkdtempSync(join(tmpdir(), "etcd-verify-"));
+  const dataDir = join(directory, "data");
   const verify = async (snapshotPath: string): Promise<SnapshotContent> => {
     await restoreSnapshot({ ...MEMBER, snapshotPath, dataDir, skipHashCheck }, SILENT);
     const restored = load(databasePaths(dataDirPaths(dataDir).snap).bbolt);
     return { ...restored, members: membershipIn(snapshotPath).list().length };
   };
-  const work = () => withSnapshotFile(source, join(folder, "snapshot.db"), verify);
-  return allOrNothing([folder], work).finally(() => rmSync(folder, { recursive: true, force: true }));
+  const work = () => withSnapshotFile(source, join(directory, "snapshot.db"), verify);
+  return allOrNothing([directory], work).finally(() => rmSync(directory, { recursive: true, force: true }));
 }
 
 function load(path: string): DatabaseContent {

@@ -8,7 +8,7 @@ import type { Metrics } from "#server";
 const BLOCK = /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[\s\S]*?-----END (?:TRUSTED )?CERTIFICATE-----/g;
 
 /** The contents of the PEM files. */
-interface Shown {
+interface PemFiles {
   readonly cert?: Buffer | undefined;
   readonly clientCert?: Buffer | undefined;
   readonly ca?: Buffer | undefined;
@@ -21,15 +21,15 @@ export interface Expiry {
   readonly authority: number | undefined;
 }
 
-export function expiryOf({ cert, clientCert, ca }: Shown): Expiry {
+export function expiryOf({ cert, clientCert, ca }: PemFiles): Expiry {
   const chain = certificatesIn(cert);
   const authorities = certificatesIn(ca);
   const signer = authorities.find((one) => chain.at(-1)?.checkIssued(one));
   const counted = signer === undefined ? authorities : [signer];
   return {
-    certificate: firstEnd(chain),
-    clientCertificate: firstEnd(certificatesIn(clientCert)),
-    authority: counted.length === 0 ? undefined : Math.max(...counted.map(endOf)),
+    certificate: earliestExpiry(chain),
+    clientCertificate: earliestExpiry(certificatesIn(clientCert)),
+    authority: counted.length === 0 ? undefined : Math.max(...counted.map(expiryTimeOf)),
   };
 }
 
@@ -70,14 +70,14 @@ export function certificatesIn(pem: string | Buffer = ""): X509Certificate[] {
   });
 }
 
-function firstEnd(chain: readonly X509Certificate[]): number | undefined {
-  return chain.length === 0 ? undefined : Math.min(...chain.map(endOf));
+function earliestExpiry(chain: readonly X509Certificate[]): number | undefined {
+  return chain.length === 0 ? undefined : Math.min(...chain.map(expiryTimeOf));
 }
 
 function earlier(a: number | undefined, b: number | undefined): number | undefined {
   return a === undefined || b === undefined ? (a ?? b) : Math.min(a, b);
 }
 
-function endOf(certificate: X509Certificate): number {
+function expiryTimeOf(certificate: X509Certificate): number {
   return Date.parse(certificate.validTo);
 }

@@ -209,7 +209,11 @@ function stateOf(file: string): string {
   }
 }
 
-/** @param kind undefined for a file that need not be PEM @throws ConfigError that names the file */
+/**
+ * Reads a certificate, key or revocation list.
+ * @param kind undefined for a file that need not be PEM
+ * @throws ConfigError that names the file
+ */
 export function readPem(file: string, kind: PemKind | undefined): Buffer {
   try {
     const content = readFileSync(file);
@@ -282,9 +286,9 @@ async function load(
   logger: Logger,
 ): Promise<Certificates | undefined> {
   const isGiven = given.certFile !== "" && given.keyFile !== "";
-  if (!isGiven && !given.autoTls) return kind === "peer" ? onlyAuthorities(given, logger) : undefined;
+  if (!isGiven && !given.autoTls) return kind === "peer" ? onlyTrustedCas(given, logger) : undefined;
   const security = isGiven || kind === "client" ? given : withoutChecks(given, logger);
-  const made = isGiven ? security : await makeFiles(config, kind, urls, logger);
+  const made = isGiven ? security : await createFiles(config, kind, urls, logger);
   const settings = {
     clientCertAuth: security.clientCertAuth,
     allowedCn: security.allowedCn,
@@ -300,7 +304,7 @@ async function load(
 }
 
 /** A member without a peer certificate serves no TLS, but still verifies the members that do. */
-function onlyAuthorities({ trustedCaFile }: TransportSecurity, logger: Logger): Certificates | undefined {
+function onlyTrustedCas({ trustedCaFile }: TransportSecurity, logger: Logger): Certificates | undefined {
   if (trustedCaFile === "") return undefined;
   try {
     return new Certificates({ ...defaultConfig().peerTls, trustedCaFile }, {}, logger);
@@ -317,14 +321,14 @@ function withoutChecks(security: TransportSecurity, logger: Logger): TransportSe
   const isChecking = clientCertAuth || trustedCaFile !== "" || crlFile !== "";
   if (isChecking || allowedCn.length + allowedHostnames.length > 0) {
     logger.warn("with --peer-auto-tls the certificates of other members are not checked", {
-      remedy: "give --peer-cert-file and --peer-key-file, or leave out the flags that ask for a check",
+      remedy: "set --peer-cert-file and --peer-key-file, or remove the flags that request verification",
     });
   }
   const none = { clientCertFile: "", clientKeyFile: "", trustedCaFile: "", crlFile: "" };
   return { ...security, ...none, clientCertAuth: false, allowedCn: [], allowedHostnames: [] };
 }
 
-async function makeFiles(
+async function createFiles(
   config: CertificateConfig,
   kind: "client" | "peer",
   urls: readonly string[],

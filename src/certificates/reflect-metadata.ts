@@ -1,3 +1,4 @@
-// @peculiar/x509 does not load without the package reflect-metadata, of which it uses only these functions, for metadata that it lacks.
+// A minimal stand-in for the package reflect-metadata, without which @peculiar/x509 fails to load. The
+// library only calls these two functions, and only to look up metadata that does not exist.
 
 Object.assign(Reflect, { getMetadata: () => undefined, getOwnMetadata: () => undefined });

@@ -1,4 +1,5 @@
-// How users prove who they are: the tokens that --auth-token names, with their key files, and the cost of hashing passwords.
+// Builds what a member needs to authenticate users: the token provider that --auth-token selects, with its
+// key files, and the password hasher with the cost from --bcrypt-cost.
 
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -7,7 +8,7 @@ import { type Clock, errorText, type Logger } from "#base";
 import { ConfigError, type EtcdConfig, orConfigError } from "#config";
 import { BCRYPT_COST_DEFAULT, createJwtSigner, isBcryptCost, JwtTokens, PasswordHasher } from "#server";
 
-/** @throws ConfigError in etcd's words for options that mean nothing, and for keys that cannot be used */
+/** @throws ConfigError for invalid options, with etcd's message, and for keys that cannot be used */
 export function createTokens(config: EtcdConfig, clock: Clock, logger: Logger): TokenProvider {
   const options = parseTokenOptions(config.authToken);
   if (options === undefined) throw new ConfigError("auth: invalid auth options");

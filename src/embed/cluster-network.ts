@@ -1,45 +1,49 @@
-// The network of a cluster under test: a TCP proxy before a port of each member, in this process. Members advertise the proxy, so every
-// byte passes here and can be held, delayed or lost with its connection. One network is for the traffic between members, another one
-// may be for that of clients.
+// A simulated network for clusters under test. It puts a TCP proxy in front of one port of each member.
+// Members advertise the proxy's port, so all traffic passes through here and can be held back, delayed or
+// reset. A cluster uses one network for peer traffic, and may use a second one for client traffic.
 //
-// Both members of a pair open connections, and messages travel in both directions of each. A cut from A to B therefore holds
-// the bytes from A to B on all of them. Requests name the member that sends them, except for questions such as GET /version. A connection
-// on which only questions were sent passes unless the member at its other end is cut off from all.
+// Both members of a pair open connections, and messages travel in both directions on each. Cutting the link
+// from A to B therefore holds back the bytes from A to B on all of those connections. The proxy learns who
+// opened a connection from the X-Server-From header. Some requests, such as GET /version, lack it; their
+// connections are blocked only if the member that they reach is partitioned from all others.
 
 import { type AddressInfo, createServer, type Server, Socket } from "node:net";
 
-/** Bytes that a direction of a connection keeps before it stops reading. */
+/** How many bytes one direction of a connection buffers before it stops reading. */
 const HELD_BYTES_MAX = 1 << 20;
-/** One that no other process has: the workers of Node's module `cluster` would share it. */
+/** Listen options for a free port. Without `exclusive`, the workers of `node:cluster` would all share it. */
 export const ANY_PORT = { host: "127.0.0.1", port: 0, exclusive: true } as const;
 const SENDER = /x-server-from: ([0-9a-f]+)/i;
 
 interface Endpoint {
   readonly server: Server;
-  /** Port of the member; 0: connections are refused. */
+  /** The member's real port. While it is 0, new connections are closed at once. */
   port: number;
-  /** Member id in hexadecimal, once it is known. */
+  /** The member ID in hexadecimal, once it is known. */
   id: string;
 }
 
 export class ClusterNetwork {
   private readonly endpoints: Endpoint[] = [];
   private readonly connections = new Set<Connection>();
-  /** "from>to" of each direction that carries nothing. */
+  /** The directions that are blocked, as "from>to". */
   private readonly cuts = new Set<string>();
   private readonly delays = new Map<string, number>();
 
-  /** @param dialer place of the member that has opened a connection from a port. Without TLS the requests tell it */
+  /**
+   * @param dialer returns the index of the member that connected from a given source port. It is needed with
+   *   TLS, where the proxy cannot read the request headers.
+   */
   constructor(readonly dialer: (port: number) => number = () => -1) {}
 
   /**
-   * Opens the proxy of the next member, at a free port.
-   * @param port of the member; may be given later with `lead`
-   * @returns the port to advertise
+   * Starts the proxy for the next member on a free port.
+   * @param port the member's real port, which can also be set later with `lead`
+   * @returns the port that the member must advertise
    */
   async add(port = 0): Promise<number> {
-    const place = this.endpoints.length;
-    const server = createServer((socket) => this.accept(socket, place));
+    const index = this.endpoints.length;
+    const server = createServer((socket) => this.accept(socket, index));
     this.endpoints.push({ server, port, id: "" });
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject).listen(ANY_PORT, resolve);
@@ -47,17 +51,17 @@ export class ClusterNetwork {
     return (server.address() as AddressInfo).port;
   }
 
-  /** Leads further connections to another port of the member; 0: refuses them. */
-  lead(place: number, port: number): void {
-    this.endpoints[place].port = port;
+  /** Forwards new connections to another port of the member, or rejects them if `port` is 0. */
+  lead(index: number, port: number): void {
+    this.endpoints[index].port = port;
   }
 
-  /** Tells which member a place is, so that its connections are recognised. */
-  name(place: number, memberId: bigint): void {
-    this.endpoints[place].id = memberId.toString(16);
+  /** Records the ID of a member, so that the connections that it opens can be recognized. */
+  name(index: number, memberId: bigint): void {
+    this.endpoints[index].id = memberId.toString(16);
   }
 
-  placeOf(id: string): number {
+  indexOf(id: string): number {
     return this.endpoints.findIndex((endpoint) => endpoint.id === id);
   }
 
@@ -65,7 +69,7 @@ export class ClusterNetwork {
     this.cuts.add(`${from}>${to}`);
   }
 
-  /** Replaces all cuts. What was held for a direction that is open again arrives now. */
+  /** Replaces all cuts. Bytes that were held back in a direction that is now open are delivered. */
   cutOnly(isCut: (from: number, to: number) => boolean): void {
     this.cuts.clear();
     for (const from of this.endpoints.keys())
@@ -77,36 +81,36 @@ export class ClusterNetwork {
     this.delays.set(`${from}>${to}`, ms);
   }
 
-  /** Ends all cuts and delays. What was held arrives now, late. */
+  /** Removes all cuts and delays, and delivers the bytes that were held back. */
   heal(): void {
     this.cuts.clear();
     this.delays.clear();
     for (const connection of this.connections) connection.flush();
   }
 
-  /** Breaks the connections of a member. @returns their number */
-  reset(place: number): number {
-    const broken = [...this.connections].filter(({ from, to }) => from === place || to === place);
+  /** Resets all connections of a member, and returns how many there were. */
+  reset(index: number): number {
+    const broken = [...this.connections].filter(({ from, to }) => from === index || to === index);
     for (const connection of broken) connection.destroy();
     return broken.length;
   }
 
-  private accept(socket: Socket, place: number): void {
-    const { port } = this.endpoints[place];
+  private accept(socket: Socket, index: number): void {
+    const { port } = this.endpoints[index];
     if (port === 0) {
       socket.destroy();
       return;
     }
-    const connection = new Connection(this, socket, port, place);
+    const connection = new Connection(this, socket, port, index);
     this.connections.add(connection);
     socket.once("close", () => this.connections.delete(connection));
   }
 
   private isCut(from: number, to: number): boolean {
     if (from >= 0 && to >= 0) return this.cuts.has(`${from}>${to}`);
-    const place = from < 0 ? to : from;
-    if (this.cuts.has(`${place}>${place}`)) return true;
-    const others = [...this.endpoints.keys()].filter((other) => other !== place);
+    const index = from < 0 ? to : from;
+    if (this.cuts.has(`${index}>${index}`)) return true;
+    const others = [...this.endpoints.keys()].filter((other) => other !== index);
     return (
       others.length > 0 &&
       others.every((other) => this.cuts.has(from < 0 ? `${other}>${to}` : `${from}>${other}`))
@@ -154,16 +158,16 @@ class Connection {
       socket.on("error", () => this.destroy());
       socket.on("close", () => {
         this.stop();
-        // What was sent before may still be on its way to a slow reader.
+        // Bytes that were sent earlier may still be on their way to a slow reader.
         other.destroySoon();
       });
     }
     this.far.connect(port, "127.0.0.1");
   }
 
-  /** Place of the member that opened it, -1 if it did not say. */
+  /** The index of the member that opened the connection, or -1 if it is unknown. */
   get from(): number {
-    if (this.sender !== "") return this.network.placeOf(this.sender);
+    if (this.sender !== "") return this.network.indexOf(this.sender);
     this.dialer ??= this.network.dialer(this.near.remotePort ?? 0);
     return this.dialer;
   }
@@ -185,14 +189,14 @@ class Connection {
   }
 }
 
-/** Whether the bytes begin like a request of HTTP/1: GET, POST or PUT. */
+/** Whether the bytes begin like an HTTP/1 request with the method GET, POST or PUT. */
 function isRequest(chunk: Buffer): boolean {
   return chunk[0] === 0x47 || chunk[0] === 0x50;
 }
 
 type FlowState = readonly [isCut: boolean, delayMs: number];
 
-/** One direction of a connection. Keeps the order of the bytes. */
+/** One direction of a connection. It preserves the order of the bytes. */
 class Flow {
   private readonly held: { readonly chunk: Buffer; readonly due: number }[] = [];
   private heldBytes = 0;
@@ -212,7 +216,7 @@ class Flow {
     this.flush();
   }
 
-  /** Passes on what is due, unless the direction is cut. */
+  /** Forwards the chunks whose delay has elapsed, unless the direction is cut. */
   flush(): void {
     clearTimeout(this.timer);
     const [isCut, delayMs] = this.state();

@@ -1,6 +1,7 @@
-// A cluster inside this process, for tests of programs that use etcd: real members, which talk over real sockets. All traffic passes
-// through proxies, so that a member can freeze or be cut off while the process goes on. What a killed member had synced is there when it
-// starts again.
+// `Etcd.cluster`: a cluster inside this process, for testing applications that use etcd. The members are real
+// and talk over real sockets. All traffic passes through proxies (cluster-network.ts), so a test can freeze
+// or partition a member while the process keeps running. A member that is killed and restarted still has
+// everything that it had fsynced.
 
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -20,9 +21,11 @@ import type { Member } from "./member.js";
 import { OpenClients } from "./open-clients.js";
 
 export interface ClusterOptions {
-  /** Keeps everything in memory. Default: in a temporary folder that `stop` removes. */
+  /** Keeps all data in memory. By default it goes to a temporary directory, which `stop` removes. */
   readonly memory?: boolean;
-  /** Settings of every member, such as `electionTimeoutMs`. Names, URLs and folders are the cluster's own. */
+  /**
+   * Settings for every member, such as `electionTimeoutMs`. The cluster chooses names, URLs and directories.
+   */
   readonly settings?: Omit<EtcdSettings, OwnSettings>;
 }
 
@@ -32,8 +35,8 @@ type OwnSettings =
   | ("name" | "dataDir" | "walDir" | "logOutputs" | "initialCluster" | "initialClusterState")
   | ("listenClientUrls" | "listenPeerUrls" | "advertiseClientUrls" | "initialAdvertisePeerUrls");
 
-/** Pause between two looks at who leads. */
-const LEADER_LOOK_MS = 20;
+/** How often `leader` checks whether there is a leader. */
+const LEADER_POLL_MS = 20;
 
 /** A member that serves clients. */
 interface RunningMember {
@@ -43,17 +46,18 @@ interface RunningMember {
 
 type StartMember = (settings: EtcdSettings, options: EmbedOptions) => Promise<RunningMember>;
 
-class Place {
+/** The state of one member, which outlives the servers that are started and killed for it. */
+class Slot {
   disk = new MemoryDisk();
   server: RunningMember | undefined;
-  /** Ends a start that waits for other members. */
+  /** Aborts a start that is waiting for other members. */
   start = new AbortController();
-  /** Ends the log of the present server. */
+  /** Turns off the log of the current server. */
   silence = (): void => {};
   isFrozen = false;
-  /** Killed: what is left of its server must not reach the others any more. */
+  /** True after a kill. The old server may still be shutting down, and must not reach the others. */
   isDown = false;
-  /** The end of a server that was killed, or of a start: until then its files are in use. */
+  /** Settles when the previous server, or attempt to start one, has released the member's files. */
   ending: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -62,18 +66,18 @@ class Place {
   ) {}
 }
 
-/** Members are known by their numbers, from 0. */
+/** A test cluster. Its members are identified by their index, starting at 0. */
 export class EtcdCluster implements AsyncDisposable {
   private readonly peers = new ClusterNetwork();
   private readonly outside = new ClusterNetwork();
-  private readonly places: Place[] = [];
+  private readonly slots: Slot[] = [];
   private readonly clients = new OpenClients();
   private groups: readonly (readonly number[])[] = [];
   private isOver = false;
 
   private constructor(
     private readonly options: ClusterOptions,
-    /** Where the members' data is; "" in memory. */
+    /** The directory that holds the members' data, or "" if the data is in memory. */
     readonly folder: string,
     private readonly startMember: StartMember,
   ) {}
@@ -86,7 +90,7 @@ export class EtcdCluster implements AsyncDisposable {
     const cluster = new EtcdCluster(options, folder, startMember);
     try {
       await cluster.prepare(count);
-      await Promise.all(cluster.places.map((_, i) => cluster.restart(i)));
+      await Promise.all(cluster.slots.map((_, i) => cluster.restart(i)));
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -94,104 +98,110 @@ export class EtcdCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Where clients find the members, in the order of their numbers. */
+  /** The client URLs of the members, in index order. */
   get endpoints(): string[] {
-    return this.places.map(({ endpoint }) => endpoint);
+    return this.slots.map(({ endpoint }) => endpoint);
   }
 
-  /** A client of all members. It is closed with the cluster. */
+  /** Creates a client for all members. It is closed when the cluster stops. */
   client(config: Partial<ClientConfig> = {}): Client {
     return this.clients.create({ endpoints: this.endpoints, ...config });
   }
 
-  /** The number of the member that a majority follows and can reach. Waits until there is one. */
+  /** Waits until a leader is followed by a quorum that can reach it, and returns that member's index. */
   async leader(): Promise<number> {
     for (;;) {
       if (this.isOver) throw new Error("the cluster was stopped before a majority followed a leader");
-      const votes = this.places.map(voteOf);
+      const votes = this.slots.map(voteOf);
       const leader = votes.findIndex((vote, i) => {
         const followers = votes.filter((other, j) => other?.leader === vote?.id && this.isTogether(i, j));
         return vote !== undefined && followers.length > votes.length / 2;
       });
       if (leader >= 0) return leader;
-      await sleep(NODE_CLOCK, LEADER_LOOK_MS);
+      await sleep(NODE_CLOCK, LEADER_POLL_MS);
     }
   }
 
-  /** Ends a member without a goodbye, as SIGKILL or a power failure does. A `restart` that is under way rejects. */
+  /** Kills a member abruptly, as SIGKILL or a power failure would. A `restart` in progress rejects. */
   async kill(i: number): Promise<void> {
-    const place = this.placeOf(i);
-    const { server } = place;
-    place.server = undefined;
-    place.start.abort(new Error(`member ${i} was killed before it served`));
-    place.silence();
-    place.isDown = true;
+    const slot = this.slotOf(i);
+    const { server } = slot;
+    slot.server = undefined;
+    slot.start.abort(new Error(`member ${i} was killed before it served`));
+    slot.silence();
+    slot.isDown = true;
     this.connect();
     for (const network of [this.peers, this.outside]) {
       network.lead(i, 0);
       network.reset(i);
     }
-    // In memory the old server keeps a copy to itself. From now on nothing that it does can be seen.
-    place.disk = place.disk.clone();
-    if (server !== undefined) place.ending = server.stop();
+    // In memory, the old server is left with its own copy of the disk, so its later writes are never seen.
+    slot.disk = slot.disk.clone();
+    if (server !== undefined) slot.ending = server.stop();
   }
 
-  /** Starts a member that was killed, or one that runs anew. Resolves once it serves clients, for which a majority must have been started. */
+  /**
+   * Starts a member that was killed, or restarts a running one. Resolves once the member serves clients,
+   * which requires a quorum of members to be running.
+   */
   async restart(i: number): Promise<void> {
-    const place = this.placeOf(i);
-    place.start.abort(new Error(`member ${i} was started again before it served`));
-    place.start = new AbortController();
-    const { signal } = place.start;
+    const slot = this.slotOf(i);
+    slot.start.abort(new Error(`member ${i} was started again before it served`));
+    slot.start = new AbortController();
+    const { signal } = slot.start;
     this.thaw(i);
-    if (place.server !== undefined) place.ending = place.server.stop();
-    // A kill from now on is that of the server that is being started.
-    place.server = undefined;
-    await place.ending;
+    if (slot.server !== undefined) slot.ending = slot.server.stop();
+    // From here on, `kill` applies to the server that is being started.
+    slot.server = undefined;
+    await slot.ending;
     const [peerPort, clientPort] = await freePorts(2);
     signal.throwIfAborted();
     this.peers.reset(i);
-    place.isDown = false;
+    slot.isDown = false;
     this.connect();
     const { memory, settings } = this.options;
-    const logger = this.loggerOf(place);
+    const logger = this.loggerOf(slot);
     this.peers.lead(i, peerPort);
     this.outside.lead(i, clientPort);
     const own = {
-      ...place.settings,
+      ...slot.settings,
       listenPeerUrls: [`http://127.0.0.1:${peerPort}`],
       listenClientUrls: [`http://127.0.0.1:${clientPort}`],
     };
-    const options = { memory, memoryDisk: place.disk, logger, signal };
+    const options = { memory, memoryDisk: slot.disk, logger, signal };
     const starting = this.startMember({ ...settings, ...own }, options);
-    place.ending = starting.catch(() => {});
-    place.server = await starting;
-    this.peers.name(i, place.server.member.cluster.localId);
+    slot.ending = starting.catch(() => {});
+    slot.server = await starting;
+    this.peers.name(i, slot.server.member.cluster.localId);
   }
 
-  /** Stops a member as SIGSTOP does: its connections stay open, and nothing answers until `thaw`. */
+  /** Freezes a member as SIGSTOP would: its connections stay open, but it does not respond until `thaw`. */
   freeze(i: number): void {
-    this.placeOf(i).isFrozen = true;
+    this.slotOf(i).isFrozen = true;
     this.connect();
   }
 
-  /** Lets a frozen member go on. What was sent to it arrives now. */
+  /** Resumes a frozen member, which then receives everything that was sent to it meanwhile. */
   thaw(i: number): void {
-    this.placeOf(i).isFrozen = false;
+    this.slotOf(i).isFrozen = false;
     this.connect();
   }
 
-  /** Cuts the network between groups of members: `partition([0])` cuts member 0 off from the others. Clients reach every member. */
+  /**
+   * Partitions the network between groups of members. For example, `partition([0])` isolates member 0 from
+   * the others. Clients can still reach every member.
+   */
   partition(...groups: readonly (readonly number[])[]): void {
     for (const group of groups) {
       if (!Array.isArray(group))
         throw new ConfigError(`a group is a list of members, such as [0], not ${group}`);
-      for (const i of group) this.placeOf(i);
+      for (const i of group) this.slotOf(i);
     }
     this.groups = groups;
     this.connect();
   }
 
-  /** Ends the partition. */
+  /** Heals the partition. */
   heal(): void {
     this.groups = [];
     this.connect();
@@ -201,8 +211,8 @@ export class EtcdCluster implements AsyncDisposable {
   async stop(): Promise<void> {
     this.isOver = true;
     this.clients.closeAll();
-    await Promise.all(this.places.map((_, i) => this.kill(i)));
-    await Promise.all(this.places.map(({ ending }) => ending));
+    await Promise.all(this.slots.map((_, i) => this.kill(i)));
+    await Promise.all(this.slots.map(({ ending }) => ending));
     await Promise.all([this.peers.close(), this.outside.close()]);
     if (this.folder !== "") await rm(this.folder, { recursive: true, force: true });
   }
@@ -224,15 +234,15 @@ export class EtcdCluster implements AsyncDisposable {
         advertiseClientUrls: [endpoint],
         initialCluster,
       };
-      this.places.push(new Place(settings, endpoint));
+      this.slots.push(new Slot(settings, endpoint));
     }
   }
 
-  /** The log of a server until it is killed: what it complains of then is of no use. */
-  private loggerOf(place: Place): ZapShapedLogger {
+  /** Creates a logger that goes silent when the server is killed, because its later errors are only noise. */
+  private loggerOf(slot: Slot): ZapShapedLogger {
     const { logLevel = "error", logFormat = "json" } = this.options.settings ?? {};
     let isOver = false;
-    place.silence = () => {
+    slot.silence = () => {
       isOver = true;
     };
     const write = (line: string): void => {
@@ -241,9 +251,9 @@ export class EtcdCluster implements AsyncDisposable {
     return new ZapShapedLogger(logLevel, logFormat, { write });
   }
 
-  /** Gives both networks the state of the members. */
+  /** Updates both networks to match which members are frozen, killed or partitioned. */
   private connect(): void {
-    const isOff = (i: number): boolean => this.places[i].isFrozen || this.places[i].isDown;
+    const isOff = (i: number): boolean => this.slots[i].isFrozen || this.slots[i].isDown;
     this.outside.cutOnly((from, to) => from === to && isOff(to));
     this.peers.cutOnly((from, to) => isOff(from) || isOff(to) || !this.isTogether(from, to));
   }
@@ -253,22 +263,25 @@ export class EtcdCluster implements AsyncDisposable {
     return groupOf(a) === groupOf(b);
   }
 
-  private placeOf(i: number): Place {
-    const place = this.places[i];
-    if (place === undefined)
-      throw new RangeError(`there is no member ${i}; the cluster has 0 to ${this.places.length - 1}`);
-    return place;
+  private slotOf(i: number): Slot {
+    const slot = this.slots[i];
+    if (slot === undefined)
+      throw new RangeError(`there is no member ${i}; the cluster has 0 to ${this.slots.length - 1}`);
+    return slot;
   }
 }
 
-/** Who a member is and whom it follows; undefined if it does not run. No client could ask that once the cluster has users. */
-function voteOf({ server, isFrozen }: Place): { id: bigint; leader: bigint } | undefined {
+/**
+ * Returns a member's ID and its leader's, or undefined if it is not running. It reads the server directly,
+ * because a client would need credentials once authentication is enabled.
+ */
+function voteOf({ server, isFrozen }: Slot): { id: bigint; leader: bigint } | undefined {
   if (server === undefined || isFrozen || server.member.isStopped) return undefined;
   const { cluster, leader } = server.member;
   return { id: cluster.localId, leader };
 }
 
-/** Ports that nothing uses at the moment. */
+/** Returns ports that are free at the moment. */
 async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(ANY_PORT));
   const ports: number[] = [];

@@ -1,5 +1,5 @@
-// What a configuration must satisfy before a member is started with it. The same rules hold for embedding programs and for the
-// command line; the order is etcd's, so that of several mistakes both name the same one.
+// Validates a configuration before a member starts with it. Embedding applications and the command line share
+// these rules. The checks run in etcd's order, so that both report the same error when there are several.
 
 import { isIP } from "node:net";
 import { parseBucketUrl } from "#backup";
@@ -22,7 +22,10 @@ import { suiteOptions } from "#rpc";
 
 const ELECTION_MS_MAX = 50_000;
 
-/** @param given fields that are left out have their defaults @throws ConfigError for the first rule that is broken */
+/**
+ * @param given the configuration; omitted fields get their defaults
+ * @throws ConfigError for the first rule that is violated
+ */
 export function checkConfig(given: Partial<EtcdConfig>): void {
   const config = withDefaults(given);
   checkLogging(config);
@@ -79,7 +82,7 @@ function checkBackups({ backupDir, backupIntervalMs, backupKeep, backupUrl }: Re
   demand(backupKeep >= 1, "--backup-keep must be at least 1");
 }
 
-/** etcd's words, its spelling too. */
+/** The messages are etcd's, including the typo. */
 function checkTracing({ enabled, address, samplesPerMillion }: Tracing): void {
   if (!enabled) return;
   const rule = "distributed tracing configurition is not valid: (tracing sampling rate must be";
@@ -144,7 +147,7 @@ function checkFeatures(config: EtcdConfig): void {
   );
 }
 
-/** URLs with TLS need certificates. */
+/** Checks that certificates are configured for every URL that uses TLS. */
 function checkSchemes(config: EtcdConfig): void {
   for (const url of config.listenPeerUrls.map(parseMemberUrl)) {
     const address = url.path === "" ? `${url.host}:${url.port}` : url.path;
@@ -169,7 +172,7 @@ function hasCertificates({ certFile, keyFile, autoTls }: TransportSecurity): boo
   return autoTls || (certFile !== "" && keyFile !== "");
 }
 
-/** Listening needs an address that is the machine's own: an IP or localhost. @throws ConfigError */
+/** @throws ConfigError unless every listen URL has an IP address, localhost or a Unix socket path */
 export function checkBindUrls(urls: readonly string[]): void {
   for (const url of urls.map(parseMemberUrl)) {
     if (url.path !== "" || url.host === "localhost" || isIP(url.host) !== 0) continue;
@@ -177,7 +180,7 @@ export function checkBindUrls(urls: readonly string[]): void {
   }
 }
 
-/** Advertised URLs must name a host. Returns what is wrong, if anything is. */
+/** Returns an error message if an advertised URL has no host, and undefined otherwise. */
 export function emptyHostProblem(urls: readonly string[]): string | undefined {
   const bad = urls.map(parseMemberUrl).find((url) => url.path === "" && url.host === "");
   return bad === undefined ? undefined : `unexpected empty host (${bad.text})`;

@@ -1,4 +1,5 @@
-// What an embedding program sets becomes a whole configuration. config-check.ts holds programs and the command line to the same rules.
+// Completes the partial settings that an embedding application passes into a full configuration, and rejects
+// unknown names and wrong types. config-check.ts then validates the values.
 
 import { isIP } from "node:net";
 import { nearestName } from "#base";
@@ -17,7 +18,10 @@ import {
 } from "#config";
 import { advertisedPeerUrls } from "./default-host.js";
 
-/** What a program sets. Fields that are left out or undefined have their defaults, in sections such as `clientTls` too. */
+/**
+ * The settings that an application passes. Fields that are omitted or undefined get their defaults, also
+ * inside sections such as `clientTls`.
+ */
 export type EtcdSettings = {
   readonly [Name in keyof EtcdConfig]?:
     | (EtcdConfig[Name] extends TransportSecurity | Discovery | Tracing
@@ -27,8 +31,10 @@ export type EtcdSettings = {
 };
 
 /**
- * The configuration with every field. Left out, `initialCluster` names this member alone, with the peer URLs that it advertises.
- * @throws ConfigError for a setting that does not exist or has the wrong type, as JavaScript may pass one
+ * Fills in the defaults. If `initialCluster` is omitted, it lists only this member, with its advertised peer
+ * URLs.
+ * @throws ConfigError for a setting that does not exist or has the wrong type, which JavaScript callers can
+ *   pass
  */
 export function completeConfig(settings: EtcdSettings): EtcdConfig {
   const config = defaultConfig();
@@ -42,7 +48,10 @@ export function completeConfig(settings: EtcdSettings): EtcdConfig {
   return config;
 }
 
-/** Counts and sizes of which 0 is the default, as on the command line: nothing would work with none. A time of 0 ms is a time. */
+/**
+ * Counts and sizes for which 0 selects the default, as it does on the command line, because a real 0 would
+ * not work. Durations are not included: 0 ms is taken literally.
+ */
 const ZERO_IS_DEFAULT: ReadonlySet<string> = new Set(
   Object.values<Rows>(SETTINGS)
     .flatMap((rows) => Object.entries(rows))
@@ -50,7 +59,7 @@ const ZERO_IS_DEFAULT: ReadonlySet<string> = new Set(
     .map(([name]) => name),
 );
 
-/** Options of `Etcd.start` that are taken for settings. */
+/** Options of `Etcd.start` that callers tend to put among the settings by mistake. */
 const OPTIONS = ["memory", "logger", "onFatal", "signal"];
 
 function fill(config: Record<string, unknown>, settings: object, section: string): void {
@@ -63,14 +72,16 @@ function fill(config: Record<string, unknown>, settings: object, section: string
     if (kindOf(value) !== kindOf(initial)) {
       throw new ConfigError(`${section}${name} must be ${kindOf(initial)}, not ${kindOf(value)}`);
     }
-    // The names in `featureGates`, which is empty at first, are checked with the rest of the configuration.
+    // `featureGates` starts out empty, so its keys cannot be checked here. config-check.ts checks them.
     const isSection = kindOf(initial) === "an object" && Object.keys(initial as object).length > 0;
     if (isSection) fill(initial as Record<string, unknown>, value, `${name}.`);
     else config[name] = value;
   }
 }
 
-/** Settings inside sections, by the names that their flags would give them: `certFile` is `clientTls.certFile`. */
+/**
+ * Maps the camel-cased flag name of a nested setting to its path, e.g. `certFile` to `clientTls.certFile`.
+ */
 const IN_SECTIONS: ReadonlyMap<string, string> = new Map(
   Object.values<Rows>(SETTINGS)
     .flatMap((rows) => Object.entries(rows))
@@ -100,7 +111,10 @@ function kindOf(value: unknown): string {
   return typeof value === "object" ? "an object" : `a ${typeof value}`;
 }
 
-/** Where connections to members come from under the gate SetMemberLocalAddr: the first advertised IP that others see. Undefined: any. */
+/**
+ * Returns the source address for connections to peers if the feature gate SetMemberLocalAddr is enabled: the
+ * first advertised IP address that is neither loopback nor a wildcard. Undefined lets the kernel choose.
+ */
 export function localAddressOf(
   config: Pick<EtcdConfig, "featureGates" | "initialAdvertisePeerUrls">,
 ): string | undefined {

@@ -1,5 +1,6 @@
-// The address at which other machines find this one, for URLs that were not set: a member that listens on every address cannot
-// tell the others `localhost`. As in etcd it is the address of the interface that has the default route.
+// Finds the address at which other machines can reach this one, for advertise URLs that were not configured.
+// A member that listens on all addresses cannot advertise `localhost`. As in etcd, it advertises the address
+// of the interface that has the default route.
 
 import { readFileSync } from "node:fs";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
@@ -11,7 +12,10 @@ const ROUTES = { IPv4: "/proc/net/route", IPv6: "/proc/net/ipv6_route" } as cons
 type Family = keyof typeof ROUTES;
 type Interfaces = NodeJS.Dict<readonly Pick<NetworkInterfaceInfo, "address" | "family" | "scopeid">[]>;
 
-/** Undefined without a default route, and on systems other than Linux. The parameters replace the system's answers, for tests. */
+/**
+ * Returns undefined if there is no default route, and on systems other than Linux. Tests pass the parameters
+ * to replace what the system reports.
+ */
 export function defaultHost(
   routes: (family: Family) => string = routesOf,
   interfaces: Interfaces = networkInterfaces(),
@@ -24,7 +28,10 @@ export function defaultHost(
   return undefined;
 }
 
-/** Where others reach a listener on every address. Undefined for one on a single address or without a port, and if this host has no address. */
+/**
+ * Returns the URL at which others reach a listener on a wildcard address. Returns undefined if the listener
+ * has a specific address or port 0, or if this host has no default address.
+ */
 export function hostUrl(listenUrl: string): string | undefined {
   const { scheme, host, port } = parseMemberUrl(listenUrl);
   if ((host !== "0.0.0.0" && host !== "::") || port === 0) return undefined;
@@ -33,15 +40,19 @@ export function hostUrl(listenUrl: string): string | undefined {
   return `${scheme}://${bracketed(address)}:${port}`;
 }
 
-/** What a member advertises if it was not told: this host when it listens on every address, else `defaults`. */
+/**
+ * Returns the URLs to advertise when none are configured: this host's URL if the member listens on a wildcard
+ * address, and `defaults` otherwise.
+ */
 export function advertisedUrls(listenUrls: readonly string[], defaults: string[]): string[] {
   const url = listenUrls.length === 0 ? undefined : hostUrl(listenUrls[0]);
   return url === undefined ? defaults : [url];
 }
 
 /**
- * The same for the peer URLs.
- * @param initialCluster as it was given, if it was: a member that stands there with the default URL keeps it
+ * Like `advertisedUrls`, for the peer URLs.
+ * @param initialCluster the configured value, if any. A member that is listed there with the default URL
+ *   keeps that URL.
  */
 export function advertisedPeerUrls(config: EtcdConfig, initialCluster = ""): string[] {
   const { name, listenPeerUrls, initialAdvertisePeerUrls: defaults } = config;
@@ -58,12 +69,14 @@ function routesOf(family: Family): string {
   }
 }
 
-/** The interface of the default route with the lowest metric; "" if there is none. */
+/** Returns the interface of the default route with the lowest metric, or "" if there is none. */
 function defaultInterface(family: Family, routes: string): string {
   const rows = routes.split("\n").map((line) => line.trim().split(/\s+/));
   const found = rows.flatMap((row) => {
-    // IPv4: interface, destination, gateway, flags, references, use, metric (decimal), mask. IPv6: destination, its length, source,
-    // its length, next hop, metric (hex), references, use, flags, interface.
+    // The columns are:
+    //   IPv4: interface, destination, gateway, flags, references, use, metric (decimal), mask
+    //   IPv6: destination, prefix length, source, prefix length, next hop, metric (hex), references, use,
+    //         flags, interface
     const [name, destination, length, metric] =
       family === "IPv4"
         ? [row[0], row[1], row[7], Number(row[6])]

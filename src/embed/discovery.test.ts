@@ -140,14 +140,14 @@ function accessOf(attempts: number): DnsAccess {
       return url.replace("slow", "127.0.0.3");
     },
     resolverConfig: () => "# of a test\nsearch search.example other.example\noptions ndots:2",
-    patienceMs: 60,
+    timeoutMs: 60,
     retryMs: 20,
   };
 }
 
 test("waits for a target that has no address yet, and refuses a cluster without it", async () => {
   const config = configOf("http://127.0.0.1:1001", { discoverySrv: "gap.example" });
-  const patient = { ...accessOf(2), patienceMs: 60_000 };
+  const patient = { ...accessOf(2), timeoutMs: 60_000 };
   expect(await clusterFromDns(config, SILENT, patient)).toBe("m1=http://localhost:1001,0=http://slow:1002");
   await expect(clusterFromDns(config, SILENT, accessOf(1000))).rejects.toThrow(
     "DNS has no answer for http://slow:1002 (getaddrinfo ENOTFOUND slow)",
@@ -159,7 +159,7 @@ test("a clock that is set right meanwhile does not end the wait", async () => {
   const clock = vi.spyOn(Date, "now");
   for (const stepMs of [0, 3_600_000]) clock.mockImplementationOnce(() => now() + stepMs);
   const config = configOf("http://127.0.0.1:1001", { discoverySrv: "gap.example" });
-  const access = { ...accessOf(2), patienceMs: 60_000 };
+  const access = { ...accessOf(2), timeoutMs: 60_000 };
   expect(await clusterFromDns(config, SILENT, access)).toContain("0=http://slow:1002");
   clock.mockRestore();
 });
@@ -167,7 +167,7 @@ test("a clock that is set right meanwhile does not end the wait", async () => {
 test("asks again after a failure of the server", async () => {
   failures = 1;
   const config = configOf("http://127.0.0.1:1001", { discoverySrv: "plain.example" });
-  const access = { ...accessOf(1), patienceMs: 60_000 };
+  const access = { ...accessOf(1), timeoutMs: 60_000 };
   expect(await clusterFromDns(config, SILENT, access)).toContain("m1=http://localhost:1001");
 });
 

@@ -1,10 +1,11 @@
-// How the members of a new cluster find each other without --initial-cluster: through another etcd cluster (--discovery-token and
-// --discovery-endpoints), or through DNS (dns-cluster.ts). Keys of the discovery cluster, as etcd has them:
+// Lets the members of a new cluster find each other without --initial-cluster, either through another etcd
+// cluster (--discovery-token and --discovery-endpoints) or through DNS (dns-cluster.ts). The keys in the
+// discovery cluster are the same as etcd's:
 //
-//   /_etcd/registry/<token>/_config/size        how many members the new cluster begins with
-//   /_etcd/registry/<token>/members/<hex id>    name=url[,name=url] of a member; the first ones to register count
+//   /_etcd/registry/<token>/_config/size        the initial number of members
+//   /_etcd/registry/<token>/members/<hex id>    name=url[,name=url]; the first `size` keys form the cluster
 
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { errorText, type Logger, type PemKind, utf8Text } from "#base";
 import { readPem } from "#certificates";
 import { Client, dialTimeoutOfFlag, EtcdError, keepaliveOfFlag } from "#client";
@@ -14,20 +15,25 @@ import { ErrCompacted } from "#proto";
 import { sha1 } from "#server";
 import { clusterFromDns } from "./dns-cluster.js";
 
-/** Time between two attempts to reach the discovery cluster. It may start together with the members. */
+/** The backoff between attempts to reach the discovery cluster, which may still be starting itself. */
 const RETRY_MS = 2000;
 
 /**
- * The configuration with the initial cluster that discovery finds; as it is when none is configured.
- * @param signal ends the wait for the discovery cluster and the other members: rejects with its reason
+ * Returns the configuration with the discovered initial cluster, or unchanged if discovery is not configured.
+ * @param signal aborts the wait for the discovery cluster and the other members, which then rejects with the
+ *   signal's reason
  */
-export async function discoverCluster(config: EtcdConfig, logger: Logger, signal?: AbortSignal) {
+export async function discoverCluster(
+  config: EtcdConfig,
+  logger: Logger,
+  signal?: AbortSignal,
+): Promise<EtcdConfig> {
   const { discovery, discoverySrv } = config;
   if (discovery.token === "" && discoverySrv === "") return config;
   warnOfOthers(config, logger);
   if (discovery.token !== "") {
     const initialCluster = await register(config, logger, signal);
-    // All members of the new cluster compute its ids from this token.
+    // All members of the new cluster derive the cluster ID and member IDs from this token.
     return { ...config, initialCluster, initialClusterToken: discovery.token };
   }
   const initialCluster = await clusterFromDns(config, logger);
@@ -35,10 +41,13 @@ export async function discoverCluster(config: EtcdConfig, logger: Logger, signal
   return { ...config, initialCluster };
 }
 
-/** Two lists may differ, and the other members may have used the one that this member ignores. */
+/**
+ * Warns if several sources of the member list are configured. Their lists may differ, and the other members
+ * may have used the one that this member ignores.
+ */
 function warnOfOthers({ discovery, discoverySrv, initialCluster }: EtcdConfig, logger: Logger): void {
   const used = discovery.token !== "" ? "discovery-endpoints" : "discovery-srv";
-  // Without --initial-cluster it names this member alone.
+  // Without --initial-cluster, the value lists only this member and has no comma.
   const ignored = initialCluster.includes(",") ? ["initial-cluster"] : [];
   if (discovery.token !== "" && discoverySrv !== "") ignored.push("discovery-srv");
   if (ignored.length > 0)
@@ -55,10 +64,10 @@ async function register(config: EtcdConfig, logger: Logger, signal?: AbortSignal
       try {
         return await join(client, config, logger);
       } catch (error) {
-        refuseLasting(error);
+        rethrowUnlessRetryable(error);
         logger.warn("retry connecting to discovery service", { error: errorText(error) });
       }
-      await pause(RETRY_MS, undefined, { signal });
+      await sleep(RETRY_MS, undefined, { signal });
     }
   } catch (error) {
     signal?.throwIfAborted();
@@ -69,15 +78,15 @@ async function register(config: EtcdConfig, logger: Logger, signal?: AbortSignal
   }
 }
 
-/** Throws what another attempt cannot change. */
-function refuseLasting(error: unknown): void {
-  // The watch for the others: the next attempt lists them anew.
+/** Rethrows the error unless a retry could succeed. */
+function rethrowUnlessRetryable(error: unknown): void {
+  // The watch for other members hit a compaction. The next attempt lists them again.
   if (error instanceof EtcdError && error.row === ErrCompacted) return;
   if (!(error instanceof EtcdError) || !error.retryable) throw error;
   if (/certificate/.test(error.message)) throw new ConfigError(`discovery: ${error.message}`);
 }
 
-/** Registers this member and waits for the others. May be repeated. @returns the initial cluster */
+/** Registers this member, waits for the others, and returns the initial cluster. It is safe to retry. */
 async function join(client: Client, config: EtcdConfig, logger: Logger): Promise<string> {
   const { discovery, name, initialAdvertisePeerUrls: urls } = config;
   const root = `/_etcd/registry/${discovery.token}`;
@@ -88,7 +97,8 @@ async function join(client: Client, config: EtcdConfig, logger: Logger): Promise
   const members = `${root}/members/`;
   const own = members + hexId(memberIdOf(urls, discovery.token, sha1));
   await firstMembers(client, members, own, size);
-  // An earlier attempt may have had another name. The order of the members is that of the creation of their keys.
+  // The key is always written, because an earlier start may have registered another name. That does not
+  // change the order of the members, which is the order in which their keys were created.
   await client.kv.put(own, urls.map((url) => `${name}=${url}`).join(","));
   for (;;) {
     const { first, revision } = await firstMembers(client, members, own, size);
@@ -99,7 +109,10 @@ async function join(client: Client, config: EtcdConfig, logger: Logger): Promise
   }
 }
 
-/** The first `size` members that have registered. @throws ConfigError if `own` cannot be among them */
+/**
+ * Returns the first `size` members that have registered.
+ * @throws ConfigError if the cluster is complete without the key `own`
+ */
 async function firstMembers(client: Client, prefix: string, own: string, size: number) {
   const { kvs, header } = await client.kv.get(prefix, { prefix: true });
   const first = [...kvs].sort((a, b) => a.createRevision - b.createRevision).slice(0, size);
@@ -111,7 +124,7 @@ async function firstMembers(client: Client, prefix: string, own: string, size: n
 function clientOf(discovery: Discovery): Client {
   const { endpoints, certFile, keyFile, caFile, insecureSkipTlsVerify, user, password } = discovery;
   const read = (file: string, kind: PemKind) => (file === "" ? undefined : readPem(file, kind));
-  // The password may stand behind the name.
+  // The user may be given as name:password.
   const colon = password === "" ? user.indexOf(":") : -1;
   const isSecure = caFile !== "" || certFile !== "" || insecureSkipTlsVerify || !discovery.insecureTransport;
   return new Client({

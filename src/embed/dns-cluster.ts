@@ -1,41 +1,50 @@
-// The initial cluster from the SRV records of a domain (--discovery-srv), as etcd reads them. `_etcd-server-ssl._tcp` has the https URLs,
-// `_etcd-server._tcp` the http ones; the n-th other member of each is the same one. The record that leads to an advertised URL is this
-// member's.
+// Builds the initial cluster from the SRV records of a domain (--discovery-srv), the way etcd does.
+// `_etcd-server-ssl._tcp` lists the https URLs and `_etcd-server._tcp` the http URLs; the n-th other member
+// in both lists is the same member. The record that resolves to an advertised peer URL is this member's.
 //
-// Members that take different lists for the cluster would begin different clusters, a list of one alone even one that takes writes. So
-// nothing that DNS cannot say now is left out: it is asked again, and then the start is refused.
+// Members that saw different lists would form different clusters, and a member that saw only itself would
+// even accept writes. A record that cannot be resolved is therefore never skipped: the lookup is retried, and
+// the start fails if it keeps failing.
 
 import type { SrvRecord } from "node:dns";
 import { resolveSrv } from "node:dns/promises";
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { errorCode, errorText, type Logger } from "#base";
 import { ConfigError, type EtcdConfig } from "#config";
 import { resolverConfig, searchedNames } from "#rpc";
 import { resolveUrl } from "#server";
 
-/** What this file needs of the system; tests replace it. */
+/** The system services that this file uses. Tests replace them. */
 export interface DnsAccess {
-  /** The URL with the address of its host. Rejects if the name has none. */
+  /** Returns the URL with its host name replaced by an address. Rejects if the name does not resolve. */
   readonly resolveUrl: (url: string) => Promise<string>;
-  /** Text of resolv.conf(5). */
+  /** Returns the contents of resolv.conf(5). */
   readonly resolverConfig: () => string;
-  /** Time for all look-ups, and between two attempts. */
-  readonly patienceMs: number;
+  /** The total timeout for all lookups. */
+  readonly timeoutMs: number;
+  /** The backoff between two attempts. */
   readonly retryMs: number;
 }
 
-const SYSTEM: DnsAccess = { resolveUrl, resolverConfig, patienceMs: 30_000, retryMs: 1000 };
+const SYSTEM: DnsAccess = { resolveUrl, resolverConfig, timeoutMs: 30_000, retryMs: 1000 };
 const SERVICES = [
   ["https", "etcd-server-ssl"],
   ["http", "etcd-server"],
 ] as const;
-/** A service without records is not used. Any other failure may pass. */
+/** These codes mean that the service has no records, so it is skipped. Any other error may be temporary. */
 const ABSENT = new Set(["ENOTFOUND", "ENODATA"]);
 
-/** @returns an initial cluster @throws ConfigError */
-export async function clusterFromDns(config: EtcdConfig, logger: Logger, access: DnsAccess = SYSTEM) {
+/**
+ * @returns the initial cluster, in the format of --initial-cluster
+ * @throws ConfigError
+ */
+export async function clusterFromDns(
+  config: EtcdConfig,
+  logger: Logger,
+  access: DnsAccess = SYSTEM,
+): Promise<string> {
   const { discoverySrv, discoverySrvName, name, initialAdvertisePeerUrls } = config;
-  const dns = new PatientDns(access, logger);
+  const dns = new RetryingDns(access, logger);
   const own = new Set(await Promise.all(initialAdvertisePeerUrls.map((url) => dns.addressOf(url))));
   const suffix = discoverySrvName === "" ? "" : `-${discoverySrvName}`;
   const members: string[] = [];
@@ -59,25 +68,28 @@ export async function clusterFromDns(config: EtcdConfig, logger: Logger, access:
   throw new ConfigError(`cannot find local etcd member ${JSON.stringify(name)} in SRV records`);
 }
 
-class PatientDns {
-  private readonly endsAt: number;
+class RetryingDns {
+  private readonly deadline: number;
 
   constructor(
     private readonly access: DnsAccess,
     private readonly logger: Logger,
   ) {
-    this.endsAt = performance.now() + access.patienceMs;
+    this.deadline = performance.now() + access.timeoutMs;
   }
 
-  /** Address and port that a URL leads to. */
+  /** Resolves a URL to `address:port`. */
   addressOf(url: string): Promise<string> {
-    return this.patiently(url, async () => new URL(await this.access.resolveUrl(url)).host);
+    return this.withRetries(url, async () => new URL(await this.access.resolveUrl(url)).host);
   }
 
-  /** The records of the first name of the search list that has any, in an order that all members agree on. */
+  /**
+   * Returns the records of the first name in the search list that has any, sorted so that all members see the
+   * same order.
+   */
   async services(query: string): Promise<SrvRecord[]> {
     for (const name of searchedNames(query, this.access.resolverConfig())) {
-      const records = await this.patiently(name, () => recordsOf(name));
+      const records = await this.withRetries(name, () => recordsOf(name));
       if (records.length > 0)
         return records.sort(
           (a, b) =>
@@ -89,18 +101,18 @@ class PatientDns {
     return [];
   }
 
-  private async patiently<T>(what: string, look: () => Promise<T>): Promise<T> {
+  private async withRetries<T>(what: string, lookup: () => Promise<T>): Promise<T> {
     const { retryMs } = this.access;
     for (;;) {
       try {
-        return await look();
+        return await lookup();
       } catch (error) {
-        if (performance.now() + retryMs > this.endsAt)
+        if (performance.now() + retryMs > this.deadline)
           throw new ConfigError(
-            `error setting up initial cluster: DNS has no answer for ${what} (${errorText(error)}). A cluster without this member would be another one, so it is not started. Remedy: correct the records, or give the members with --initial-cluster`,
+            `error setting up initial cluster: DNS has no answer for ${what} (${errorText(error)}). Starting without that record would form a different cluster. Remedy: correct the DNS records, or list the members with --initial-cluster`,
           );
         this.logger.warn("failed to resolve during SRV discovery", { name: what, error: errorText(error) });
-        await pause(retryMs);
+        await sleep(retryMs);
       }
     }
   }

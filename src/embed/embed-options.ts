@@ -1,13 +1,14 @@
-// Options of functions. Those that do not exist are refused: a misspelt `memory` would otherwise write to disk.
+// The options of `Etcd.start`, and a check for unknown option names. Unknown names are rejected, because a
+// misspelled `memory` would otherwise silently write to disk.
 
 import { ConfigError } from "#config";
 import type { ZapShapedLogger } from "#observability";
 import type { MemoryDisk } from "#storage";
 
-/** The names of all options of `T`. The compiler refuses a list that lacks one. */
+/** The names of all options of `T`. The compiler rejects an object that lacks one. */
 export type Names<T> = { readonly [Name in keyof Required<T>]: true };
 
-/** @param what the function that `options` are for */
+/** @param what the name of the function that received `options`, for the error message */
 export function checkNames(options: object, known: object, what: string): void {
   for (const name of Object.keys(options)) {
     if (!(name in known))
@@ -18,15 +19,24 @@ export function checkNames(options: object, known: object, what: string): void {
 }
 
 export interface EmbedOptions {
-  /** Keeps everything in memory and writes nothing to disk; what was stored ends with the server. For tests. */
+  /**
+   * Keeps all data in memory and writes nothing to disk, so the data is lost when the server stops. For
+   * tests.
+   */
   readonly memory?: boolean;
-  /** With `memory`: what an earlier server has stored, to go on from there. */
+  /** With `memory`: the in-memory disk of an earlier server, whose data this server starts with. */
   readonly memoryDisk?: MemoryDisk;
-  /** Takes the log, in place of what the `log` settings say. */
+  /** The logger to use. The `log...` settings are ignored if it is given. */
   readonly logger?: ZapShapedLogger;
-  /** The server has stopped by itself because it could not trust its state or its disk any more. `stop` lets go of what it has open. */
+  /**
+   * Called when the server has stopped itself, because it can no longer trust its state or its disk. Call
+   * `stop` afterwards to release its files and ports.
+   */
   readonly onFatal?: (error: unknown) => void;
-  /** Ends a start that waits for the cluster: `start` then closes everything and rejects with the signal's reason. */
+  /**
+   * Aborts a start that is waiting for the cluster. `start` then closes everything and rejects with the
+   * signal's reason.
+   */
   readonly signal?: AbortSignal;
 }
 

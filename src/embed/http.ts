@@ -1,4 +1,6 @@
-// What the listeners of a server serve over HTTP: the parts of the server module, bound to this configuration and this process.
+// Assembles a member's HTTP API: health checks, /metrics, the JSON gateway, the debug endpoints and the
+// console. The server module implements the routing; this file plugs in the parts that depend on the
+// configuration and on the process.
 
 import { type Backups, registerBackups } from "#backup";
 import type { ServerCertificates } from "#certificates";
@@ -20,7 +22,7 @@ import type { RpcServer } from "#rpc";
 import { HealthChecks, HttpApi, Metrics, registerMetrics, type Server } from "#server";
 import { NodeDisk } from "#storage";
 
-/** Background work that feeds the HTTP endpoints. It starts once the server serves clients, and ends with it. */
+/** A background task that feeds the HTTP endpoints. It runs for as long as the server serves clients. */
 export interface Poller {
   start(): void;
   close(): void;
@@ -61,7 +63,7 @@ export function createHttp(
     hostWhitelist: config.hostWhitelist,
     versions: () => server.peerHost.versions(),
     gateway: config.enableGrpcGateway
-      ? lateGateway(() => new JsonGateway(rpc, () => config.clientTls.clientCertAuth && state.auth.enabled))
+      ? lazyGateway(() => new JsonGateway(rpc, () => config.clientTls.clientCertAuth && state.auth.enabled))
       : undefined,
     more: [
       ...debugRoutes(replica, logger, config.enablePprof || config.logLevel === "debug"),
@@ -71,8 +73,8 @@ export function createHttp(
   return { http, pollers: samples === undefined ? [inodes] : [inodes, samples] };
 }
 
-/** The gateway and all that it loads wait for the first request in JSON. */
-function lateGateway(create: () => JsonGateway): Pick<JsonGateway, "serve"> {
+/** Creates the gateway at the first JSON request, so that its modules are not loaded at startup. */
+function lazyGateway(create: () => JsonGateway): Pick<JsonGateway, "serve"> {
   let gateway: JsonGateway | undefined;
   return {
     serve: (...request) => {

@@ -1,5 +1,6 @@
-// The listeners of a server: which URLs of the configuration serve what. All addresses are taken before the data directory is
-// touched, so that a start which cannot have them changes nothing; connections that come early wait (rpc/bound-port.ts).
+// Binds a member's listen URLs, and connects each to what it serves: peers, clients or metrics. All addresses
+// are bound before the data directory is touched, so a start that fails on a port changes nothing.
+// Connections that arrive before the member serves them are queued (rpc/bound-port.ts).
 
 import { lstatSync, unlinkSync } from "node:fs";
 import type { Server as HttpServer, ServerResponse } from "node:http";
@@ -11,7 +12,7 @@ import { openFilesMax } from "#observability";
 import { BoundPort, type ListenAddress, NODE_CLOCK, RpcListener, type RpcServer } from "#rpc";
 import { hostUrl } from "./default-host.js";
 
-/** As in etcd. */
+/** File descriptors that client connections may not use. etcd reserves the same number. */
 const FILES_RESERVED = 150;
 
 export type Audience = "peers" | "clients" | "http clients" | "metrics";
@@ -19,11 +20,11 @@ export type Audience = "peers" | "clients" | "http clients" | "metrics";
 interface Row {
   readonly audience: Audience;
   readonly url: string;
-  /** Shared by rows whose URLs differ in the scheme alone: their port serves both, as in etcd. */
+  /** Rows whose URLs differ only in the scheme share a port, which serves both schemes, as in etcd. */
   readonly bound: BoundPort;
 }
 
-/** With port 0 every listener gets a port of its own. */
+/** URLs with port 0 never share an address, because each listener gets its own port. */
 function isSameAddress(a: string, b: string): boolean {
   const [one, other] = [parseMemberUrl(a), parseMemberUrl(b)];
   if (one.scheme === other.scheme || (one.port === 0 && one.path === "")) return false;
@@ -33,7 +34,7 @@ function isSameAddress(a: string, b: string): boolean {
 export class Listeners {
   private readonly serving: RpcListener[] = [];
   private readonly http = new Map<HttpServer, Audience>();
-  /** Of requests over HTTP, until their last byte has left. */
+  /** The HTTP responses that have not been sent completely. */
   private readonly responses = new Set<ServerResponse>();
 
   private constructor(
@@ -42,8 +43,15 @@ export class Listeners {
     private readonly logger: Logger,
   ) {}
 
-  /** Takes every address. @throws Error in the form `listen tcp 127.0.0.1:2379: bind: address already in use` */
-  static async bind(config: EtcdConfig, certificates: ServerCertificates, logger: Logger) {
+  /**
+   * Binds every address.
+   * @throws Error in the form `listen tcp 127.0.0.1:2379: bind: address already in use`
+   */
+  static async bind(
+    config: EtcdConfig,
+    certificates: ServerCertificates,
+    logger: Logger,
+  ): Promise<Listeners> {
     const wanted: readonly (readonly [Audience, readonly string[]])[] = [
       ["peers", config.listenPeerUrls],
       ["clients", config.listenClientUrls],
@@ -68,21 +76,23 @@ export class Listeners {
     return new Listeners(rows, certificates, logger);
   }
 
-  /** The port of the n-th listener of an audience: for URLs with port 0. */
+  /** Returns the port of the n-th listener of an audience. This is useful for URLs with port 0. */
   port(audience: Audience, n: number): number {
     return this.rows.filter((row) => row.audience === audience)[n].bound.port;
   }
 
-  /** Where others reach an audience: with the real port in place of port 0, and with this host in place of a wildcard. */
+  /**
+   * Returns the URLs to advertise, with the real port instead of port 0 and this host instead of a wildcard.
+   */
   urls(audience: Audience): string[] {
     const rows = this.rows.filter((row) => row.audience === audience);
     const urls = rows.map(({ url, bound }) => url.trim().replace(/:0$/, `:${bound.port}`));
     return urls.map((url) => hostUrl(url) ?? url);
   }
 
-  /** Begins to serve an audience, the connections that have waited first. */
+  /** Starts serving an audience, beginning with the connections that were queued. */
   serve(audience: Audience, rpc: RpcServer | undefined, http: HttpServer | undefined): void {
-    // The peer module ends its connections itself.
+    // The peer module closes its own connections.
     if (audience !== "peers" && http !== undefined) {
       this.http.set(http, audience);
       http.on("request", (_, response) => {
@@ -111,28 +121,33 @@ export class Listeners {
     }
   }
 
-  /** Clients and other members find nothing at this one's addresses any more; those that watch over it do. */
-  async leave(): Promise<void> {
+  /**
+   * Closes the client and peer ports. The metrics ports stay open, so that monitoring can see the failure.
+   */
+  async closeExceptMetrics(): Promise<void> {
     for (const [server, audience] of this.http) if (audience !== "metrics") server.closeIdleConnections();
     const rows = this.rows.filter(({ audience }) => audience !== "metrics");
     await Promise.all(rows.map(({ bound }) => bound.close()));
   }
 
-  /** Takes no more connections; those of HTTP that are idle end. */
+  /** Stops accepting connections, and closes the idle HTTP connections. */
   async close(): Promise<void> {
     for (const listener of this.serving) await listener.close();
     for (const { bound } of this.rows) await bound.close();
     for (const server of this.http.keys()) server.closeIdleConnections();
   }
 
-  /** Resolves when the requests over HTTP that have come as a whole are answered, at the latest after `graceMs`. */
-  async answered(graceMs: number): Promise<void> {
+  /** Waits up to `graceMs` for the responses to the HTTP requests that have been received completely. */
+  async drainHttp(graceMs: number): Promise<void> {
     const open = [...this.responses].filter(({ req, headersSent }) => req.complete || headersSent);
     const ends = open.map((response) => new Promise((resolve) => response.once("close", resolve)));
     await endOf(Promise.all(ends), NODE_CLOCK, graceMs);
   }
 
-  /** Ends the HTTP connections that are left, and the servers: their timers for slow requests would keep them in memory. */
+  /**
+   * Closes the remaining HTTP connections. It also closes the HTTP servers, whose timeout timers would
+   * otherwise keep them in memory.
+   */
   endConnections(): void {
     for (const server of this.http.keys()) {
       server.closeAllConnections();
@@ -141,7 +156,7 @@ export class Listeners {
   }
 }
 
-/** Go's words for the usual system errors. */
+/** Go's messages for the common system errors. */
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: "bind: address already in use",
   EADDRNOTAVAIL: "bind: cannot assign requested address",
@@ -151,16 +166,22 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 const PORT_MAX = 0xffff;
-/** There Node refuses to listen with the option. */
+/** On these platforms, Node fails to listen if `reusePort` is set. */
 const WITHOUT_REUSE: ReadonlySet<string> = new Set(["darwin", "win32"]);
 
-/** What clients may take of the files that the process may open. Without one for its log or its database a member would have to end. */
+/**
+ * Limits client connections so that they cannot use up the file descriptors. A member that cannot open a WAL
+ * segment or its database has to stop.
+ */
 function connectionsMax(): number {
   const files = openFilesMax();
   return files - Math.min(FILES_RESERVED, Math.floor(files / 2));
 }
 
-/** Distributions set the option for every member, and none of a member's own work needs it. */
+/**
+ * Distributions set --socket-reuse-port for every member, and a member works without it, so missing support
+ * is only a warning.
+ */
 function canReusePort(logger: Logger): boolean {
   const [major, minor] = process.versions.node.split(".").map(Number);
   const hasOption = major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12);
@@ -171,8 +192,10 @@ function canReusePort(logger: Logger): boolean {
   return false;
 }
 
-/** Takes the address that a URL names. Refusals are in etcd's words, which are Go's, because that is what operators and their tools look for.
- *  @throws Error in the form `listen tcp 127.0.0.1:2379: bind: address already in use` */
+/**
+ * Binds the address of a URL. The error messages are Go's, because operators and their tools search for them.
+ * @throws Error in the form `listen tcp 127.0.0.1:2379: bind: address already in use`
+ */
 async function bindUrl(url: string, reusePort: boolean, logger: Logger, connectionsMax: number) {
   const { host, port, path } = parseMemberUrl(url);
   if (port > PORT_MAX) throw new Error(`listen tcp: address ${port}: invalid port`);
@@ -187,7 +210,10 @@ async function bindUrl(url: string, reusePort: boolean, logger: Logger, connecti
   }
 }
 
-/** Removes the socket that a killed member has left. A socket that still answers, and a file that is no socket, stay. */
+/**
+ * Removes a Unix socket that a killed member left behind. A socket that still accepts connections is left
+ * alone, and so is any other kind of file.
+ */
 async function removeStaleSocket(path: string): Promise<void> {
   if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() !== true) return;
   const isStale = await new Promise<boolean>((resolve) => {

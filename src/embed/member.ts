@@ -1,11 +1,11 @@
-// `etcd.member` of the first release: a look inside a running server, for programs that print or watch its state. What programs
-// do with a cluster is the client's; see docs/client.md.
+// Implements the deprecated `etcd.member` property of the first release, which lets applications read the
+// internal state of a running server. New code should use a client instead; see docs/client.md.
 
 import type { EtcdConfig } from "#config";
 import type { ZapShapedLogger } from "#observability";
 import type { Server } from "#server";
 
-/** What each property reads at the moment. */
+/** Each property is a getter that reads the server's current state. */
 const PROPERTIES = {
   store: ({ state }: Server) => state.store,
   lessor: ({ state }: Server) => state.leases,
@@ -20,7 +20,7 @@ const PROPERTIES = {
     readonly id: bigint;
     readonly localId: bigint;
   } => Object.assign(Object.create(state.members), { id: booted.clusterId, localId: booted.localId }),
-  /** `driver.node` is the RawNode of raft. */
+  /** `driver.node` is Raft's RawNode. */
   driver: ({ replica }: Server) => replica.driver,
   appliedIndex: ({ replica }: Server) => replica.appliedIndex,
   isStopped: ({ replica }: Server) => replica.isStopped,
@@ -36,26 +36,29 @@ const PROPERTIES = {
   pendingProposals: ({ replica }: Server) => replica.proposals.pending,
 };
 
-/** Parts of the server that have gone or changed. Reading one says so, rather than giving `undefined`. */
-const GONE = [
-  ...["backend", "outlet", "metrics", "compaction", "headers", "committer", "snapshots", "images"],
-  ...["proposals", "applying", "reads", "leases", "publisher", "removal", "onFlush", "start", "stop"],
-  ...["abandon", "settle", "commitBackend", "writeHeader", "propose", "proposeConfChange"],
-  ...["linearizableRead", "nextLeaseId", "onceLeaseGone", "raiseNoSpace", "probeRead", "onSnapshotSent"],
-  ...["receiveSnapshot", "appliedEntryTerm"],
+/**
+ * Properties of the first release that no longer exist. Reading one throws instead of returning undefined.
+ */
+// biome-ignore format: a list of names, several to a line
+const REMOVED = [
+  "backend", "outlet", "metrics", "compaction", "headers", "committer", "snapshots", "images",
+  "proposals", "applying", "reads", "leases", "publisher", "removal", "onFlush", "start", "stop",
+  "abandon", "settle", "commitBackend", "writeHeader", "propose", "proposeConfChange",
+  "linearizableRead", "nextLeaseId", "onceLeaseGone", "raiseNoSpace", "probeRead", "onSnapshotSent",
+  "receiveSnapshot", "appliedEntryTerm",
 ];
 
 type Properties = {
   readonly [Name in keyof typeof PROPERTIES]: ReturnType<(typeof PROPERTIES)[Name]>;
 };
 
-/** @deprecated Ask the server with a client: `client.maintenance.status()`, `client.cluster.list()`. */
+/** @deprecated Query the server with a client: `client.maintenance.status()`, `client.cluster.list()`. */
 export interface Member extends Properties {
   readonly config: EtcdConfig;
   readonly logger: ZapShapedLogger;
-  /** Resolves once the server serves clients, which it does since `Etcd.start` resolved. */
+  /** Resolves at once, because the server already serves clients when `Etcd.start` resolves. */
   ready(): Promise<void>;
-  /** Stops the server because its state cannot be trusted any more. */
+  /** Stops the server with a fatal error, as if its state could no longer be trusted. */
   fail(error: unknown): void;
   alarmNames(): string[];
 }
@@ -70,10 +73,10 @@ export function memberOf(config: EtcdConfig, logger: ZapShapedLogger, server: Se
   };
   for (const [name, read] of Object.entries(PROPERTIES))
     Object.defineProperty(member, name, { get: () => read(server) });
-  for (const name of GONE) Object.defineProperty(member, name, { get: () => refuse(name) });
+  for (const name of REMOVED) Object.defineProperty(member, name, { get: () => throwRemoved(name) });
   return member as unknown as Member;
 }
 
-function refuse(name: string): never {
+function throwRemoved(name: string): never {
   throw new Error(`etcd.member.${name} does not exist any more: use a client of the server (etcd-ts/client)`);
 }

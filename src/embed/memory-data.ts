@@ -1,12 +1,13 @@
-// `{ memory: true }` beside a data directory. The first release kept a journal there (`snap/db.journal`) and opened it again; since
-// then such a server writes nothing. What the journal holds is not lost: a server on disk takes it over.
+// Handles `{ memory: true }` in combination with a data directory. In the first release, an in-memory server
+// wrote a journal there (`snap/db.journal`) and read it back at the next start. Today it writes nothing. So
+// that no data is lost, a server that runs on disk converts such a journal into its database.
 
 import { existsSync } from "node:fs";
 import type { Logger } from "#base";
 import { ConfigError, dataDirOf, type EtcdConfig } from "#config";
 import { databasePaths, NodeDisk, readMemoryJournal, rewriteDatabase } from "#storage";
 
-/** Refuses to start empty beside data that the caller names. @throws ConfigError */
+/** @throws ConfigError if the configured data directory holds data, which an in-memory server would ignore */
 export function checkMemoryOption(config: EtcdConfig, logger: Logger): void {
   if (config.dataDir === "") return;
   if (existsSync(`${dataDirOf(config)}/member`)) {
@@ -20,7 +21,7 @@ export function checkMemoryOption(config: EtcdConfig, logger: Logger): void {
   });
 }
 
-/** Makes the database of a server from the journal of one that ran in memory, if there is one. */
+/** Converts the journal of an in-memory server of the first release into a database, if there is one. */
 export async function takeOverJournal(snapDirectory: string, logger: Logger): Promise<void> {
   const journal = `${snapDirectory}/db.journal`;
   if (!existsSync(journal)) return;

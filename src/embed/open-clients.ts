@@ -1,4 +1,5 @@
-// The clients that an embedded server or a test cluster has handed out, and closes when it stops.
+// Tracks the clients that an embedded server or a test cluster has created, so that they can be closed when
+// it stops.
 
 import { Client, type ClientConfig } from "#client";
 

@@ -1,5 +1,6 @@
-// The services Lock and Election of a member. Their handlers are clients of this server, with the rights of their callers. Few programs
-// call them, so the client library and its messages are loaded with the first call: they would take a tenth of a start.
+// Registers the Lock and Election gRPC services on a member. Their handlers act as in-process clients of the
+// same server, with the permissions of the caller. Few applications use these services, so the client library
+// is loaded at the first call; loading it eagerly would add a tenth to the startup time.
 
 import { ErrNotSupportedForLearner } from "#proto";
 import { electionMethods, InProcessClients, lockMethods, type ProxyMethod } from "#proxy";
@@ -21,8 +22,9 @@ export class Recipes {
   private methods: readonly ProxyMethod[] = [];
 
   /**
-   * Offers both services on `rpc`.
-   * @param isLearner whether this member is one now: it answers none of their calls, as in etcd
+   * Registers both services on `rpc`.
+   * @param isLearner reports whether this member is currently a learner, which rejects these calls, as in
+   *   etcd
    */
   constructor(
     private readonly rpc: RpcServer,

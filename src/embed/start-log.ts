@@ -1,4 +1,5 @@
-// The log lines of a start: the configuration in effect, warnings about unusual settings, and where clients are served.
+// Writes the log lines of a member's startup: the effective configuration, warnings about risky settings, and
+// the addresses on which it serves clients.
 
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -58,11 +59,11 @@ function logTraffic(logger: Logger, url: string, traffic: string): void {
 }
 
 const GO_NAMES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386", win32: "windows" };
-/** This system in Go's words. */
+/** Go's names for this operating system and CPU architecture. */
 export const GO_OS = GO_NAMES[platform] ?? platform;
 export const GO_ARCH = GO_NAMES[arch] ?? arch;
 
-/** What runs where, and every setting under the name of its flag. */
+/** Returns the versions, the platform, and every setting under the name of its flag. */
 export function startFields(config: EtcdConfig): Readonly<Record<string, unknown>> {
   return {
     "etcd-version": ETCD_VERSION,
@@ -71,11 +72,11 @@ export function startFields(config: EtcdConfig): Readonly<Record<string, unknown
     "go-os": GO_OS,
     "go-arch": GO_ARCH,
     "max-cpu-available": availableParallelism(),
-    "member-initialized": hasLog(walDirOf(config)),
+    "member-initialized": hasWal(walDirOf(config)),
     ...settingsIn(config, Object.assign({}, ...Object.values(SETTINGS))),
     "data-dir": dataDirOf(config),
     "auto-compaction-mode": config.autoCompactionMode,
-    // In mode revision it is a number of revisions.
+    // In revision mode, the retention is a number of revisions rather than a duration.
     "auto-compaction-retention":
       config.autoCompactionMode === "periodic"
         ? duration(config.autoCompactionRetention)
@@ -99,11 +100,11 @@ function duration(ms: number): string {
   return formatDuration(ms * 1e6);
 }
 
-function hasLog(directory: string): boolean {
+function hasWal(directory: string): boolean {
   try {
     return readdirSync(directory).some((name) => name.endsWith(".wal"));
   } catch (error) {
-    // What is wrong with the directory is said when the files are opened.
+    // The problem with the directory is reported later, when the files are opened.
     if (errorCode(error) !== undefined) return false;
     throw error;
   }

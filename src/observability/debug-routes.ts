@@ -1,5 +1,6 @@
-// The debugging endpoints of the HTTP port: /debug/vars always, as in etcd; with --enable-pprof also profiles under /debug/pprof/,
-// and the log level, which can be changed while the server runs.
+// The HTTP endpoints for debugging. /debug/vars is always served, as in etcd. With --enable-pprof, a member
+// also serves CPU and heap profiles under /debug/pprof/, and /config/local/log, which changes the log level
+// at runtime.
 
 import { Session } from "node:inspector/promises";
 import type { LogLevel } from "#base";
@@ -12,7 +13,7 @@ const JSON_TYPE = "application/json; charset=utf-8";
 const LEVELS: readonly string[] = ["debug", "info", "warn", "error"] satisfies LogLevel[];
 const LEVEL_BYTES_MAX = 1024;
 
-/** @param withProfiles as --enable-pprof asks for */
+/** @param withProfiles whether to serve the endpoints of --enable-pprof */
 export function debugRoutes(replica: Replica, logger: ZapShapedLogger, withProfiles: boolean): Route[] {
   const variables: Route = {
     path: "/debug/vars",
@@ -31,7 +32,7 @@ export function debugRoutes(replica: Replica, logger: ZapShapedLogger, withProfi
   ];
 }
 
-/** The names are those of Go's expvar. Values that only a Go program has are left out. */
+/** The names are those of Go's expvar package. Values that exist only in Go are omitted. */
 function variablesOf(replica: Replica): string {
   const { rss, heapTotal, heapUsed, external } = process.memoryUsage();
   return JSON.stringify({
@@ -65,8 +66,8 @@ function raftStatus(replica: Replica): Record<string, unknown> {
 
 const INDEX = `/debug/pprof/
 
-profile?seconds=30    processor time, a .cpuprofile for Chrome's developer tools or speedscope
-heap?seconds=30       who allocates the memory that stays in use, a .heapprofile
+profile?seconds=30    CPU time, a .cpuprofile for Chrome's developer tools or speedscope
+heap?seconds=30       allocations that stay in use, a .heapprofile
 cmdline               the command line
 `;
 
@@ -88,7 +89,7 @@ async function serveProfile({ response, url }: Exchange): Promise<void> {
   answer(response, 200, "application/octet-stream", profile.json);
 }
 
-/** PUT {"Level": "DEBUG"}, as etcd had it up to 3.3. */
+/** Handles PUT {"Level": "DEBUG"}, which etcd supported up to version 3.3. */
 async function setLogLevel({ request, response }: Exchange, logger: ZapShapedLogger): Promise<void> {
   let text = "";
   for await (const chunk of request) {
@@ -104,21 +105,22 @@ async function setLogLevel({ request, response }: Exchange, logger: ZapShapedLog
   response.end();
 }
 
-/** In the formats that Chrome's developer tools and speedscope open. */
+/** A profile in a format that Chrome's developer tools and speedscope can open. */
 interface Profile {
   readonly fileName: string;
   readonly json: string;
 }
 
-/** Longest recording, in seconds. */
+/** The maximum duration of a recording, in seconds. */
 const SECONDS_MAX = 300;
 
 let isRecording = false;
 
 /**
- * Records a profile of this process, which V8 does while the server goes on serving.
- * @param kind cpu: where the processor's time goes; heap: which functions allocated the memory that is still in use at the end
- * @throws Error while another profile is recorded
+ * Records a profile of this process while the server keeps serving.
+ * @param kind "cpu" shows where CPU time is spent; "heap" shows which functions allocated the memory that is
+ *   still in use at the end
+ * @throws Error if another profile is being recorded
  */
 async function recordProfile(kind: "cpu" | "heap", seconds: number): Promise<Profile> {
   if (isRecording) throw new Error("a profile is being recorded already");

@@ -1,11 +1,11 @@
-// The metrics of this process, from the operating system and Node.js, under the names that dashboards of Go and Node.js programs
-// use. Linux tells most of it in /proc; elsewhere those families are absent.
+// Exports metrics about this process, such as CPU time, memory and file descriptors, under the names that
+// existing dashboards for Go and Node.js use. Many come from Linux's /proc, and are absent on other systems.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
 import type { MetricRows } from "#server";
 
-/** The unit of statm. Linux has pages of this size on the processors that Node.js is built for, but for some builds of ARM. */
+/** The unit of /proc/self/statm. It is right for all CPUs that Node.js supports, except some ARM kernels. */
 const PAGE_BYTES = 4096;
 const LIMITS = "/proc/self/limits";
 
@@ -58,18 +58,18 @@ function linuxMetrics(): MetricRows {
   };
 }
 
-/** How many files and connections the process may have open, as far as the system tells. */
+/** Returns the limit on open file descriptors, or infinity if the system does not report one. */
 export function openFilesMax(): number {
   return existsSync(LIMITS) ? limitOf("Max open files") : Number.POSITIVE_INFINITY;
 }
 
-/** The soft limit; 2^64 without one, as Go programs report it. */
+/** Returns the soft limit, or 2^64 if it is unlimited, as Go programs report it. */
 function limitOf(name: string): number {
   const found = new RegExp(`^${name}\\s+(\\d+)`, "m").exec(readFileSync(LIMITS, "utf8"));
   return found === null ? 2 ** 64 : Number(found[1]);
 }
 
-/** Linux counts bytes by network namespace, not by process. */
+/** Linux counts these bytes per network namespace, not per process. */
 function readNetwork(): { received: number; sent: number } {
   const [names = "", values = ""] = readFileSync("/proc/self/net/netstat", "utf8")
     .split("\n")

@@ -1,4 +1,5 @@
-// `etcdutl defrag`: gives the free space of a stopped member's database back.
+// Implements `etcdutl defrag`. It rewrites the database of a stopped member without its free pages, which
+// returns their space to the file system.
 
 import { statSync } from "node:fs";
 import type { Logger } from "#base";

@@ -1,17 +1,18 @@
-// A database file as a backend for reading: enough for the store to restore itself and to hash its history. A store that goes on
-// with an unfinished compaction notes that; such entries stay in memory.
+// Presents a database file as a read-only backend, which is enough for the MVCC store to restore itself and
+// to hash its history. A store that resumes an unfinished compaction writes metadata; those writes are kept
+// in memory and never reach the file.
 
 import { panic, readUint64BE } from "#base";
 import { type Backend, type BucketName, isTombstoneKey, type RevisionVisitor } from "#proto";
 import { type DatabaseFile, openDatabaseFile } from "#storage";
 
-const refuseWrite = (): never => panic("a database file that is only read cannot be written");
+const rejectWrite = (): never => panic("a database file that is only read cannot be written");
 
 export class FileBackend implements Backend {
-  private readonly noted = new Map<string, Uint8Array>();
-  readonly appendRevision = refuseWrite;
-  readonly deleteRevision = refuseWrite;
-  readonly delete = refuseWrite;
+  private readonly unwritten = new Map<string, Uint8Array>();
+  readonly appendRevision = rejectWrite;
+  readonly deleteRevision = rejectWrite;
+  readonly delete = rejectWrite;
 
   constructor(private readonly file: DatabaseFile) {}
 
@@ -33,7 +34,7 @@ export class FileBackend implements Backend {
   }
 
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined {
-    let found = this.noted.get(nameOf(bucket, key));
+    let found = this.unwritten.get(nameOf(bucket, key));
     if (found !== undefined) return found;
     this.file.scan(bucket, (name, value) => {
       if (Buffer.compare(name, key) === 0) found = value.slice();
@@ -50,7 +51,7 @@ export class FileBackend implements Backend {
   }
 
   put(bucket: BucketName, key: Uint8Array, value: Uint8Array): void {
-    this.noted.set(nameOf(bucket, key), value);
+    this.unwritten.set(nameOf(bucket, key), value);
   }
 
   spaceOf(valueLength: number): number {
@@ -62,7 +63,7 @@ function nameOf(bucket: BucketName, key: Uint8Array): string {
   return `${bucket} ${Buffer.from(key).toString("latin1")}`;
 }
 
-/** Calls `work` with the database file, which is open until that returns. */
+/** Opens the database file, calls `work` with it, and closes it again. */
 export function readDatabase<T>(path: string, work: (file: DatabaseFile) => T): T {
   const file = openDatabaseFile(path);
   try {

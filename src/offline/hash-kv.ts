@@ -1,4 +1,5 @@
-// HashKV of a database file. It equals what a member with this database would answer, and changes nothing in the file.
+// Implements `etcdutl hashkv`. It computes the same hash that a member with this database would return from
+// HashKV, without changing the file.
 
 import { type Leases, type RevisionHash, Store } from "#mvcc";
 import { FileBackend, readDatabase } from "./file-backend.js";
@@ -8,8 +9,9 @@ import { checkSnapshotHash } from "./snapshot-hash.js";
 const NO_LEASES: Leases = { exists: () => true, attach: () => {}, detach: () => {} };
 
 /**
- * @param revision hash the history up to this one; 0 for all of it
- * Throws OfflineError when that revision is not there or the SHA-256 of a snapshot does not match, CorruptImageError or CorruptBackendError for a damaged file.
+ * @param revision the revision up to which the history is hashed, or 0 for all of it
+ * @throws OfflineError if that revision does not exist, or if a snapshot's SHA-256 does not match
+ * @throws CorruptImageError or CorruptBackendError if the file is corrupt
  */
 export function hashKvOfFile(path: string, revision: number): RevisionHash {
   checkSnapshotHash(path);
@@ -20,7 +22,7 @@ export function hashKvOfFile(path: string, revision: number): RevisionHash {
     reader.step(Number.POSITIVE_INFINITY);
     const { result, error } = reader;
     if (result !== undefined) return result;
-    // Without the prefix "etcdserver: ", since no server is involved.
+    // The prefix "etcdserver: " is removed, because no server is involved.
     throw new OfflineError(error?.message.replace(/^etcdserver: /, "") ?? "no hash");
   });
 }

@@ -1,4 +1,5 @@
-// Loads a database file as a member does when it starts. A file for which this fails would stop a member.
+// Loads a database file the way a starting member does, to verify snapshots and backups. If loading fails
+// here, a member could not start from the file either.
 
 import { NO_TOKENS } from "#auth";
 import { SeededRandom, SILENT } from "#base";
@@ -8,12 +9,12 @@ import { FileBackend, readDatabase } from "./file-backend.js";
 
 export interface DatabaseContent {
   readonly revision: number;
-  /** Keys that exist at that revision. */
+  /** The number of keys that exist at that revision. */
   readonly keys: number;
   readonly users: number;
 }
 
-/** Throws CorruptImageError or a Panic when the file is damaged. */
+/** @throws CorruptImageError or Panic if the file is corrupt */
 export function loadDatabase(path: string): DatabaseContent {
   return readDatabase(path, (file) => {
     // Nothing is written and no time passes, so the configuration has no effect.

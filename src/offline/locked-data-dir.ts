@@ -1,4 +1,5 @@
-// Locks the data directory of a stopped member, so that no member can start on it meanwhile.
+// Locks the data directory of a stopped member while an offline tool changes its database, so that no member
+// can start on it in the meantime.
 
 import { existsSync, lchownSync, lstatSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -18,13 +19,15 @@ import { OfflineError } from "./offline-error.js";
 const RETRY_MS = 100;
 
 export interface OfflineOptions {
-  /** How long to wait for a member that runs on the directory; 0 for ever. */
+  /** How long to wait for a running member to release the directory. 0 waits forever. */
   readonly lockTimeoutMs: number;
 }
 
 /**
- * Locks the data directory and runs `work` on the database file. That of an earlier release becomes etcd's file first. Throws OfflineError
- * when there is no database, DataDirError when it is in use.
+ * Locks the data directory and calls `work` with the path of the database file. The LMDB database of an
+ * earlier release is converted to etcd's format first.
+ * @throws OfflineError if there is no database
+ * @throws DataDirError if the directory is in use
  */
 export async function withDataDir(
   dataDir: string,
@@ -40,26 +43,27 @@ export async function withDataDir(
   const locked = await openWithin(dataDir, lockTimeoutMs);
   try {
     await takeOverLmdb(new NodeDisk(), snap, logger);
-    // Where `work` writes the new one.
+    // `work` writes the new database to this temporary file, which is removed if it fails.
     await allOrNothing([`${bbolt}.tmp`], () => work(bbolt));
   } finally {
-    leaveToOwner(member);
+    restoreOwnership(member);
     await locked.release();
   }
 }
 
 /**
- * Gives the files that root has written to the member's user, who could not open them otherwise. This is for
- * programs that call the library as root; etcdutl takes the identity of that user beforehand.
+ * Changes the owner of the files that root has written to the member's user, who could not open them
+ * otherwise. This is for applications that call the library as root; etcdutl switches to that user
+ * beforehand.
  */
-function leaveToOwner(directory: string): void {
+function restoreOwnership(directory: string): void {
   const { uid, gid } = statSync(directory);
   if (uid === 0 || process.geteuid?.() !== 0) return;
   const handOver = (parent: string): void => {
     for (const name of readdirSync(parent)) {
       const path = join(parent, name);
       const stats = lstatSync(path);
-      // Links of either kind may lead to files outside the directory.
+      // Both symlinks and hard links may lead to files outside the directory.
       if (stats.isDirectory()) handOver(path);
       else if (stats.nlink > 1) continue;
       if (stats.uid === 0) lchownSync(path, uid, gid);

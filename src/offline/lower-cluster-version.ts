@@ -1,9 +1,11 @@
-// Lowers the version that a stopped member knows its cluster to have, so that an older etcd starts on its data directory.
+// Lowers the cluster version that is stored in a stopped member's data directory, so that an older etcd can
+// start on it.
 //
-// An etcd stops with "invalid downgrade" when its log raises the cluster to a version above its own. Such an entry is in every
-// log of ours: the leader raises the cluster to the version that all members have. Entries before a snapshot are not read again,
-// so the log gets a raft snapshot behind its last applied entry, and the snapshot names the lower version. The cluster may have that
-// version already, after a downgrade by an earlier release: the entry that raised it is still in the log.
+// etcd exits with "invalid downgrade" if its WAL raises the cluster version above its own. Every WAL of ours
+// contains such an entry, because the leader raises the cluster version to the highest one that all members
+// support. Entries before a snapshot are not replayed, so this file adds a Raft snapshot at the last applied
+// entry, and records the lower version in it. That is also needed if an earlier release has already
+// downgraded the cluster, because the entry that raised the version is still in the WAL.
 
 import { utf8 } from "#base";
 import {
@@ -30,7 +32,7 @@ import { FileBackend } from "./file-backend.js";
 import { OfflineError } from "./offline-error.js";
 
 const V3_5: Version = { major: 3, minor: 5, patch: 0 };
-/** etcd 3.4 ends at these, or takes the hash of a password for an empty one. */
+/** etcd 3.4 crashes on these operations, or mistakes a hashed password for an empty one. */
 const SINCE_3_5 = [
   Operation.AuthStatus,
   Operation.AuthUserAdd,
@@ -43,9 +45,9 @@ const SINCE_3_5 = [
 const CLUSTER_VERSION = utf8("clusterVersion");
 
 /**
- * Adds the snapshot to log and snapshot directory.
- * @param onProblem returns if the problem is to be ignored
- * @returns what has to change in the database
+ * Adds the snapshot to the WAL and to the snapshot directory.
+ * @param onProblem throws to abort the migration, or returns to ignore the problem
+ * @returns the changes that the caller must make to the database
  */
 export async function lowerClusterVersion(
   directories: { readonly wal: string; readonly snap: string },
@@ -63,7 +65,7 @@ export async function lowerClusterVersion(
   const memberCount = membership.list().length;
   if (isBefore35 && isHigher && memberCount > 1)
     onProblem(
-      `the cluster has ${memberCount} members, and etcd before 3.5 ends beside newer ones. Remedy: stop all of them, run this with --force ` +
+      `the cluster has ${memberCount} members, and etcd before 3.5 exits if it runs beside newer members. Remedy: stop all of them, run this with --force ` +
         "on each, and then start the older etcd",
     );
   const { index, term } = readApplied(database);
@@ -74,7 +76,7 @@ export async function lowerClusterVersion(
   const { wal, contents } = await Wal.open(new NodeDisk(), directories.wal, at);
   try {
     const { hardState, entries } = contents;
-    if (isBefore35) refuseNewRequests(entries, index);
+    if (isBefore35) rejectNewRequests(entries, index);
     completeConfState(database, newest?.confState ?? new ConfState(), entries);
     const confState = readConfState(database);
     await snapshotter.save(new Snapshot(index, term, confState, data));
@@ -87,8 +89,10 @@ export async function lowerClusterVersion(
   return [{ bucket: "cluster", key: CLUSTER_VERSION, value: utf8(versionText(target)) }];
 }
 
-/** After a crash the log may have entries that the database lacks. The older etcd applies them. */
-function refuseNewRequests(entries: readonly Entry[], appliedIndex: number): void {
+/**
+ * After a crash, the WAL may contain entries that are not in the database. The older etcd would apply them.
+ */
+function rejectNewRequests(entries: readonly Entry[], appliedIndex: number): void {
   const request = new ParsedRequest();
   for (const { type, index, data } of entries) {
     if (index <= appliedIndex || type !== EntryType.Normal || data.length === 0) continue;

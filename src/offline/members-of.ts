@@ -1,12 +1,16 @@
-// Who belongs to the cluster of a stopped member, from its database alone.
+// Reads the cluster membership from a database file, without starting a member. `etcdctl takeover` and
+// `etcdutl snapshot verify` use it.
 
 import { existsSync } from "node:fs";
 import { Membership } from "#cluster";
 import { databasePaths, dataDirPaths } from "#storage";
 import { FileBackend, readDatabase } from "./file-backend.js";
 
-/** Undefined without a database. @throws Error when it cannot be read */
-export function membersOf(dataDir: string) {
+/**
+ * Returns the cluster version and the member names, or undefined if the data directory has no database.
+ * @throws Error if the database cannot be read
+ */
+export function membersOf(dataDir: string): { version: string; names: string[] } | undefined {
   const { bbolt } = databasePaths(dataDirPaths(dataDir).snap);
   if (!existsSync(bbolt)) return undefined;
   const membership = membershipIn(bbolt);

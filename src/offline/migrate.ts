@@ -1,7 +1,9 @@
-// `etcdutl migrate`: makes the data directory of a stopped member one for the etcd of another version.
+// Implements `etcdutl migrate`, which converts the data directory of a stopped member for another version of
+// etcd.
 //
-// Versions differ in one entry of the database, `storageVersion`, which exists from 3.6 on, and in what they accept as the version of the
-// cluster. etcd 3.4, which Debian 12 has, also ends at requests that it does not know: none may be left in the log.
+// The versions differ in one database entry, `storageVersion`, which exists since 3.6, and in the cluster
+// versions that they accept. etcd 3.4, which Debian 12 ships, also crashes on requests that it does not know,
+// so none of those may remain in the WAL.
 
 import { existsSync } from "node:fs";
 import { type Logger, utf8, utf8Text } from "#base";
@@ -24,18 +26,21 @@ import { OfflineError } from "./offline-error.js";
 const V3_4: Version = { major: 3, minor: 4, patch: 0 };
 const V3_5: Version = { major: 3, minor: 5, patch: 0 };
 const V3_6: Version = { major: 3, minor: 6, patch: 0 };
-/** The newest version whose storage is known. */
+/** The newest version whose storage format is known. */
 const NEWEST: Version = { major: 3, minor: 7, patch: 0 };
 const STORAGE_VERSION = utf8("storageVersion");
 
 export interface MigrateOptions extends OfflineOptions {
-  /** The version of etcd whose storage format is wanted. */
+  /** The etcd version whose storage format to convert to. */
   readonly target: Version;
-  /** Sets the version although the directory may hold what that etcd does not know. */
+  /** Sets the version even if the directory may contain data that the target version does not support. */
   readonly force: boolean;
 }
 
-/** Throws OfflineError when the versions do not allow it, DataDirError when the directory is in use. */
+/**
+ * @throws OfflineError if the migration between these versions is not possible
+ * @throws DataDirError if the directory is in use
+ */
 export function migrateDataDir(dataDir: string, options: MigrateOptions, logger: Logger): Promise<void> {
   const directories = dataDirPaths(dataDir);
   const { wal } = directories;
@@ -54,11 +59,11 @@ export function migrateDataDir(dataDir: string, options: MigrateOptions, logger:
       if (isSame && (current === V3_4 || compareVersions(current, NEWEST) >= 0)) return;
       if (!existsSync(wal))
         throw new OfflineError(
-          `there is no log in ${wal}. A member with --wal-dir needs a link to it there meanwhile: ln -s WAL_DIR ${wal}`,
+          `there is no WAL in ${wal}. If the member uses --wal-dir, create a temporary symlink to it: ln -s WAL_DIR ${wal}`,
         );
       const problem = isSame ? undefined : await migrationProblem(current, options.target, wal);
       if (problem !== undefined) onProblem(problem);
-      // A cluster that was downgraded has the version already, and its log still the entry that had raised it above.
+      // A downgraded cluster already has the target version, but its WAL still has the entry that raised it.
       const lowered = await lowerClusterVersion(directories, source, options.target, onProblem);
       if (isSame && lowered.length === 0) return;
       const value = compareVersions(options.target, V3_6) < 0 ? null : utf8(versionText(options.target));
@@ -74,7 +79,10 @@ export function migrateDataDir(dataDir: string, options: MigrateOptions, logger:
   });
 }
 
-/** The schema that a database has: what it says or, before 3.6, that of 3.5 if it has the term that 3.5 added. */
+/**
+ * Returns the storage version of a database. Before 3.6 it is not stored, so 3.5 is recognized by the `term`
+ * key that it introduced.
+ */
 function storageVersionOf(file: DatabaseFile, target: Version): Version {
   let stored: Version | undefined;
   let hasTerm = false;
@@ -97,13 +105,16 @@ async function migrationProblem(current: Version, target: Version, walDirectory:
     return `${plan} version "${versionText(unknown)}" is not supported`;
   }
   if (compareVersions(target, current) > 0) return undefined;
-  const needed = await versionOfLog(walDirectory);
+  const needed = await versionOfWal(walDirectory);
   if (needed === undefined || compareVersions(target, needed) >= 0) return undefined;
   return `cannot downgrade storage, WAL contains newer entries, as the target version (${versionText(target)}) is lower than the version (${versionText(needed)}) detected from WAL logs`;
 }
 
-/** The oldest version that understands the entries behind the last snapshot; undefined when all supported ones do. */
-async function versionOfLog(walDirectory: string): Promise<Version | undefined> {
+/**
+ * Returns the oldest version that understands the WAL entries after the last snapshot, or undefined if all
+ * supported versions do.
+ */
+async function versionOfWal(walDirectory: string): Promise<Version | undefined> {
   const disk = new NodeDisk();
   const snapshots = await validSnapshots(disk, walDirectory);
   const start = snapshots.at(-1)?.index ?? 0;
@@ -119,7 +130,7 @@ async function versionOfLog(walDirectory: string): Promise<Version | undefined> 
   return needed;
 }
 
-/** Only one operation says which version can read it. No other is newer than 3.5. */
+/** Only DowngradeVersionTest states which version can read it. No other operation is newer than 3.5. */
 function versionOfRequest(data: Uint8Array): Version | undefined {
   const { DowngradeVersionTest: test } = Operation;
   const request = new ParsedRequest();

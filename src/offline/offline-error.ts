@@ -1,3 +1,6 @@
+// The error type for the expected failures of offline operations, such as a corrupt snapshot or a data
+// directory that is not empty.
+
 /** An offline operation cannot be done; the message is etcd's where etcd has one. */
 export class OfflineError extends Error {
   override readonly name = "OfflineError";

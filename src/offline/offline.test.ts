@@ -329,7 +329,7 @@ test("a migration that does not find the log of a member with --wal-dir says how
   const log = join(directory, "member/wal");
   renameSync(log, join(root, "wal"));
   const migrate = () => migrateDataDir(directory, { lockTimeoutMs: 100, target: V3_6, force: false }, SILENT);
-  await expect(migrate()).rejects.toThrow(`there is no log in ${log}. A member with --wal-dir needs a link`);
+  await expect(migrate()).rejects.toThrow(`there is no WAL in ${log}. If the member uses --wal-dir`);
   symlinkSync(join(root, "wal"), log);
   await migrate();
 });

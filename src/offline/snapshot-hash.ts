@@ -1,4 +1,5 @@
-// The SHA-256 behind the pages of a snapshot that was saved through the API. It alone finds a flipped bit in a value.
+// Verifies the SHA-256 that follows the database in a snapshot that was saved through the API. Database pages
+// have no checksums of their own, so this is the only check that detects a flipped bit in a value.
 
 import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
@@ -7,7 +8,11 @@ import { OfflineError } from "./offline-error.js";
 
 const CHUNK_BYTES = 1 << 20;
 
-/** Reads the whole file. Returns false for one without a SHA-256, such as a copy of a member's database. Throws OfflineError when it does not match. */
+/**
+ * Reads the whole file and checks its SHA-256. Returns false if the file has none, as is the case for a copy
+ * of a member's database.
+ * @throws OfflineError if the checksum does not match
+ */
 export function checkSnapshotHash(path: string): boolean {
   const fd = openSync(path, "r");
   try {

@@ -1,4 +1,5 @@
-// The output of `etcdutl snapshot status` for a database file, computed as etcd computes it.
+// Implements `etcdutl snapshot status`. It reads a database file and computes its hash, revision, key count
+// and size in the same way as etcd.
 
 import { crc32c, readUint64BE, utf8, utf8Text } from "#base";
 import { keyOfRecord } from "#mvcc";
@@ -9,19 +10,22 @@ import { OfflineError } from "./offline-error.js";
 import { checkSnapshotHash } from "./snapshot-hash.js";
 
 export interface SnapshotStatus {
-  /** CRC-32C over each bucket's name and its keys and values. */
+  /** The CRC-32C of every bucket's name, keys and values. */
   readonly hash: number;
-  /** Main revision of the last record. */
+  /** The main revision of the last record. */
   readonly revision: number;
-  /** Keys that are there at that revision. */
+  /** The number of keys that exist at that revision. */
   readonly totalKey: number;
-  /** Bytes of the file's pages. */
+  /** The total size of the file's pages in bytes. */
   readonly totalSize: number;
   /** The storage version, empty in databases of etcd before 3.6. */
   readonly version: string;
 }
 
-/** Reads the whole file. Throws OfflineError when it is damaged and the system's error when it cannot be read. */
+/**
+ * Reads the whole file.
+ * @throws OfflineError if the file is corrupt, or the system's error if it cannot be read
+ */
 export function snapshotStatus(path: string): SnapshotStatus {
   try {
     checkSnapshotHash(path);
@@ -39,7 +43,10 @@ function statusOf(file: DatabaseFile): SnapshotStatus {
   const keys = new Set<string>();
   const names = [...file.buckets];
   let current = "";
-  /** Adds the names up to this bucket's, which follow each other when buckets are empty. */
+  /**
+   * Hashes the bucket names up to and including this one. Empty buckets have no records, but their names
+   * count.
+   */
   const enter = (bucket: string): void => {
     while (current !== bucket) {
       current = names.shift() ?? bucket;

@@ -1,13 +1,15 @@
-// Looks for keys of the v2 API in a data directory without changing or locking it, so the member may be running.
+// Checks whether a data directory contains keys of the v2 API, which etcd-ts does not serve.
+// `etcdctl takeover` runs this check in advance. It neither changes nor locks the directory, so the member
+// may be running.
 
 import { decodeEntry, type Entry } from "#proto";
 import { findV2Keys, mayServeV2, v2KeysProblem } from "#server";
 import { dataDirPaths, NodeDisk, RecordType, readSnapFile, walkWal } from "#storage";
 
 /**
- * Returns why a member would refuse to start on the data, or undefined if it has no such keys.
- * @param walDir empty if the WAL is in the data directory
- * @param version of the cluster; empty if it is unknown
+ * Returns the reason why a member would not start on the data, or undefined if there are no v2 keys.
+ * @param walDir "" if the WAL is in the data directory
+ * @param version the cluster version, or "" if it is unknown
  */
 export async function v2KeysObstacle(
   dataDir: string,
@@ -25,7 +27,7 @@ export async function v2KeysObstacle(
   await walkWal(disk, wal, ({ type, data }) => {
     if (type !== RecordType.Entry) return;
     const entry = decodeEntry(new Uint8Array(data), 0, data.length);
-    // An entry replaces those from its index on, which were not committed.
+    // An entry overwrites any uncommitted entries at or after its index.
     while ((entries.at(-1)?.index ?? 0) >= entry.index) entries.pop();
     if (entry.index >= first) entries.push(entry);
   });

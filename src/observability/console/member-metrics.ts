@@ -1,5 +1,5 @@
-// The members that the console polls when a member serves it (--enable-console): this member directly, and
-// the others over HTTP at their client URLs.
+// Lists the members that the console polls when a member serves it (--enable-console). The local member is
+// read directly, and the others over HTTP at their client URLs.
 
 import { EMPTY_BYTES, utf8Text } from "#base";
 import { dialOptionsOf, type ServerCertificates } from "#certificates";

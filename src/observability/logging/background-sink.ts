@@ -1,14 +1,17 @@
-// Writes log lines without blocking the event loop. A log file may be on the disk that hangs, and a pipe may have
-// a reader that has stalled, such as journald on that disk. A blocking write would then freeze the whole member.
+// Writes log lines without blocking the event loop. A log file may be on the disk that hangs, and a pipe may
+// have a reader that has stalled, such as journald on that disk. A blocking write would then freeze the whole
+// member.
 //
-// Lines wait in a bounded queue, and one asynchronous write is in flight at a time. Lines beyond the bound are
-// dropped, and their number is reported once the output accepts writes again.
+// Lines wait in a bounded queue, and one asynchronous write is in flight at a time. Lines beyond the bound
+// are dropped, and their number is reported once the output accepts writes again.
 
 import type { LogSink } from "./log-file.js";
 
 /** The most that waits for one output, in characters. */
 export const QUEUE_CHARS_MAX = 4 * 1024 * 1024;
-/** The most that is joined into one write. It stays far below the smallest size at which a file is rotated. */
+/**
+ * The most that is joined into one write. It stays far below the smallest size at which a file is rotated.
+ */
 const WRITE_CHARS_MAX = 16 * 1024;
 
 /** An output that can also write asynchronously. `writeAsync` reports its own errors and never rejects. */
@@ -24,7 +27,7 @@ export class BackgroundSink implements LogSink {
   /** Calls that must not overlap with a write in flight, because they close its file descriptor. */
   private readonly deferred = new Set<"reopen" | "close">();
 
-  /** @param onDropped gets the number of lines that were dropped, when there is room for lines again */
+  /** @param onDropped receives the number of dropped lines, once the queue has drained */
   constructor(
     private readonly output: AsyncLogSink,
     private readonly onDropped: (lines: number) => void,
@@ -39,11 +42,11 @@ export class BackgroundSink implements LogSink {
     this.queuedChars += line.length;
     if (this.isWriting) return;
     this.isWriting = true;
-    // Not at once: if the process exits in this iteration, `flush` writes its last lines in order.
+    // Deferred, so that if the process exits in this iteration, `flush` writes the last lines in order.
     setImmediate(() => void this.drain());
   }
 
-  /** Writes what is queued, and blocks until that is done. For the exit of the process. */
+  /** Writes the queued lines synchronously. It is called when the process exits. */
   flush(): void {
     while (this.queue.length > 0) this.output.write(this.nextChunk());
   }

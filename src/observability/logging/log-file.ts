@@ -1,7 +1,9 @@
-// A log file: appended to, opened again on request (an outer program has renamed it), and rotated by itself if that is configured.
+// Appends log lines to a file. The file can be reopened after an external tool such as logrotate has renamed
+// it, or it can rotate itself if that is configured.
 //
-// A rotated file gets the time into its name, `etcd-2026-12-17T09-30-00.000.log`. Old ones are compressed and removed beside the
-// work of the member. A line that cannot be written is lost, with a warning of the process: a full disk for logs must not end a member.
+// A rotated file gets a timestamp in its name, as in `etcd-2026-12-17T09-30-00.000.log`. Rotated files are
+// compressed and deleted in the background. A line that cannot be written is dropped with a process warning,
+// because a full log disk must not stop a member.
 
 import {
   close,
@@ -26,12 +28,12 @@ import { ConfigError, orConfigError } from "#config";
 import { makeDirectorySync } from "#storage";
 
 export interface Rotation {
-  /** A line that would make the file longer begins a new one. */
+  /** The file is rotated before a write that would make it larger than this. */
   readonly maxBytes: number;
-  /** Rotated files older than this, or beyond this number, are removed; 0: none. */
+  /** Rotated files are deleted if they are older than `maxAgeMs` or beyond `maxBackups`. 0 means no limit. */
   readonly maxAgeMs: number;
   readonly maxBackups: number;
-  /** Names the time of rotated files by the local clock, not in UTC. */
+  /** Uses local time instead of UTC in the names of rotated files. */
   readonly isLocalTime: boolean;
   readonly compresses: boolean;
 }
@@ -42,12 +44,12 @@ const closeAsync = promisify(close);
 
 const COMPRESSED = ".gz";
 
-/** Where lines go. Each call of `write` gets whole lines with their newlines. */
+/** A destination for log lines. Each call of `write` receives complete lines, including their newlines. */
 export interface LogSink {
   write(line: string): void;
-  /** Opens files again, which an outer program has renamed. */
+  /** Reopens the files after an external tool has renamed them. */
   reopen?(): void;
-  /** Lets go of files. */
+  /** Closes the files. */
   close?(): void;
 }
 
@@ -56,10 +58,10 @@ export class LogFile implements LogSink {
   private size = 0;
   private isFailing = false;
   private isClosed = false;
-  /** Work on rotated files, one at a time. */
+  /** The queue of compressions and deletions of rotated files, which run one at a time. */
   private tidying: Promise<void> = Promise.resolve();
 
-  /** Throws the system's error when the file cannot be opened. */
+  /** @throws the system's error if the file cannot be opened */
   constructor(
     private readonly path: string,
     private readonly rotation?: Rotation,
@@ -80,7 +82,7 @@ export class LogFile implements LogSink {
     }
   }
 
-  /** As `write`, without blocking the event loop. No other call may overlap with it. */
+  /** Like `write`, but does not block the event loop. No other call may overlap with it. */
   async writeAsync(lines: string): Promise<void> {
     if (this.isClosed) return;
     const bytes = Buffer.from(lines);
@@ -94,13 +96,13 @@ export class LogFile implements LogSink {
     }
   }
 
-  /** What is written later is lost. */
+  /** Closes the file. Lines that are written afterwards are dropped. */
   close(): void {
     if (!this.isClosed) closeSync(this.fd);
     this.isClosed = true;
   }
 
-  /** Goes on in a new file if this one was renamed. */
+  /** Reopens the path, which starts a new file if the old one was renamed. */
   reopen(): void {
     try {
       const fd = this.open();
@@ -111,17 +113,17 @@ export class LogFile implements LogSink {
     }
   }
 
-  /** Resolves when rotated files are compressed, and the superfluous ones removed. */
+  /** Resolves when the rotated files have been compressed and the old ones deleted. */
   settle(): Promise<void> {
     return this.tidying;
   }
 
   private open(): number {
-    // As in etcd, only a log that rotates makes its folder.
+    // As in etcd, the directory is created only if rotation is enabled.
     if (this.rotation !== undefined) makeDirectorySync(dirname(this.path), 0o777);
     const fd = openSync(this.path, "a");
     const found = fstatSync(fd);
-    // A pipe or a device, such as /dev/stdout, is never rotated: the file of the next lines would take its place.
+    // Never rotate a pipe or a device such as /dev/stdout, because a regular file would replace it.
     this.size = found.isFile() ? found.size : Number.NEGATIVE_INFINITY;
     return fd;
   }
@@ -131,7 +133,7 @@ export class LogFile implements LogSink {
   }
 
   private rotate(rotation: Rotation): void {
-    if (!existsSync(this.path)) return this.reopen(); // another program has renamed or removed it
+    if (!existsSync(this.path)) return this.reopen(); // Another process renamed or removed it.
     const renamed = this.rotatedPath(rotation);
     renameSync(this.path, renamed);
     this.reopen();
@@ -143,7 +145,7 @@ export class LogFile implements LogSink {
     try {
       await rename(this.path, renamed);
     } catch (error) {
-      if (errorCode(error) === "ENOENT") return this.reopen(); // another program has renamed or removed it
+      if (errorCode(error) === "ENOENT") return this.reopen(); // Another process renamed or removed it.
       throw error;
     }
     const old = this.fd;
@@ -175,19 +177,19 @@ export class LogFile implements LogSink {
   }
 
   private async rotated(): Promise<{ readonly path: string; readonly time: string }[]> {
-    const folder = dirname(this.path);
+    const directory = dirname(this.path);
     const extension = extname(this.path);
     const start = `${basename(this.path, extension)}-`;
-    const names = await readdir(folder);
+    const names = await readdir(directory);
     return names.flatMap((name) => {
       const bare = name.endsWith(COMPRESSED) ? name.slice(0, -COMPRESSED.length) : name;
       const time = bare.slice(start.length, bare.length - extension.length);
       const isRotated = bare.startsWith(start) && bare.endsWith(extension) && TIME_IN_NAME.test(time);
-      return isRotated ? [{ path: join(folder, name), time }] : [];
+      return isRotated ? [{ path: join(directory, name), time }] : [];
     });
   }
 
-  /** Once for each run of failures. */
+  /** Warns only once for a series of consecutive failures. */
   private warn(error: unknown): void {
     if (this.isFailing) return;
     this.isFailing = true;
@@ -219,9 +221,9 @@ const KINDS = {
   compress: "boolean",
 };
 
-/** Reads --log-rotation-config-json. Refusals are in etcd's words. */
+/** Parses --log-rotation-config-json. The error messages are etcd's. */
 export function parseRotation(json: string): Rotation {
-  // As in every JSON that Go reads, the case of a name does not matter, and null is as good as nothing.
+  // As in Go's JSON decoder, field names are case-insensitive, and null is the same as an absent field.
   const entries = Object.entries(parsed(json)).map(([name, value]) => [
     name.toLowerCase(),
     value ?? undefined,
@@ -246,16 +248,16 @@ export function parseRotation(json: string): Rotation {
   };
 }
 
-/** The output that is systemd's journal. */
+/** The name of the log output for systemd's journal. */
 export const JOURNAL = "systemd/journal";
 const STREAMS = ["default", "stderr", "stdout", JOURNAL];
 
-/** The outputs that are files. */
+/** Returns the outputs that are files. */
 export function logFiles(logOutputs: readonly string[]): readonly string[] {
   return logOutputs.filter((output) => !STREAMS.includes(output));
 }
 
-/** Rotation needs one file to rotate. */
+/** @throws ConfigError unless exactly one output is a file, which rotation requires */
 export function checkRotated(logOutputs: readonly string[]): void {
   if (logFiles(logOutputs).length === 1) return;
   throw new ConfigError("--log-outputs requires a single file path when --log-rotate-config-json is defined");

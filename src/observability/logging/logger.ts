@@ -1,12 +1,13 @@
-// Logs in the shape of etcd's: one JSON object a line with level, ts, caller, msg and the fields, so that what operators
-// have built around etcd's logs (alerts, parsers, tools that wait for a message) goes on working. Values that JSON has no form for:
+// The member's logger. It writes etcd's log format, one JSON object per line with level, ts, caller, msg and
+// the fields, so that alerts, parsers and tools that were built for etcd's logs keep working. Values that
+// JSON cannot represent are converted:
 //
-//   bigint      member, cluster and lease ids, as etcd prints ids: lower-case hex
+//   bigint      lowercase hex, as etcd prints member, cluster and lease IDs
 //   Error       its message
 //   bytes       printable ASCII, the rest as \xNN
 //
-// Differences: msg comes after the fields (JSON gives order no meaning), times carry milliseconds, always in UTC. systemd's journal takes
-// lines from standard error.
+// Unlike in etcd, msg comes after the fields, and timestamps are always in UTC with milliseconds. The output
+// systemd/journal writes to standard error, from where systemd collects the lines.
 
 import { readFileSync } from "node:fs";
 import { errorStack, errorText, type Logger, type LogLevel, printable } from "#base";
@@ -15,14 +16,17 @@ import { type AsyncLogSink, BackgroundSink } from "./background-sink.js";
 import { JOURNAL, LogFile, type LogSink, parseRotation, type Rotation } from "./log-file.js";
 import { StandardOutput } from "./standard-output.js";
 
-/** Characters of one value. Clients choose some of them, and a line of a megabyte holds up the whole member while it is written. */
+/**
+ * The maximum length of one value. Clients control some values, and writing a line of a megabyte would stall
+ * the member.
+ */
 const VALUE_CHARS_MAX = 4096;
 
 const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error", "fatal"];
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The member's logger: the port of all modules, and `fatal` for the owner of the process. */
+/** Implements the `Logger` interface that all modules use, and adds `fatal` for the owner of the process. */
 export class ZapShapedLogger implements Logger {
   constructor(
     private level: LogLevel,
@@ -78,7 +82,7 @@ export class ZapShapedLogger implements Logger {
     this.write("error", message, fields);
   }
 
-  /** Says why the process is about to end. Does not end it. */
+  /** Logs why the process is about to exit. It does not exit. */
   fatal(message: string, fields?: Fields): void {
     this.write("fatal", message, fields);
   }
@@ -97,17 +101,17 @@ export class ZapShapedLogger implements Logger {
   }
 }
 
-/** On one line, with a space behind each colon and comma: tools look for the fields in this form. */
+/** Formats JSON on one line with a space after each colon and comma, because tools search for this form. */
 function spacedJson(value: object): string {
-  // Only the layout has line feeds, as those in texts are escaped.
+  // Line feeds inside strings are escaped, so the only literal ones come from the indentation.
   const lines = JSON.stringify(value, undefined, 1);
   return lines.replace(/,\n */g, ", ").replace(/\n */g, "");
 }
 
 /**
- * The logger that `config` asks for: level, format, and every output at once.
+ * Creates a logger with the configured level and format, which writes to all configured outputs.
  * @param onReaderGone called when standard output or error is a pipe without a reader
- * @throws Error when a log file cannot be opened
+ * @throws Error if a log file cannot be opened
  */
 export function createLogger(
   config: Pick<EtcdConfig, "logLevel" | "logFormat" | "logOutputs"> &
@@ -161,22 +165,25 @@ function shortened(text: string): string {
   return `${text.slice(0, VALUE_CHARS_MAX)}... (${text.length} characters)`;
 }
 
-/** The code that called the logger. */
+/** Returns the location of the code that called the logger. */
 function caller(): string {
   const limit = Error.stackTraceLimit;
-  // caller(), write(), the logger's method, the frame that is wanted, and one more if that is the log for floods.
+  // The frames are caller(), write(), the level method, possibly LimitedLog, and then the one that we want.
   Error.stackTraceLimit = 5;
   const frames = (new Error().stack ?? "").split("\n").slice(4);
   Error.stackTraceLimit = limit;
   return callerOf(frames.find((frame) => !frame.includes("LimitedLog")) ?? "");
 }
 
-/** Per file of the bundle (scripts/bundle.mjs) the lines at which its modules begin, with their paths. */
+/** For each file of the bundle (scripts/bundle.mjs), the line at which each source module begins. */
 type BundledModules = Readonly<Record<string, readonly (readonly [line: number, path: string])[]>>;
 
 let bundled: BundledModules | undefined;
 
-/** Two path elements and the line from a frame of a stack; without the line for code in the bundle, where it would be another. */
+/**
+ * Reduces a stack frame to `directory/file:line`. For bundled code the line is omitted, because it would not
+ * match the source.
+ */
 function callerOf(frame: string): string {
   const found = /([^/\\(]+[/\\][^/\\]+):(\d+):\d+\)?$/.exec(frame);
   if (found === null) return "";
@@ -184,7 +191,10 @@ function callerOf(frame: string): string {
   return name.startsWith("bundle/") ? moduleAt(name, Number(line)) : `${name}:${line}`;
 }
 
-/** Code that was compiled before the package was moved has its old path in the stack, so the table is looked for beside this module. */
+/**
+ * Finds the source module for a line of the bundle. The table is located relative to this module, because a
+ * code cache from before the package was moved still has the old path in its stack frames.
+ */
 function moduleAt(name: string, line: number): string {
   bundled ??= JSON.parse(
     readFileSync(new URL("../../bundle/etcd.json", import.meta.url), "utf8"),

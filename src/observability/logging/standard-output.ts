@@ -1,5 +1,5 @@
-// Standard output or standard error as a destination of log lines. A line that cannot be written is lost,
-// because a full disk must not stop a member.
+// Writes log lines to standard output or standard error. A line that cannot be written is dropped, because a
+// full disk must not stop a member.
 
 import { write, writeSync } from "node:fs";
 import { promisify } from "node:util";

@@ -1,18 +1,19 @@
-// A span for each call that a server answers, with the names and attributes that etcd's have. A caller that sends the header
-// `traceparent` (W3C Trace Context) decides whether its call is traced; of all others a share is.
+// Creates tracing spans for the gRPC calls that a server handles, with the same names and attributes as
+// etcd's. If the caller sends a `traceparent` header (W3C Trace Context), that header decides whether the
+// call is traced. Other calls are sampled at the configured rate.
 
 import { STATUS_NAMES, StatusCode } from "#proto";
 import { type CallTimer, NODE_CLOCK, type RpcServer, type ServerCall } from "#rpc";
 import { attribute } from "./otlp.js";
 import type { SpanExporter } from "./span-exporter.js";
 
-/** Version, trace, span and flags; numbers of zeros alone are none. */
+/** Matches version, trace ID, span ID and flags. IDs that consist only of zeros are invalid. */
 const TRACE_PARENT =
   /^(?!ff)[0-9a-f]{2}-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})(?:-|$)/;
 const SAMPLED = 1;
 const MILLION = 1_000_000;
 
-/** Statuses that are the server's fault. */
+/** The status codes that indicate a fault of the server. */
 const ERRORS: readonly StatusCode[] = [
   StatusCode.Unknown,
   StatusCode.DeadlineExceeded,
@@ -22,19 +23,19 @@ const ERRORS: readonly StatusCode[] = [
   StatusCode.DataLoss,
 ];
 
-/** As OpenTelemetry writes them: DEADLINE_EXCEEDED. */
+/** The status attributes in OpenTelemetry's spelling, such as DEADLINE_EXCEEDED. */
 const STATUSES = STATUS_NAMES.map((name, code) => {
   const text =
     code === StatusCode.Canceled ? "CANCELLED" : name.replace(/(?<=[a-z])(?=[A-Z])/g, "_").toUpperCase();
   return attribute("rpc.response.status_code", text);
 });
 
-/** Exports spans of the calls of `server` from now on. */
+/** Starts exporting spans for the calls that `server` handles. */
 export function traceCalls(server: RpcServer, samplesPerMillion: number, exporter: SpanExporter): void {
   for (const method of server.allMethods()) {
     const name = method.path.slice(1);
     const common = [attribute("rpc.system.name", "grpc"), attribute("rpc.method", name)];
-    /** What measured the calls before. */
+    /** The existing timer, which feeds the metrics and must still be called. */
     const { timer } = method;
     const onHandled: CallTimer["onHandled"] = (call, code, tookMs, text) => {
       timer?.onHandled(call, code, tookMs, text);
@@ -60,7 +61,7 @@ export function traceCalls(server: RpcServer, samplesPerMillion: number, exporte
   }
 }
 
-/** Unique, not secret: `randomBytes` takes longer than all the rest of a span. */
+/** IDs must be unique but not secret, and `randomBytes` would cost more than the rest of the span. */
 function randomId(bytes: number): Buffer {
   const id = Buffer.allocUnsafe(bytes);
   for (let at = 0; at < bytes; at += 4) id.writeUInt32BE(Math.floor(Math.random() * 0x100000000), at);

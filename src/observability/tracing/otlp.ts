@@ -1,34 +1,35 @@
-// Messages of OTLP, OpenTelemetry's protocol: what a server that exports spans has to write of them.
+// Encodes spans in OTLP, the OpenTelemetry protocol, and decodes the collector's response. Only the few
+// fields that a member needs are implemented, so no OpenTelemetry library is required.
 
 import { utf8, utf8Text, WireReader, WireWriter } from "#base";
 
-/** Path of the call that takes spans. */
+/** The gRPC method that receives spans. */
 export const EXPORT_PATH = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 
 const SERVER_KIND = 2;
 const STATUS_ERROR = 2;
-/** Wire type of eight bytes without a length. */
+/** The protobuf wire type for fixed 64-bit values. */
 const FIXED_64 = 1;
 
-/** A span of a call that was served. */
+/** The span of one call that the server handled. */
 export interface Span {
   readonly traceId: Uint8Array;
   readonly spanId: Uint8Array;
   /** The caller's span. */
   readonly parentId: Uint8Array | undefined;
   readonly name: string;
-  /** Since 1970, with fractions. */
+  /** Milliseconds since the Unix epoch, with a fractional part. */
   readonly startMs: number;
   readonly endMs: number;
-  /** Made by `attribute`. */
+  /** Attributes as encoded by `attribute`. */
   readonly attributes: readonly Uint8Array[];
-  /** Why the server failed to serve it. */
+  /** The error message, if the call failed through the server's fault. */
   readonly error: string | undefined;
 }
 
 type Field = readonly [tag: number, value: Uint8Array | string | number | undefined];
 
-/** A message of these fields. Those without a value are left out. */
+/** Encodes a message with these fields. Undefined fields are omitted. */
 function message(...fields: readonly Field[]): Uint8Array {
   const out = new WireWriter();
   for (const [tag, value] of fields) {
@@ -43,7 +44,7 @@ function message(...fields: readonly Field[]): Uint8Array {
   return out.view();
 }
 
-/** Nanoseconds, in eight bytes. */
+/** Encodes a time as nanoseconds in eight bytes. */
 function time(ms: number): Uint8Array {
   const nanoseconds = Buffer.alloc(8);
   nanoseconds.writeBigUInt64LE(BigInt(Math.round(ms * 1000)) * 1000n);
@@ -73,22 +74,26 @@ export function encodeSpan(span: Span): Uint8Array {
   );
 }
 
-/** The request that exports `spans`, made by `encodeSpan`. @param resource attributes of the server */
+/**
+ * Encodes an export request.
+ * @param resource the attributes of the server
+ * @param spans spans as encoded by `encodeSpan`
+ */
 export function encodeExport(resource: readonly Uint8Array[], spans: readonly Uint8Array[]): Uint8Array {
   const scopeSpans = message([0x0a, message([0x0a, "etcd-ts"])], ...repeated(0x12, spans));
   return message([0x0a, message([0x0a, message(...repeated(0x0a, resource))], [0x12, scopeSpans])]);
 }
 
-/** What the answer to an export says of spans that the collector did not take. */
-export function readRefusal(response: Uint8Array): { readonly spans: number; readonly reason: string } {
-  const refusal = { spans: 0, reason: "" };
+/** Reads from an export response how many spans the collector rejected, and why. */
+export function readRejectedSpans(response: Uint8Array): { readonly spans: number; readonly reason: string } {
+  const rejected = { spans: 0, reason: "" };
   const outer = new WireReader(response);
   while (!outer.done) {
     const tag = outer.tag();
-    if (tag === 0x0a) readPartialSuccess(new WireReader(outer.bytes()), refusal);
+    if (tag === 0x0a) readPartialSuccess(new WireReader(outer.bytes()), rejected);
     else outer.skip(tag);
   }
-  return refusal;
+  return rejected;
 }
 
 function readPartialSuccess(r: WireReader, into: { spans: number; reason: string }): void {

@@ -1,24 +1,25 @@
-// Sends spans to a collector, in batches. Calls never wait for it: what it does not take is dropped, and the log has the number.
+// Sends tracing spans to an OpenTelemetry collector in batches. Requests never wait for the collector: spans
+// that it does not accept in time are dropped, and their number is logged.
 
 import { errorText, type Logger, type Timer, WorkQueue } from "#base";
 import { parseMemberUrl, type Tracing } from "#config";
 import { type ClientConnection, dial, NODE_CLOCK } from "#rpc";
-import { attribute, EXPORT_PATH, encodeExport, encodeSpan, readRefusal, type Span } from "./otlp.js";
+import { attribute, EXPORT_PATH, encodeExport, encodeSpan, readRejectedSpans, type Span } from "./otlp.js";
 
-/** Spans that may wait. A batch has all of them, about 1 MB; a collector takes 4 MB unless told otherwise. */
+/** The capacity of the queue. A full batch is about 1 MB, and collectors accept 4 MB by default. */
 const QUEUE_SPANS = 4096;
-/** From the first span of a batch until it is sent. */
+/** How long after its first span a batch is sent. */
 const BATCH_MS = 200;
-/** Time for one batch. A stop of the server waits for two at most. */
+/** The timeout for one batch. A server that is stopping waits for at most two batches. */
 const EXPORT_MS = 3000;
-/** Pause between two lines about lost spans. */
+/** The minimum interval between two log lines about dropped spans. */
 const REPORT_MS = 60_000;
 
 export class SpanExporter {
   private readonly address: string;
   private readonly collector: { readonly host: string; readonly port: number };
   private connection: ClientConnection | undefined;
-  /** Attributes of this server. */
+  /** The attributes that identify this server. */
   private readonly resource: readonly Uint8Array[];
   private queue: Uint8Array[] = [];
   private timer: Timer | undefined;
@@ -38,7 +39,7 @@ export class SpanExporter {
   }
 
   add(span: Span): void {
-    if (this.queue.length >= QUEUE_SPANS) return this.lose(1, "too many at a time");
+    if (this.queue.length >= QUEUE_SPANS) return this.drop(1, "too many at a time");
     this.queue.push(encodeSpan(span));
     this.timer ??= NODE_CLOCK.setTimer(BATCH_MS, () => {
       this.timer = undefined;
@@ -46,7 +47,7 @@ export class SpanExporter {
     });
   }
 
-  /** Sends what is left. No span may be added any more. */
+  /** Sends the remaining spans. No span may be added afterwards. */
   async close(): Promise<void> {
     NODE_CLOCK.clearTimer(this.timer);
     await this.exports.run(() => this.send());
@@ -61,15 +62,15 @@ export class SpanExporter {
       const request = encodeExport(this.resource, spans);
       if (this.connection?.usable !== true)
         this.connection = await dial({ address: this.collector, connectTimeoutMs: EXPORT_MS });
-      const answer = await this.connection.unary(EXPORT_PATH, request, { timeoutMs: EXPORT_MS });
-      const refused = readRefusal(answer);
-      if (refused.spans > 0) this.lose(refused.spans, refused.reason);
+      const response = await this.connection.unary(EXPORT_PATH, request, { timeoutMs: EXPORT_MS });
+      const rejected = readRejectedSpans(response);
+      if (rejected.spans > 0) this.drop(rejected.spans, rejected.reason);
     } catch (error) {
-      this.lose(spans.length, errorText(error));
+      this.drop(spans.length, errorText(error));
     }
   }
 
-  private lose(spans: number, reason: string): void {
+  private drop(spans: number, reason: string): void {
     this.lost += spans;
     const now = NODE_CLOCK.now();
     if (now - this.reportedMs < REPORT_MS) return;
@@ -79,7 +80,7 @@ export class SpanExporter {
   }
 }
 
-/** @throws ConfigError unless it is `host:port` */
+/** @throws ConfigError unless `address` is `host:port` */
 export function parseCollector(address: string): { readonly host: string; readonly port: number } {
   const { host, port } = parseMemberUrl(`http://${address}`);
   return { host: host === "" ? "localhost" : host, port };

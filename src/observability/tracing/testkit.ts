@@ -1,18 +1,19 @@
-// A collector that keeps the spans it gets, for tests.
+// A minimal OpenTelemetry collector for tests. It decodes the spans that it receives and keeps them in
+// memory.
 
 import { utf8Text, WireReader } from "#base";
 import { RpcListener, RpcServer } from "#rpc";
 import { EXPORT_PATH } from "./otlp.js";
 
 export interface ReceivedSpan {
-  /** Attributes of the server that made it. */
+  /** The attributes of the server that created the span. */
   readonly resource: Readonly<Record<string, string | number>>;
   readonly traceId: string;
   readonly parentId: string;
   readonly name: string;
   readonly tookMs: number;
   readonly attributes: Readonly<Record<string, string | number>>;
-  /** The error; undefined for a call that was served. */
+  /** The error message, or undefined if the call succeeded. */
   readonly error: string | undefined;
 }
 
@@ -45,7 +46,7 @@ export class Collector {
   }
 }
 
-/** The fields of a message in order: numbers, and bytes for everything else. */
+/** Returns the fields of a message in order. Varints become numbers, and everything else stays bytes. */
 function fieldsOf(message: Uint8Array): [field: number, value: number | Uint8Array][] {
   const reader = new WireReader(message);
   const fields: [number, number | Uint8Array][] = [];

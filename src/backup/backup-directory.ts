@@ -1,8 +1,9 @@
-// A folder of backups. Each is what `etcdctl snapshot save` writes: the database as a bbolt file, and its SHA-256 behind it. A backup has its
-// name only after it was read back and is on the disk. Members may share a folder; one of them writes at a time.
+// Stores scheduled backups in a directory. Each has the format that `etcdctl snapshot save` writes: a bbolt
+// database followed by its SHA-256. A backup gets its final name only after it has been fsynced, read back
+// and verified. Members may share a directory, in which case only one of them writes at a time.
 //
 //   etcd-CLUSTER-TIME.db             a backup (backup-files.ts)
-//   etcd-CLUSTER-MEMBER.partial      what a member is writing
+//   etcd-CLUSTER-MEMBER.partial      a backup that a member is still writing
 
 import { readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,17 +12,20 @@ import type { DatabaseImage, MemberId } from "#proto";
 import { NodeDisk, readBack, TRAILER_BYTES, WorkerHost, workerFile, writeLong } from "#storage";
 import { type Backup, backupName, contentOf, listBackups, STOPPING } from "./backup-files.js";
 
-/** A member that has written nothing for so long has ended in the middle; with shorter intervals, for one interval. */
+/**
+ * A partial file that has not changed for this long, or for one backup interval if that is shorter, was
+ * abandoned by a member that crashed.
+ */
 const ABANDONED_MS = 600_000;
 
 type Check = (path: string, bytes: number) => Promise<void>;
 
-export class BackupFolder {
+export class BackupDirectory {
   private readonly clusterId: string;
   private readonly partial: string;
   private readonly abandonedMs: number;
 
-  /** @param check rejects for a file that is whole and useless all the same */
+  /** @param check rejects if a file cannot be restored although its checksum is correct */
   constructor(
     private readonly directory: string,
     clusterId: MemberId,
@@ -34,30 +38,34 @@ export class BackupFolder {
     this.abandonedMs = Math.min(ABANDONED_MS, intervalMs);
   }
 
-  /** The backups of this cluster, the newest first. */
+  /** Returns the backups of this cluster, newest first. */
   async list(): Promise<Backup[]> {
     return (await listBackups(this.directory)).filter(({ clusterId }) => clusterId === this.clusterId);
   }
 
-  /** @param isStopped asked again and again; true breaks the writing off
-   *  @returns the name of the backup; undefined when another member is writing one */
+  /**
+   * Writes a backup.
+   * @param isStopped is polled before each chunk; true aborts the backup
+   * @returns the name of the backup, or undefined if another member is writing one
+   */
   async write(image: DatabaseImage, madeAt: number, isStopped: () => boolean): Promise<string | undefined> {
     const partial = join(this.directory, this.partial);
     const disk = new NodeDisk();
-    // Others who write to a shared directory may have left a link under this name, which must not be followed.
+    // Another user of a shared directory may have left a symlink under this name, which must not be followed.
     await disk.remove(partial);
     const file = await disk.open(partial, "wx+");
     try {
-      if (await this.isTaken()) return undefined;
-      await file.truncate(1); // tells the others that this member goes on
-      const goOn = (): void => {
+      if (await this.isAnotherMemberWriting()) return undefined;
+      await file.truncate(1); // A non-empty file tells the other members that this one is writing.
+      const throwIfStopped = (): void => {
         if (isStopped()) throw new Error(STOPPING);
       };
-      const bytes = (await writeLong(file, asking(goOn, contentOf(image)), () => true)) - TRAILER_BYTES;
+      const bytes =
+        (await writeLong(file, abortable(throwIfStopped, contentOf(image)), () => true)) - TRAILER_BYTES;
       if (bytes !== image.size) throw new Error(`the backup ends after ${bytes} of ${image.size} bytes`);
       await file.sync();
-      if ((await readBack(file, goOn)) !== undefined)
-        throw new Error("the backup that was written reads differently: check the disk");
+      if ((await readBack(file, throwIfStopped)) !== undefined)
+        throw new Error("the backup failed its checksum when it was read back: check the disk");
       await this.check(partial, image.size);
       const name = backupName(this.clusterId, madeAt);
       await rename(partial, join(this.directory, name));
@@ -73,15 +81,15 @@ export class BackupFolder {
     return rm(join(this.directory, name), { force: true });
   }
 
-  /** Whether another member is writing. Of two that begin together the one whose file comes first goes on. */
-  private async isTaken(): Promise<boolean> {
+  /** Whether another member is writing. If two start together, the one whose file name sorts first wins. */
+  private async isAnotherMemberWriting(): Promise<boolean> {
     for (const name of await readdir(this.directory)) {
       if (!name.startsWith(`etcd-${this.clusterId}-`) || !name.endsWith(".partial") || name === this.partial)
         continue;
       const found = await stat(join(this.directory, name)).catch((error: unknown) => {
-        if (errorCode(error) !== "ENOENT") throw error; // it has just been finished
+        if (errorCode(error) !== "ENOENT") throw error; // The other member has just finished.
       });
-      // One from the future was begun while a clock was ahead.
+      // A modification time in the future comes from a clock that was ahead.
       if (found === undefined || Math.abs(Date.now() - found.mtimeMs) > this.abandonedMs) continue;
       if (found.size > 0 || name < this.partial) return true;
     }
@@ -89,20 +97,25 @@ export class BackupFolder {
   }
 }
 
-/** The same chunks. @param goOn is called before each, and may throw */
-async function* asking(goOn: () => void, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+/** Passes the chunks through, and calls `throwIfStopped` before each. */
+async function* abortable(
+  throwIfStopped: () => void,
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
-    goOn();
+    throwIfStopped();
     yield chunk;
   }
 }
 
-/** A larger database is not loaded: the index of its keys would take too much memory beside the member's own. */
+/** Larger databases are not test-loaded, because a second key index would use too much memory. */
 const BYTES_MAX = 64 * 1024 * 1024;
 const HEAP_MB = 512;
 
-/** The check of `etcdutl snapshot verify` for scheduled backups: the file is loaded as a member does when it starts, in a thread that gives way
- *  to requests. Rejects when a member could not start on it. */
+/**
+ * Checks a scheduled backup as `etcdutl snapshot verify` would, by loading it the way a starting member does.
+ * This runs in a low-priority worker thread. Rejects if a member could not start from the file.
+ */
 export async function tryToLoad(path: string, bytes: number): Promise<void> {
   if (bytes > BYTES_MAX) return;
   const thread = new WorkerHost(workerFile("load-worker"), path, undefined, HEAP_MB);

@@ -1,0 +1,116 @@
+// Assembles a member from its configuration, and binds it to this machine's disk, clock and network. `boot`
+// in the server module opens the data directory and decides between a first start, a join and a restart. This
+// file supplies what `boot` needs, and builds the server and its peer connections from the result. Nothing is
+// served yet; etcd.ts does that.
+
+import { resolve } from "node:path";
+import { DiskError, errorText, Failure, Panic, SeededRandom } from "#base";
+import { dialOptionsOf, type ServerCertificates } from "#certificates";
+import { dataDirOf, type EtcdConfig } from "#config";
+import type { ZapShapedLogger } from "#observability";
+import { Ask, PeerHttpClient, Peers } from "#peer";
+import { ETCD_VERSION } from "#proto";
+import { NODE_CLOCK } from "#rpc";
+import { boot, openServer, RemovedError, type Server } from "#server";
+import {
+  BboltBackend,
+  MemoryDisk,
+  NodeDisk,
+  openMemberDatabase,
+  type StorageBackend,
+  useNativeCrc32c,
+} from "#storage";
+import { createPasswords, createTokens } from "./authentication.js";
+import { localAddressOf } from "./config.js";
+import { discoverCluster } from "./discovery.js";
+import type { EmbedOptions } from "./embed-options.js";
+import { checkMemoryOption, takeOverJournal } from "./memory-data.js";
+
+/** The size of an in-memory WAL segment. It is small because segments are preallocated. */
+const MEMORY_SEGMENT_BYTES = 1024 * 1024;
+
+/** A server whose files are open, with its connections to the other members. */
+export interface MemberParts {
+  readonly server: Server;
+  readonly peers: Peers;
+  readonly certificates: ServerCertificates;
+  /** Reports the fatal error that stops the member, if one occurs. */
+  readonly failure: Failure;
+}
+
+export async function createMember(
+  config: EtcdConfig,
+  options: EmbedOptions,
+  certificates: ServerCertificates,
+  logger: ZapShapedLogger,
+): Promise<MemberParts> {
+  if (options.memory === true) checkMemoryOption(config, logger);
+  useNativeCrc32c();
+  const disk = options.memory === true ? (options.memoryDisk ?? new MemoryDisk()) : new NodeDisk();
+  const failure = new Failure();
+  const tokens = createTokens(config, NODE_CLOCK, logger);
+  const client = new PeerHttpClient(() => dialOptionsOf(certificates.peers), localAddressOf(config));
+  const ask = new Ask(client, logger);
+  const environment = {
+    config: options.memory === true ? config : withAbsolutePaths(config),
+    clock: NODE_CLOCK,
+    random: new SeededRandom((Math.random() * 0x100000000) | 0),
+    logger,
+    failure,
+    bounds: options.memory === true ? { walSegmentBytes: MEMORY_SEGMENT_BYTES } : undefined,
+  };
+  const booted = await boot({
+    ...environment,
+    disk,
+    ask,
+    discover: (described) => discoverCluster(described, logger, options.signal),
+    openBackend: async (directory): Promise<StorageBackend> => {
+      if (options.memory === true)
+        return BboltBackend.open({ disk, path: `${directory}/db`, inProcess: true });
+      await takeOverJournal(directory, logger);
+      return openMemberDatabase(directory, {
+        unsafeNoFsync: config.unsafeNoFsync,
+        lockPages: config.memoryMlock,
+        logger,
+      });
+    },
+  });
+  const { localId: id, clusterId } = booted;
+  const identity = { id, clusterId, version: ETCD_VERSION, peerUrls: config.initialAdvertisePeerUrls };
+  const peers = new Peers({
+    identity,
+    client,
+    logger,
+    readTimeoutMs: config.raftReadTimeoutMs,
+    writeTimeoutMs: config.raftWriteTimeoutMs,
+  });
+  const passwords = createPasswords(config, logger);
+  const server = await openServer(booted, { links: peers, ask }, { tokens, passwords }, environment);
+  failure.listen((error) => {
+    logFatal(error, logger);
+    options.onFatal?.(error);
+  });
+  return { server, peers, certificates, failure };
+}
+
+/** Makes the paths absolute, because the embedding application may change its working directory. */
+function withAbsolutePaths(config: EtcdConfig): EtcdConfig {
+  const walDir = config.walDir && resolve(config.walDir);
+  return { ...config, dataDir: resolve(dataDirOf(config)), walDir };
+}
+
+function logFatal(error: unknown, logger: ZapShapedLogger): void {
+  if (!(error instanceof RemovedError)) return logger.fatal(errorText(error), fieldsOf(error));
+  logger.warn("server error", { error });
+  logger.warn("data-dir used by this member must be removed");
+}
+
+/** Returns the log fields for a fatal error, such as the file and the remedy. */
+function fieldsOf(error: unknown): Readonly<Record<string, unknown>> {
+  if (error instanceof Panic) return error.fields;
+  if (!(error instanceof DiskError)) return {};
+  const remedy = error.isFull
+    ? "free up space on this disk and restart the member; all acknowledged writes are safe in the WAL"
+    : "check the system log for disk errors before restarting the member";
+  return { path: error.path, remedy };
+}
