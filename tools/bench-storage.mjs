@@ -94,7 +94,7 @@ async function bench() {
     const view = await backend.openView();
     await time("hash of all, us a record", RECORDS / 2, () => view.hash());
     await time("image, ms", 1000, async () => {
-      for await (const _ of (await view.exportImage()).chunks);
+      for await (const _ of (await view.exportSnapshot()).chunks);
     });
     await view.close();
   } finally {

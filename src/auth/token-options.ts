@@ -33,15 +33,15 @@ export function parseTokenOptions(text: string): TokenOptions | undefined {
 }
 
 function parseJwtOptions(options: Map<string, string>): TokenOptions | undefined {
-  const take = (name: string) => {
+  const consume = (name: string) => {
     const value = options.get(name) ?? "";
     options.delete(name);
     return value;
   };
-  const signMethod = take("sign-method");
-  const publicKeyFile = take("pub-key");
-  const privateKeyFile = take("priv-key");
-  const ttlMs = parseMs(take("ttl") || JWT_TTL);
+  const signMethod = consume("sign-method");
+  const publicKeyFile = consume("pub-key");
+  const privateKeyFile = consume("priv-key");
+  const ttlMs = parseMs(consume("ttl") || JWT_TTL);
   if (signMethod === "" || ttlMs === undefined) return undefined;
   return { kind: "jwt", signMethod, publicKeyFile, privateKeyFile, ttlMs, unknown: [...options.keys()] };
 }

@@ -8,7 +8,7 @@
 import { createHash } from "node:crypto";
 import { createRequire } from "node:module";
 import { piecesOf } from "#base";
-import type { DatabaseImage } from "#proto";
+import type { DatabaseSnapshot } from "#proto";
 import { trustOptions } from "#rpc";
 import { type Backup, backupName, backupOf, contentOf, listBackups, STOPPING } from "./backup-files.js";
 
@@ -112,7 +112,11 @@ export class BackupBucket {
    * @param isStopped is polled before each part; true aborts the upload
    * @returns the name of the backup, or undefined if another member has saved one in the meantime
    */
-  async write(image: DatabaseImage, madeAt: number, isStopped: () => boolean): Promise<string | undefined> {
+  async write(
+    image: DatabaseSnapshot,
+    madeAt: number,
+    isStopped: () => boolean,
+  ): Promise<string | undefined> {
     const { library } = this;
     const known = new Set((await this.list()).map((backup) => backup.name));
     const name = backupName(this.clusterId ?? "0", madeAt);

@@ -8,7 +8,7 @@
 import { readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { errorCode } from "#base";
-import type { DatabaseImage, MemberId } from "#proto";
+import type { DatabaseSnapshot, MemberId } from "#proto";
 import { NodeDisk, readBack, TRAILER_BYTES, WorkerHost, workerFile, writeLong } from "#storage";
 import { type Backup, backupName, contentOf, listBackups, STOPPING } from "./backup-files.js";
 
@@ -48,7 +48,11 @@ export class BackupDirectory {
    * @param isStopped is polled before each chunk; true aborts the backup
    * @returns the name of the backup, or undefined if another member is writing one
    */
-  async write(image: DatabaseImage, madeAt: number, isStopped: () => boolean): Promise<string | undefined> {
+  async write(
+    image: DatabaseSnapshot,
+    madeAt: number,
+    isStopped: () => boolean,
+  ): Promise<string | undefined> {
     const partial = join(this.directory, this.partial);
     const disk = new NodeDisk();
     // Another user of a shared directory may have left a symlink under this name, which must not be followed.

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { errorCode } from "#base";
-import type { DatabaseImage } from "#proto";
+import type { DatabaseSnapshot } from "#proto";
 
 /** The error message of a backup that is aborted by a shutdown. */
 export const STOPPING = "the member is stopping";
@@ -61,7 +61,7 @@ export function backupName(clusterId: string, madeAt: number): string {
 }
 
 /** Yields the database and then its SHA-256. Each chunk may reuse the memory of the previous one. */
-export async function* contentOf({ chunks }: DatabaseImage): AsyncGenerator<Uint8Array, void> {
+export async function* contentOf({ chunks }: DatabaseSnapshot): AsyncGenerator<Uint8Array, void> {
   const hash = createHash("sha256");
   for await (const chunk of chunks) {
     hash.update(chunk);

@@ -18,7 +18,7 @@ import { Client } from "#client";
 import { Etcd } from "#embed";
 import { ZapShapedLogger } from "#observability";
 import { snapshotStatus } from "#offline";
-import type { DatabaseImage } from "#proto";
+import type { DatabaseSnapshot } from "#proto";
 import { until } from "#testing";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import { listBackups } from "./backup-files.js";
@@ -119,7 +119,7 @@ test("a member that is cut off saves no backup: the others may have gone on", as
 const BYTES = Buffer.alloc(3_000_000, "database ");
 const goesOn = (): boolean => false;
 
-function image(between: () => Promise<void> = async () => {}): DatabaseImage {
+function image(between: () => Promise<void> = async () => {}): DatabaseSnapshot {
   const chunks = async function* () {
     for (let at = 0; at < BYTES.length; at += 1_000_000) {
       yield BYTES.subarray(at, at + 1_000_000);

@@ -142,7 +142,7 @@ export class Backups {
     await this.confirmState();
     const view = await this.server.booted.origin.backend.openView();
     try {
-      return await this.destination.write(await view.exportImage(), madeAt, () => this.isClosed);
+      return await this.destination.write(await view.exportSnapshot(), madeAt, () => this.isClosed);
     } finally {
       await view.close();
     }

@@ -20,7 +20,7 @@ export class Pool<T> {
   }
 
   /** Returns an idle object, without resetting it, or creates a new one. */
-  take(): T {
+  acquire(): T {
     const one = this.free.pop();
     if (one === undefined) return this.create();
     if (this.free.length < this.leastFree) this.leastFree = this.free.length;

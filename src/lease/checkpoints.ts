@@ -26,7 +26,7 @@ export class Checkpoints {
   }
 
   /** Returns the checkpoints that are due, to be proposed as one entry. The list may be empty. */
-  take(leases: Iterable<Lease>, nowMs: number): LeaseCheckpoint[] {
+  nextBatch(leases: Iterable<Lease>, nowMs: number): LeaseCheckpoint[] {
     const batch: LeaseCheckpoint[] = [];
     if (nowMs < this.nextBatchMs) return batch;
     this.nextBatchMs = nowMs + CHECKPOINT_BATCH_MS;

@@ -40,7 +40,7 @@ export class Expiry {
   }
 
   /** Returns up to `limit` expired leases to revoke now, within the rate limits. */
-  take(leases: Iterable<Lease>, nowMs: number, limit: number): LeaseId[] {
+  nextBatch(leases: Iterable<Lease>, nowMs: number, limit: number): LeaseId[] {
     this.requeueUnconfirmed(nowMs);
     if (nowMs >= this.nextPassMs) {
       this.nextPassMs = nowMs + EXPIRY_PASS_MS;

@@ -265,7 +265,7 @@ export class Lessor {
    * timeout passes.
    */
   expired(nowMs: number, limit = EXPIRED_PER_PASS_MAX): LeaseId[] {
-    return this.isPrimary ? this.expiry.take(this.leases.values(), nowMs, limit) : [];
+    return this.isPrimary ? this.expiry.nextBatch(this.leases.values(), nowMs, limit) : [];
   }
 
   /** Records that a revocation returned by `expired` was rejected, so that it is retried soon. */
@@ -277,7 +277,7 @@ export class Lessor {
   /** Returns the checkpoints to propose now, as one entry. Call it on every tick. */
   dueCheckpoints(nowMs: number): LeaseCheckpoint[] {
     return this.isPrimary && this.options.checkpoints
-      ? this.checkpoints.take(this.leases.values(), nowMs)
+      ? this.checkpoints.nextBatch(this.leases.values(), nowMs)
       : [];
   }
 

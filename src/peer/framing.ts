@@ -33,7 +33,7 @@ export class FrameInput {
   }
 
   /** Consumes the next `count` bytes. Returns false, and consumes nothing, if they have not all arrived. */
-  take(count: number): boolean {
+  consume(count: number): boolean {
     const { chunk, at } = this;
     if (count <= chunk.length - at) {
       this.bytes = chunk;

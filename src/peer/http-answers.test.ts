@@ -43,7 +43,7 @@ function posted(type: MessageType, from = SENDER, to = SELF): Uint8Array {
   return w.finish();
 }
 
-function image(type: MessageType): Uint8Array {
+function snapshot(type: MessageType): Uint8Array {
   const message = posted(type);
   const head = Buffer.alloc(8);
   head.writeBigUInt64BE(BigInt(message.length));
@@ -72,8 +72,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   "raft from removed": raft({ body: posted(MessageType.Heartbeat, REMOVED) }),
   "raft MsgHup from outside (local message)": raft({ body: posted(MessageType.Hup) }),
   "snapshot GET": { path: "/raft/snapshot" },
-  "snapshot wrong type": raft({ path: "/raft/snapshot", body: image(MessageType.App) }),
-  "snapshot short": raft({ path: "/raft/snapshot", body: image(MessageType.Snap).subarray(0, 20) }),
+  "snapshot wrong type": raft({ path: "/raft/snapshot", body: snapshot(MessageType.App) }),
+  "snapshot short": raft({ path: "/raft/snapshot", body: snapshot(MessageType.Snap).subarray(0, 20) }),
   "raft unknown sub": { path: "/raft/other" },
   "stream POST": { method: "POST", path: "/raft/stream/msgapp/1" },
   "stream bad path": stream(`other/${SENDER.toString(16)}`),

@@ -7,5 +7,5 @@ export type { IdentityOptions } from "./identity.js";
 export { Peers, type PeersOptions } from "./peers.js";
 export type * from "./ports.js";
 export type { CheckClient } from "./server.js";
-export type { ImageCounters, PeerStatistics } from "./statistics.js";
+export type { PeerStatistics, SnapshotCounters } from "./statistics.js";
 export { LinkCodec } from "./streams.js";

@@ -12,7 +12,7 @@ const MIB = 1024 * KIB;
  */
 export const MESSAGE_BYTES_MAX = 512 * MIB;
 /** The maximum size of the Raft message that precedes a database snapshot. */
-export const IMAGE_HEAD_BYTES_MAX = 64 * MIB;
+export const SNAPSHOT_MESSAGE_BYTES_MAX = 64 * MIB;
 /**
  * The maximum number of entries in one frame. A leader sends at most 1 MiB of entries per message, unless a
  * single entry is larger.
@@ -51,7 +51,7 @@ export const PROPOSAL_QUEUE_MAX = 4096;
 /** The maximum number of senders that are not known to be members, but to which responses are posted. */
 export const STRANGERS_MAX = 16;
 /** The maximum number of database snapshots that are received concurrently. */
-export const IMAGES_RECEIVED_MAX = 4;
+export const SNAPSHOTS_RECEIVED_MAX = 4;
 
 /**
  * The backoff before redialling a stream. It doubles after each failure, and is reset when the peer is heard
@@ -91,17 +91,17 @@ export const KEPT_CONNECTION_MS = 5000;
  * A snapshot transfer is aborted if it cannot connect, or transfers nothing, for this long. The retry sends a
  * newer snapshot.
  */
-export const IMAGE_SILENCE_MS = 10_000;
+export const SNAPSHOT_SILENCE_MS = 10_000;
 /**
  * After the last byte, the receiver stores and fsyncs the file without sending anything. The sender's timeout
  * assumes at least this rate, and is capped by the next constant.
  */
-export const IMAGE_STORED_BYTES_PER_MS = 20_000;
-export const IMAGE_STORED_MS_MAX = 300_000;
+export const SNAPSHOT_STORED_BYTES_PER_MS = 20_000;
+export const SNAPSHOT_STORED_MS_MAX = 300_000;
 /** Any request body other than a snapshot must arrive within this time, or the connection is closed. */
 export const BODY_MS_MAX = 10_000;
 
 assert(2 * LINK_HEARTBEAT_MS < STREAM_SILENCE_MS, "one late heartbeat must not break a stream");
 assert(IDLE_CONNECTION_MS < KEPT_CONNECTION_MS, "a connection in use must not be closed as idle");
 assert(HEARTBEATS_PER_PROBE * LINK_HEARTBEAT_MS < IDLE_CONNECTION_MS, "probes share a connection");
-assert(IMAGE_HEAD_BYTES_MAX <= MESSAGE_BYTES_MAX, "the head of an image is a message");
+assert(SNAPSHOT_MESSAGE_BYTES_MAX <= MESSAGE_BYTES_MAX, "a snapshot begins with an ordinary message");

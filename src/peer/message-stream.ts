@@ -37,9 +37,9 @@ export abstract class MessageReader {
   /** Reads one length-prefixed message. */
   protected *readWhole(): Generator<undefined, RaftMessage, void> {
     const { input } = this;
-    while (!input.take(8)) yield undefined;
+    while (!input.consume(8)) yield undefined;
     const size = input.uint64(MESSAGE_BYTES_MAX, "message length");
-    while (!input.take(size)) yield undefined;
+    while (!input.consume(size)) yield undefined;
     return decodeMessage(input.bytes, input.start, input.start + size);
   }
 }

@@ -68,7 +68,7 @@ export class AppendReader extends MessageReader {
     let term = 0;
     let index = 0;
     for (;;) {
-      while (!input.take(1)) yield undefined;
+      while (!input.consume(1)) yield undefined;
       const kind = input.bytes[input.start];
       if (kind === LINK_HEARTBEAT) continue;
       if (kind !== ENTRIES && kind !== WHOLE_MESSAGE) throw new WireError(`unknown kind of frame ${kind}`);
@@ -84,19 +84,19 @@ export class AppendReader extends MessageReader {
   /** Reads an append that continues the previous one, which ended at `index`. */
   private *readEntries(term: number, index: number): Generator<undefined, RaftMessage, void> {
     const { input } = this;
-    while (!input.take(8)) yield undefined;
+    while (!input.consume(8)) yield undefined;
     const count = input.uint64(FRAME_ENTRIES_MAX, "number of entries");
     const entries: Entry[] = [];
     let frameBytes = 0;
     while (entries.length < count) {
-      while (!input.take(8)) yield undefined;
+      while (!input.consume(8)) yield undefined;
       const size = input.uint64(MESSAGE_BYTES_MAX, "entry length");
       frameBytes += size;
       if (frameBytes > MESSAGE_BYTES_MAX) throw new WireError(`frame is above ${MESSAGE_BYTES_MAX}`);
-      while (!input.take(size)) yield undefined;
+      while (!input.consume(size)) yield undefined;
       entries.push(decodeEntry(input.bytes, input.start, input.start + size));
     }
-    while (!input.take(8)) yield undefined;
+    while (!input.consume(8)) yield undefined;
     const message = new RaftMessage(MessageType.App);
     message.from = this.from;
     message.to = this.to;

@@ -4,10 +4,9 @@
 
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { type ImageTransfer, type MemberId, MessageType, type RaftMessage } from "#proto";
+import { type MemberId, MessageType, type RaftMessage, type SnapshotTransfer } from "#proto";
 import { Activity } from "./activity.js";
 import type { Answer } from "./http-client.js";
-import { closeImage, ImageSender } from "./image-sender.js";
 import { POSTED_PROPOSAL_BYTES, PROPOSAL_QUEUE_MAX } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
 import { PeerUrls } from "./peer-urls.js";
@@ -15,6 +14,7 @@ import { Pipeline } from "./pipeline.js";
 import type { PeerAddress } from "./ports.js";
 import { Prober } from "./probing.js";
 import { refusalOf } from "./screen.js";
+import { closeTransfer, SnapshotSender } from "./snapshot-sender.js";
 import { PeerStatistics } from "./statistics.js";
 import { StreamReader } from "./stream-reader.js";
 import { StreamWriter } from "./stream-writer.js";
@@ -30,7 +30,7 @@ export class Peer {
   private readonly activity: Activity;
   private readonly pipeline: Pipeline;
   private readonly proposals: Pipeline;
-  private readonly images: ImageSender;
+  private readonly snapshots: SnapshotSender;
   private readonly prober: Prober;
   private readonly readers: readonly StreamReader[];
   private appends: StreamWriter | undefined;
@@ -59,7 +59,7 @@ export class Peer {
     const onPosted = (answer: Answer, bytes: number): void => this.onPosted(answer, bytes);
     this.pipeline = new Pipeline(urls, parts, onPosted);
     this.proposals = new Pipeline(urls, parts, onPosted, PROPOSAL_QUEUE_MAX);
-    this.images = new ImageSender(urls, statistics, parts);
+    this.snapshots = new SnapshotSender(urls, statistics, parts);
     this.prober = new Prober(urls, parts, statistics);
     this.readers = (isMember ? STREAM_KINDS : []).map(
       (kind) => new StreamReader(kind, this.id, urls, this, parts),
@@ -104,10 +104,10 @@ export class Peer {
    * Sends a snapshot, closes it and reports the outcome. If another transfer is in progress, this one is
    * dropped and only that one's outcome is reported.
    */
-  sendImage(image: ImageTransfer): void {
-    if (this.images.isSending) return void closeImage(image, this.parts.logger);
-    this.images.send(image).then((isDelivered) => {
-      if (!this.isClosed) this.parts.host.onImageSent(this.id, isDelivered);
+  sendSnapshot(transfer: SnapshotTransfer): void {
+    if (this.snapshots.isSending) return void closeTransfer(transfer, this.parts.logger);
+    this.snapshots.send(transfer).then((isDelivered) => {
+      if (!this.isClosed) this.parts.host.onSnapshotSent(this.id, isDelivered);
     });
   }
 
@@ -153,7 +153,7 @@ export class Peer {
     for (const reader of this.readers) reader.close();
     this.pipeline.clear();
     this.proposals.clear();
-    this.images.close();
+    this.snapshots.close();
     this.appends?.end();
     this.messages?.end();
     this.appends = undefined;

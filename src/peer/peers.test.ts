@@ -1,4 +1,4 @@
-// Members on loopback: streams, posts and images between them, and what happens when one is gone, removed or hostile.
+// Members on loopback: streams, posts and snapshots between them, and what happens when one is gone, removed or hostile.
 
 import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
@@ -12,7 +12,7 @@ import { Ask } from "./ask.js";
 import { PeerHttpClient } from "./http-client.js";
 import { LINK_HEARTBEAT_MS } from "./limits.js";
 import { Peers } from "./peers.js";
-import { CLUSTER_ID, connected, imageOf, startMembers, TestHost, TestMember } from "./testkit.js";
+import { CLUSTER_ID, connected, snapshotOf, startMembers, TestHost, TestMember } from "./testkit.js";
 
 let running: TestMember[] = [];
 
@@ -165,25 +165,25 @@ test("a member that takes nothing loses its messages, and no other member does",
   socket.destroy();
 });
 
-describe("database images", () => {
-  const IMAGE = Buffer.alloc(3_000_000, "image ");
+describe("database snapshots", () => {
+  const SNAPSHOT = Buffer.alloc(3_000_000, "snapshot ");
 
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    for (let at = 0; at < IMAGE.length; at += 65_536) yield IMAGE.subarray(at, at + 65_536);
+    for (let at = 0; at < SNAPSHOT.length; at += 65_536) yield SNAPSHOT.subarray(at, at + 65_536);
   }
 
   test("arrive with their message, and their sender learns of it", async () => {
     const [one, two] = await start(2);
-    const image = imageOf(two.id, one.id, chunks());
-    one.peers.sendImage(image);
-    await until(() => one.host.imagesSent.length > 0);
-    expect(one.host.imagesSent).toEqual([[two.id, true]]);
-    expect(two.host.images[0].bytes.equals(IMAGE)).toBe(true);
-    expect(two.host.images[0].message.snapshot?.index).toBe(177);
-    expect(image.isClosed).toBe(true);
-    expect(one.peers.statistics().get(two.id)?.imagesSent).toMatchObject({ successes: 1, inFlight: 0 });
-    expect(one.peers.statistics().get(two.id)?.sentBytes).toBeGreaterThanOrEqual(IMAGE.length);
-    expect(two.peers.statistics().get(one.id)?.receivedBytes).toBeGreaterThanOrEqual(IMAGE.length);
+    const snapshot = snapshotOf(two.id, one.id, chunks());
+    one.peers.sendSnapshot(snapshot);
+    await until(() => one.host.snapshotsSent.length > 0);
+    expect(one.host.snapshotsSent).toEqual([[two.id, true]]);
+    expect(two.host.snapshots[0].bytes.equals(SNAPSHOT)).toBe(true);
+    expect(two.host.snapshots[0].message.snapshot?.index).toBe(177);
+    expect(snapshot.isClosed).toBe(true);
+    expect(one.peers.statistics().get(two.id)?.snapshotsSent).toMatchObject({ successes: 1, inFlight: 0 });
+    expect(one.peers.statistics().get(two.id)?.sentBytes).toBeGreaterThanOrEqual(SNAPSHOT.length);
+    expect(two.peers.statistics().get(one.id)?.receivedBytes).toBeGreaterThanOrEqual(SNAPSHOT.length);
   });
 
   test("whose chunks are used again once the next one is taken, as those of a database are", async () => {
@@ -196,47 +196,47 @@ describe("database images", () => {
         chunk.fill(0xff);
       }
     }
-    one.peers.sendImage(imageOf(two.id, one.id, reused()));
-    await until(() => one.host.imagesSent.length > 0);
-    const { bytes } = two.host.images[0];
+    one.peers.sendSnapshot(snapshotOf(two.id, one.id, reused()));
+    await until(() => one.host.snapshotsSent.length > 0);
+    const { bytes } = two.host.snapshots[0];
     expect(bytes.length).toBe(count * chunk.length);
     for (let i = 0; i < count; i++) expect(bytes[i * chunk.length], `chunk ${i}`).toBe(i);
   });
 
   test("that cannot be stored, or break off, count as not sent", async () => {
     const [one, two] = await start(2);
-    two.host.imageError = "disk full";
-    one.peers.sendImage(imageOf(two.id, one.id, chunks()));
-    await until(() => one.host.imagesSent.length === 1);
-    two.host.imageError = "";
-    const broken = imageOf(
+    two.host.snapshotError = "disk full";
+    one.peers.sendSnapshot(snapshotOf(two.id, one.id, chunks()));
+    await until(() => one.host.snapshotsSent.length === 1);
+    two.host.snapshotError = "";
+    const broken = snapshotOf(
       two.id,
       one.id,
       (async function* () {
-        yield IMAGE;
+        yield SNAPSHOT;
         throw new Error("the view is gone");
       })(),
     );
-    one.peers.sendImage(broken);
-    await until(() => one.host.imagesSent.length === 2);
-    expect(one.host.imagesSent).toEqual([
+    one.peers.sendSnapshot(broken);
+    await until(() => one.host.snapshotsSent.length === 2);
+    expect(one.host.snapshotsSent).toEqual([
       [two.id, false],
       [two.id, false],
     ]);
-    expect(two.host.images).toEqual([]);
+    expect(two.host.snapshots).toEqual([]);
     expect(broken.isClosed).toBe(true);
   });
 
   test("to a member that is gone are closed", async () => {
     const [one, two] = await start(2);
     await two.stop();
-    const image = imageOf(two.id, one.id, chunks());
-    const stranger = imageOf(9n, one.id, chunks());
-    one.peers.sendImage(image);
-    one.peers.sendImage(stranger);
-    await until(() => one.host.imagesSent.length === 2);
-    expect(image.isClosed && stranger.isClosed).toBe(true);
-    expect(one.host.imagesSent.every(([, delivered]) => !delivered)).toBe(true);
+    const snapshot = snapshotOf(two.id, one.id, chunks());
+    const stranger = snapshotOf(9n, one.id, chunks());
+    one.peers.sendSnapshot(snapshot);
+    one.peers.sendSnapshot(stranger);
+    await until(() => one.host.snapshotsSent.length === 2);
+    expect(snapshot.isClosed && stranger.isClosed).toBe(true);
+    expect(one.host.snapshotsSent.every(([, delivered]) => !delivered)).toBe(true);
   });
 });
 

@@ -10,16 +10,16 @@
 
 import type { Server } from "node:http";
 import { LimitedLog, type Logger, panic, type Timer } from "#base";
-import { type ImageTransfer, type MemberId, MessageType, type RaftMessage } from "#proto";
+import { type MemberId, MessageType, type RaftMessage, type SnapshotTransfer } from "#proto";
 import { NODE_CLOCK } from "#rpc";
 import type { PeerHttpClient } from "./http-client.js";
 import { Identity, type IdentityOptions } from "./identity.js";
-import { closeImage } from "./image-sender.js";
 import { HEARTBEATS_PER_PROBE, LINK_HEARTBEAT_MS, STRANGERS_MAX, STREAM_SILENCE_MS } from "./limits.js";
 import { Peer } from "./peer.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerAddress, PeerHost } from "./ports.js";
 import { type CheckClient, PeerServer } from "./server.js";
+import { closeTransfer } from "./snapshot-sender.js";
 import type { PeerStatistics } from "./statistics.js";
 
 export interface PeersOptions {
@@ -120,13 +120,13 @@ export class Peers {
     for (const peer of this.members.values()) peer.flush();
   }
 
-  sendImage(image: ImageTransfer): void {
-    const { to } = image.message;
+  sendSnapshot(transfer: SnapshotTransfer): void {
+    const { to } = transfer.message;
     const peer = this.members.get(to);
-    if (peer !== undefined) return peer.sendImage(image);
-    void closeImage(image, this.options.logger);
+    if (peer !== undefined) return peer.sendSnapshot(transfer);
+    void closeTransfer(transfer, this.options.logger);
     const host = this.parts?.host;
-    if (host !== undefined) NODE_CLOCK.setNext(() => host.onImageSent(to, false));
+    if (host !== undefined) NODE_CLOCK.setNext(() => host.onSnapshotSent(to, false));
   }
 
   /** Returns true if messages to a member can probably be delivered. */

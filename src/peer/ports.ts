@@ -77,12 +77,12 @@ export interface PeerHost {
   /** Reports the URLs that the sender of a message has announced. */
   onSender(address: PeerAddress): void;
   /** Stores a snapshot and then passes its message to Raft. Resolves when the snapshot is durable. */
-  receiveImage(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  receiveSnapshot(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /** Reports that a member that was connected now refuses connections, so its process has probably exited. */
   onGone(id: MemberId): void;
   /** Reports that a message to a member was lost. */
   onUnreachable(id: MemberId): void;
-  onImageSent(to: MemberId, delivered: boolean): void;
+  onSnapshotSent(to: MemberId, delivered: boolean): void;
   /** Reports that a peer says that the local member has been removed from the cluster, so it must stop. */
   onRemoved(): void;
   /** Reports a fatal error that occurred while serving a peer's request. */

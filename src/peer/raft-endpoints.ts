@@ -8,13 +8,13 @@ import { decodeMessage, LOCAL_MESSAGES, type MemberId, MessageType, type RaftMes
 import { decoded } from "./answers.js";
 import { FELL_SILENT, readBody, reasonOf } from "./http-client.js";
 import { parseMemberId, textOf } from "./identity.js";
-import { type ReceivedImage, readImage } from "./image-receiver.js";
-import { IMAGE_SILENCE_MS, IMAGES_RECEIVED_MAX, MESSAGE_BYTES_MAX } from "./limits.js";
+import { MESSAGE_BYTES_MAX, SNAPSHOT_SILENCE_MS, SNAPSHOTS_RECEIVED_MAX } from "./limits.js";
 import type { Peer } from "./peer.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerAddress } from "./ports.js";
 import { NO_CONTENT, type Reply, textReply } from "./reply.js";
 import { refusalOf } from "./screen.js";
+import { type ReceivedSnapshot, readSnapshot } from "./snapshot-receiver.js";
 import { STREAM_KINDS } from "./streams.js";
 
 /** Looks up the peers from which messages arrive. */
@@ -25,7 +25,7 @@ export interface Senders {
 }
 
 export class RaftEndpoints {
-  private imagesInFlight = 0;
+  private snapshotsInFlight = 0;
 
   constructor(
     private readonly parts: PeerParts,
@@ -53,18 +53,18 @@ export class RaftEndpoints {
   }
 
   /** `POST /raft/snapshot`: a database snapshot. */
-  async image(request: IncomingMessage): Promise<Reply> {
+  async snapshot(request: IncomingMessage): Promise<Reply> {
     const refusal = this.refuse(request);
     if (refusal !== undefined) return refusal;
     const sender = this.senderOf(request);
-    if (this.imagesInFlight >= IMAGES_RECEIVED_MAX) {
+    if (this.snapshotsInFlight >= SNAPSHOTS_RECEIVED_MAX) {
       return textReply(500, "failed to save KV snapshot (too many at a time)", CLOSE_CONNECTION);
     }
-    this.imagesInFlight++;
+    this.snapshotsInFlight++;
     try {
-      return await this.receiveImage(request, sender);
+      return await this.receiveSnapshot(request, sender);
     } finally {
-      this.imagesInFlight--;
+      this.snapshotsInFlight--;
     }
   }
 
@@ -128,31 +128,38 @@ export class RaftEndpoints {
     this.parts.refusals.warn("refused a raft message", () => ({ from: message.from.toString(16), reason }));
   }
 
-  private async receiveImage(request: IncomingMessage, sender: Peer | undefined): Promise<Reply> {
-    let image: ReceivedImage;
+  private async receiveSnapshot(request: IncomingMessage, sender: Peer | undefined): Promise<Reply> {
+    let snapshot: ReceivedSnapshot;
     limitSilence(request);
     try {
-      image = await readImage(request);
+      snapshot = await readSnapshot(request);
     } catch (error) {
       return textReply(400, `failed to decode raft message (${reasonOf(error)})`, CLOSE_CONNECTION);
     }
-    const { message } = image;
+    const { message } = snapshot;
     if (message.type !== MessageType.Snap || message.snapshot === undefined)
       return textReply(400, "wrong raft message type", CLOSE_CONNECTION);
     if (message.to !== this.parts.identity.id || this.parts.host.isRemoved(message.from)) {
       return textReply(500, "failed to process raft message (wrong sender or receiver)", CLOSE_CONNECTION);
     }
-    return this.storeImage(image, message.from, sender);
+    return this.storeSnapshot(snapshot, message.from, sender);
   }
 
-  private async storeImage(image: ReceivedImage, from: MemberId, sender: Peer | undefined): Promise<Reply> {
-    const fields = { "remote-peer-id": from.toString(16), "snapshot-index": image.message.snapshot?.index };
-    const counters = sender?.statistics.imagesReceived;
+  private async storeSnapshot(
+    snapshot: ReceivedSnapshot,
+    from: MemberId,
+    sender: Peer | undefined,
+  ): Promise<Reply> {
+    const fields = {
+      "remote-peer-id": from.toString(16),
+      "snapshot-index": snapshot.message.snapshot?.index,
+    };
+    const counters = sender?.statistics.snapshotsReceived;
     const began = this.parts.clock.now();
     this.parts.logger.info("receiving database snapshot", fields);
     if (counters !== undefined) counters.inFlight++;
     try {
-      await this.parts.host.receiveImage(image.message, counted(image.chunks, sender));
+      await this.parts.host.receiveSnapshot(snapshot.message, counted(snapshot.chunks, sender));
     } catch (error) {
       if (error instanceof Panic) throw error;
       counters?.finish(false, 0);
@@ -179,9 +186,9 @@ async function* counted(
  * otherwise occupy one of the limited snapshot slots forever.
  */
 function limitSilence(request: IncomingMessage): void {
-  request.setTimeout(IMAGE_SILENCE_MS, () => {
+  request.setTimeout(SNAPSHOT_SILENCE_MS, () => {
     // If data is still buffered, the delay is caused by this member's disk and not by the sender.
-    if (request.readableLength > 0) request.setTimeout(IMAGE_SILENCE_MS);
+    if (request.readableLength > 0) request.setTimeout(SNAPSHOT_SILENCE_MS);
     else request.destroy(new Error(FELL_SILENT));
   });
   request.once("end", () => request.setTimeout(0));

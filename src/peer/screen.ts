@@ -14,7 +14,7 @@ const LAST_MEMBER_ID = 2n ** 64n - 3n;
 export function refusalOf(message: RaftMessage, self: MemberId): string | undefined {
   const { type, from } = message;
   if (LOCAL_MESSAGES.has(type)) return "the message is of a kind that does not travel";
-  if (type === MessageType.Snap) return "a snapshot came without its database image";
+  if (type === MessageType.Snap) return "a snapshot came without its database";
   if (message.to !== self) return "the message is for another member";
   if (from === NO_MEMBER || from > LAST_MEMBER_ID) return "the sender is no member";
   // A forwarded proposal or read keeps its original sender, so it can come back to that member while the

@@ -36,7 +36,7 @@ type Route = readonly [method: "GET" | "POST", path: string, serve: Serve];
 const ROUTES: readonly Route[] = [
   ["POST", "/raft", (_, { raft, request }) => raft.message(request)],
   ["GET", "/raft/stream/", (_, { raft, request, response, rest }) => raft.stream(request, response, rest)],
-  ["POST", "/raft/snapshot", (_, { raft, request }) => raft.image(request)],
+  ["POST", "/raft/snapshot", (_, { raft, request }) => raft.snapshot(request)],
   ["GET", "/raft/probing", ({ clock }) => okReply("text/plain; charset=utf-8", probeAnswer(clock))],
   ["GET", "/members", ({ host }) => answers.members(host)],
   ["GET", "/members/standing/", ({ host }, { rest }) => answers.standing(host, rest)],

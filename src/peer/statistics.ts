@@ -4,14 +4,14 @@
 import { exponentialBounds, Histogram } from "#base";
 
 const ROUND_TRIP_BOUNDS = exponentialBounds(0.0001, 2, 16);
-const IMAGE_BOUNDS = exponentialBounds(0.1, 2, 10);
+const SNAPSHOT_BOUNDS = exponentialBounds(0.1, 2, 10);
 
 /** Counts the database snapshots that are transferred in one direction. */
-export class ImageCounters {
+export class SnapshotCounters {
   inFlight = 0;
   successes = 0;
   failures = 0;
-  readonly seconds = new Histogram(IMAGE_BOUNDS);
+  readonly seconds = new Histogram(SNAPSHOT_BOUNDS);
 
   /** Records a finished transfer. `seconds` is the time from its first byte to the response. */
   finish(isDelivered: boolean, seconds: number): void {
@@ -40,8 +40,8 @@ export class PeerStatistics {
   /** Whether probes of the member fail because one side does not accept the other's certificate. */
   hasCertificateMismatch = false;
   readonly roundTripSeconds = new Histogram(ROUND_TRIP_BOUNDS);
-  readonly imagesSent = new ImageCounters();
-  readonly imagesReceived = new ImageCounters();
+  readonly snapshotsSent = new SnapshotCounters();
+  readonly snapshotsReceived = new SnapshotCounters();
 
   constructor(wallTimeMs: number) {
     this.missingSinceMs = wallTimeMs;

@@ -9,7 +9,7 @@ function read(text: string, step: number) {
     const piece = text.slice(at, at + step);
     // A buffer that is read into has old bytes behind the new ones.
     const bytes = Buffer.from(`${piece}\r\n\r\nold`, "latin1");
-    body += bytes.toString("latin1", 0, answer.take(bytes, piece.length));
+    body += bytes.toString("latin1", 0, answer.extractBody(bytes, piece.length));
   }
   return { status: answer.status, body, hasEnded: answer.hasEnded };
 }

@@ -35,7 +35,7 @@ export class StreamAnswer {
    * @returns the number of body bytes
    * @throws WireError if the input is not a valid response
    */
-  take(bytes: Uint8Array, end: number): number {
+  extractBody(bytes: Uint8Array, end: number): number {
     let kept = 0;
     let at = this.part === Part.Head ? this.parseHeader(bytes, end) : 0;
     while (at < end && this.part !== Part.End) {

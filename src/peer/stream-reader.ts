@@ -79,7 +79,7 @@ export class StreamReader {
     const hadStatus = answer.status !== 0;
     let count: number;
     try {
-      count = answer.take(bytes, length);
+      count = answer.extractBody(bytes, length);
     } catch (error) {
       return this.onEnd(error as Error);
     }

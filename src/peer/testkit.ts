@@ -5,11 +5,11 @@ import { type Logger, type Panic, SILENT } from "#base";
 import {
   ErrLeaseNotFound,
   ErrMemberNotLearner,
-  type ImageTransfer,
   type MemberId,
   type Outcome,
   RaftMessage,
   Snapshot,
+  type SnapshotTransfer,
 } from "#proto";
 import { RpcListener, type ServerTls } from "#rpc";
 import { until } from "#testing";
@@ -22,27 +22,27 @@ export const CLUSTER_ID = 0x82dc13abcaaf0745n;
 
 export class TestHost implements PeerHost {
   readonly received: RaftMessage[] = [];
-  readonly images: { readonly message: RaftMessage; readonly bytes: Buffer }[] = [];
+  readonly snapshots: { readonly message: RaftMessage; readonly bytes: Buffer }[] = [];
   readonly gone: MemberId[] = [];
   readonly unreachable: MemberId[] = [];
-  readonly imagesSent: [to: MemberId, delivered: boolean][] = [];
+  readonly snapshotsSent: [to: MemberId, delivered: boolean][] = [];
   readonly senders = new Map<MemberId, readonly string[]>();
   readonly removed = new Set<MemberId>();
   wasRemoved = false;
   readonly panics: Panic[] = [];
   addresses: readonly PeerAddress[] = [];
   /** If set, snapshots are rejected with this error message. */
-  imageError = "";
+  snapshotError = "";
 
   receive(message: RaftMessage): void {
     this.received.push(message);
   }
 
-  async receiveImage(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async receiveSnapshot(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const parts: Uint8Array[] = [];
     for await (const chunk of chunks) parts.push(chunk);
-    if (this.imageError !== "") throw new Error(this.imageError);
-    this.images.push({ message, bytes: Buffer.concat(parts) });
+    if (this.snapshotError !== "") throw new Error(this.snapshotError);
+    this.snapshots.push({ message, bytes: Buffer.concat(parts) });
   }
 
   onGone(id: MemberId): void {
@@ -67,8 +67,8 @@ export class TestHost implements PeerHost {
     };
   }
 
-  onImageSent(to: MemberId, delivered: boolean): void {
-    this.imagesSent.push([to, delivered]);
+  onSnapshotSent(to: MemberId, delivered: boolean): void {
+    this.snapshotsSent.push([to, delivered]);
   }
 
   onSender({ id, peerUrls }: PeerAddress): void {
@@ -207,11 +207,11 @@ export function connected(members: readonly TestMember[]): Promise<void> {
   );
 }
 
-export function imageOf(
+export function snapshotOf(
   to: MemberId,
   from: MemberId,
   chunks: AsyncIterable<Uint8Array>,
-): ImageTransfer & { isClosed: boolean } {
+): SnapshotTransfer & { isClosed: boolean } {
   const message = new RaftMessage(7);
   message.to = to;
   message.from = from;

@@ -15,5 +15,9 @@ export const Operation = {
   V2Request: -1,
 } as const;
 
-/** @deprecated Now `ImageTransfer`. */
-export type { ImageTransfer as DbImage } from "./raft.js";
+/** @deprecated Now `DatabaseSnapshot` and `SnapshotTransfer`. */
+export type {
+  DatabaseSnapshot as DatabaseImage,
+  SnapshotTransfer as DbImage,
+  SnapshotTransfer as ImageTransfer,
+} from "./raft.js";

@@ -157,19 +157,22 @@ export class ConfChangeV2 {
   ) {}
 }
 
-/** The whole database as one file, as etcd has it. `size` is exact, so that a sender can tell how much remains. */
-export interface DatabaseImage {
-  /** In bytes. */
+/**
+ * A consistent copy of the whole database, as a bbolt file. In contrast, a Raft `Snapshot` holds only metadata:
+ * the index, term and membership at which the log was compacted.
+ */
+export interface DatabaseSnapshot {
+  /** The exact size in bytes, so that a sender can report how much remains. */
   readonly size: number;
   /** The file's bytes in order. Taking the next chunk releases the previous one. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
 /** A Snap message and the database that belongs to it. */
-export interface ImageTransfer {
+export interface SnapshotTransfer {
   readonly message: RaftMessage;
-  open(): Promise<DatabaseImage>;
-  /** Releases the view of the database. Must be called once, whether the image was sent or not. */
+  open(): Promise<DatabaseSnapshot>;
+  /** Releases the view of the database. Must be called once, whether the snapshot was sent or not. */
   close(): Promise<void>;
 }
 

@@ -20,9 +20,9 @@ export interface LogWriter {
 /** The two steps by which a snapshot from the leader replaces the log and the state. */
 export interface SnapshotInstaller {
   /** Records the snapshot durably in the WAL, together with the hard state that makes the record valid. */
-  announce(snapshot: Snapshot, hardState: HardState | undefined): Promise<void>;
+  recordSnapshot(snapshot: Snapshot, hardState: HardState | undefined): Promise<void>;
   /** Replaces the database and the state in memory. */
-  install(snapshot: Snapshot): Promise<void>;
+  installSnapshot(snapshot: Snapshot): Promise<void>;
 }
 
 export interface AppendListener {
@@ -114,20 +114,22 @@ export class AppendQueue {
       this.waiting.shift();
       this.started.push(write);
       const saving =
-        snapshot === undefined ? this.wal.save(write.hardState, entries) : this.install(snapshot, write);
+        snapshot === undefined
+          ? this.wal.save(write.hardState, entries)
+          : this.installSnapshot(snapshot, write);
       write.durable = saving.then(() => this.finish(write));
       write.durable.catch((error: unknown) => this.fail(error));
     }
   }
 
-  private async install(snapshot: Snapshot, { hardState, message }: Write): Promise<void> {
+  private async installSnapshot(snapshot: Snapshot, { hardState, message }: Write): Promise<void> {
     this.isInstalling = true;
     // The snapshot is in the WAL before the database is replaced, so that a restart finds either the old state
     // or an installation that it can finish. Entries after the snapshot may be committed already, but the WAL
     // must not say so before it has them.
-    await this.snapshots.announce(snapshot, committedUpTo(hardState, snapshot.index));
+    await this.snapshots.recordSnapshot(snapshot, committedUpTo(hardState, snapshot.index));
     if (message.entries.length > 0) await this.wal.save(hardState, message.entries);
-    await this.snapshots.install(snapshot);
+    await this.snapshots.installSnapshot(snapshot);
     this.storage.applySnapshot(snapshot);
     this.isInstalling = false;
   }

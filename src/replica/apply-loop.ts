@@ -24,7 +24,7 @@ import { NOTED_MS } from "./statistics.js";
 /** The log whose entries are applied. */
 export interface AppliedLog {
   readonly node: Pick<RawNode, "applyConfChange">;
-  readonly proposals: Pick<Proposals, "onTermBegun" | "take" | "takeConfChange">;
+  readonly proposals: Pick<Proposals, "onTermBegun" | "removeWaiter" | "removeConfChangeWaiter">;
   readonly committer: Pick<Committer, "appliedIndex" | "appliedTerm">;
   readonly statistics: ReplicaStatistics;
   /** Stores the configuration that raft now works with. */
@@ -81,7 +81,7 @@ export class ApplyLoop {
     }
     const { request, outcome } = this;
     parseRequest(entry.data, request);
-    const waiter = this.log.proposals.take(request);
+    const waiter = this.log.proposals.removeWaiter(request);
     outcome.reset(waiter !== undefined || this.environment.audit?.wantsBodies === true, this.appliedAt);
     try {
       this.state.apply(request, entry, this.appliedAt, outcome);
@@ -114,7 +114,7 @@ export class ApplyLoop {
     this.outcome.reset(false, this.appliedAt);
     this.outcome.error = error;
     this.environment.audit?.onApplied(entry, this.outcome);
-    this.log.proposals.takeConfChange(change.id)?.onApplied(this.outcome);
+    this.log.proposals.removeConfChangeWaiter(change.id)?.onApplied(this.outcome);
   }
 
   private noteSlowApply(count: number, took: number): void {

@@ -13,7 +13,7 @@
 //     durable on this member, but a database that is ahead of its WAL could not be opened again.
 //
 // A full disk is not fatal: the WAL has what was applied, and the next commit tries again. Whether the cluster
-// rejects writes meanwhile is decided in server/duties/full-disk.ts.
+// rejects writes meanwhile is decided in server/tasks/full-disk.ts.
 
 import { type DiskError, type Histogram, isFullDisk, panic } from "#base";
 import type { Environment } from "#config";

@@ -112,7 +112,7 @@ describe("RaftDriver", () => {
     expect(member.applied).toEqual([]);
   });
 
-  test("a new member does not warn of its leader's answers, though it knows no members before its image has come", () => {
+  test("a new member does not warn of its leader's answers, though it knows no members before its snapshot has come", () => {
     const member = new PlayedReplica([]);
     member.driver.receive(message(MessageType.Heartbeat));
     member.driver.receive(message(MessageType.ReadIndexResp));
@@ -141,10 +141,10 @@ describe("RaftDriver", () => {
       return Promise.resolve();
     };
     const log: LogWriter = { save: (state, entries) => note("log", state, entries) };
-    const announce = ({ index }: Snapshot, state: HardState | undefined) =>
+    const recordSnapshot = ({ index }: Snapshot, state: HardState | undefined) =>
       note(`snapshot ${index}`, state, []);
     const member = new PlayedReplica([1n, 2n], log);
-    Object.assign(member.installer, { announce, install: () => Promise.resolve() });
+    Object.assign(member.installer, { recordSnapshot, installSnapshot: () => Promise.resolve() });
     const { driver } = member;
     const snap = message(MessageType.Snap);
     snap.snapshot = new Snapshot(5, 2, new ConfState([1n, 2n]));

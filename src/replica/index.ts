@@ -1,8 +1,8 @@
 // replica: a replicated log that knows no keys. Start with replica.ts, then driver.ts; ports.ts has the interfaces to other modules.
 
 export { completeConfState, membersChanged, readApplied, readConfState, writeConfState } from "./applied.js";
+export { installDatabaseSnapshot } from "./database-snapshots.js";
 export type { RaftDriver } from "./driver.js";
-export { installImage } from "./images.js";
 export { REQUEST_TIMEOUT_MS } from "./limits.js";
 export type { Origin } from "./origin.js";
 export type { Links, ReplicaEnvironment, ReplicaObserver, StateMachine } from "./ports.js";

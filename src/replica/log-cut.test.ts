@@ -30,7 +30,7 @@ describe("the cut of the log after a snapshot", () => {
     expect(cut(95)).toBe(90);
   });
 
-  test("leaves everything behind the image that a member is receiving", () => {
+  test("leaves everything behind the snapshot that a member is receiving", () => {
     expect(cut(40)).toBe(40);
     expect(cut(0)).toBe(0);
   });
@@ -54,7 +54,7 @@ describe("what connected members need", () => {
   });
 });
 
-describe("a member that answers nothing while it installs an image", () => {
+describe("a member that answers nothing while it installs a snapshot", () => {
   /** A leader with 100 entries, of which the member has 50, after a log snapshot. */
   async function afterCut(databaseBytes: number, freeBytes = Number.POSITIVE_INFINITY) {
     const disk = new FaultyDisk();

@@ -16,7 +16,7 @@ import type { ConfState, Entry, HardState, MemberId, Snapshot } from "#proto";
 import { type MemoryLogStorage, ProgressState, type RawNode, type Status } from "#raft";
 import { WalSnapshot } from "#storage";
 import type { Committer } from "./committer.js";
-import { installImage } from "./images.js";
+import { installDatabaseSnapshot } from "./database-snapshots.js";
 import {
   CATCHUP_LOG_BYTES,
   LAGGING_ENTRIES_MAX,
@@ -88,7 +88,7 @@ export class LogSnapshots {
       index - this.lastIndex > this.environment.config.snapshotCount ||
       this.bytesSince >= SNAPSHOT_LOG_BYTES;
     if (!due || this.work !== undefined || this.stopped) return;
-    this.work = this.take(index).then(
+    this.work = this.createSnapshot(index).then(
       () => {
         this.work = undefined;
         if (this.isRequested) this.onApplied([]);
@@ -111,7 +111,7 @@ export class LogSnapshots {
 
   /** A received snapshot: its file, and its record in the log together with the state without which the record would not
    *  count, before anything is replaced. */
-  async announce(snapshot: Snapshot, state: HardState | undefined): Promise<void> {
+  async recordSnapshot(snapshot: Snapshot, state: HardState | undefined): Promise<void> {
     const { snapshotter, wal } = this.origin;
     await this.settle();
     this.environment.logger.info("applying snapshot", { "snapshot-index": snapshot.index });
@@ -121,16 +121,17 @@ export class LogSnapshots {
 
   /** Makes the image that came with an announced snapshot the member's state. After a crash in between, the next start finishes
    *  the installation (server/boot). */
-  async install(snapshot: Snapshot, onReplaced: () => void): Promise<void> {
+  async installSnapshot(snapshot: Snapshot, onReplaced: () => void): Promise<void> {
     const { snapshotter, backend, keptHeads } = this.origin;
-    const install = (): Promise<void> => installImage(snapshotter, backend, snapshot.index, onReplaced);
-    await keptHeads.useForImage(backend, snapshotter.databasePath(snapshot.index), install);
+    const install = (): Promise<void> =>
+      installDatabaseSnapshot(snapshotter, backend, snapshot.index, onReplaced);
+    await keptHeads.useForSnapshot(backend, snapshotter.databasePath(snapshot.index), install);
     this.lastIndex = snapshot.index;
     this.bytesSince = 0;
     this.environment.logger.info("applied snapshot", { "snapshot-index": snapshot.index });
   }
 
-  private async take(index: number): Promise<void> {
+  private async createSnapshot(index: number): Promise<void> {
     const { log, origin, state } = this;
     const storage = this.spilled.memory;
     const { clock, logger } = this.environment;

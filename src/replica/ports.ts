@@ -6,11 +6,11 @@ import type {
   ConfChange,
   Entry,
   EntryOutcome,
-  ImageTransfer,
   MemberId,
   ParsedRequest,
   RaftMessage,
   RpcError,
+  SnapshotTransfer,
 } from "#proto";
 
 /** What is replicated. Called in log order; the outcome depends on the entry and on earlier ones only. */
@@ -29,10 +29,10 @@ export interface StateMachine {
   snapshotData(): Uint8Array;
 }
 
-/** The way to other members. May drop anything. Reports come back through `Replica.onUnreachable` and `onImageSent`. */
+/** The way to other members. May drop anything. Reports come back through `Replica.onUnreachable` and `onSnapshotSent`. */
 export interface Links {
   send(messages: readonly RaftMessage[]): void;
-  sendImage(image: ImageTransfer): void;
+  sendSnapshot(transfer: SnapshotTransfer): void;
   /** Whether messages to a member may arrive, as far as is known. */
   reaches(id: MemberId): boolean;
   /** Since when there has been a connection to a member, by `Clock.now`; undefined while there is none. */
@@ -57,7 +57,7 @@ export interface ApplyAudit {
   readonly wantsBodies: boolean;
   onApplied(entry: Entry, outcome: EntryOutcome): void;
   /** A database image took the place of all entries up to `index`. */
-  onInstalled(index: number): void;
+  onSnapshotInstalled(index: number): void;
 }
 
 export interface ReplicaEnvironment extends Environment {

@@ -58,11 +58,11 @@ test("does not repeat what the present leader has, although it was proposed befo
   expect(member.forwarded.map(({ to }) => to)).toEqual([3n]);
 });
 
-test("does not repeat what a database image may contain", async () => {
+test("does not repeat what a database snapshot may contain", async () => {
   const member = new Follower();
   await member.append(2n, 1, FIRST_OF_TERM);
   await member.propose("old");
-  member.proposals.onImageInstalled(1);
+  member.proposals.onSnapshotInstalled(1);
   expect(member.outcomes).toEqual([]);
   await member.append(3n, 2, FIRST_OF_TERM);
   expect([member.outcomes, member.forwarded.length]).toEqual([["old: TimeoutDueToLeaderFail"], 1]);

@@ -184,19 +184,21 @@ export class Proposals {
 
   private fail(counter: number, error: RpcError): void {
     this.statistics.proposalsFailed++;
-    this.waiters.take(counter)?.onFailed(error);
+    this.waiters.remove(counter)?.onFailed(error);
   }
 
   /** Returns the waiter of an entry; undefined if another member or run proposed it, or the waiter has expired. */
-  take(request: ParsedRequest): Waiter | undefined {
+  removeWaiter(request: ParsedRequest): Waiter | undefined {
     const { ids } = this;
-    return ids.proposer.hasProposed(request) ? this.waiters.take(ids.sequenceOf(request.counter)) : undefined;
+    return ids.proposer.hasProposed(request)
+      ? this.waiters.remove(ids.sequenceOf(request.counter))
+      : undefined;
   }
 
-  /** As `take`, for a configuration change that raft has just applied. */
-  takeConfChange(id: bigint): Waiter | undefined {
+  /** As `removeWaiter`, for a configuration change that raft has just applied. */
+  removeConfChangeWaiter(id: bigint): Waiter | undefined {
     this.onMembersChanged();
-    return this.waiters.take(this.ids.sequenceOfStandalone(id));
+    return this.waiters.remove(this.ids.sequenceOfStandalone(id));
   }
 
   private onMembersChanged(): void {
@@ -212,7 +214,7 @@ export class Proposals {
     if (this.waiters.size === 0) return;
     const repeated: Waiter[] = [];
     for (const waiter of this.waiters.filter(({ givenIn }) => givenIn > 0 && givenIn < term)) {
-      if (waiter.mayBeInImage) this.fail(waiter.counter, ErrTimeoutDueToLeaderFail);
+      if (waiter.mayBeInSnapshot) this.fail(waiter.counter, ErrTimeoutDueToLeaderFail);
       else if (waiter.data.length === 0) this.fail(waiter.counter, ErrLeaderChanged);
       else repeated.push(waiter);
     }
@@ -226,9 +228,9 @@ export class Proposals {
   }
 
   /** A database image has taken the place of entries up to one of this term. Nothing tells which requests had their effect there. */
-  onImageInstalled(term: number): void {
+  onSnapshotInstalled(term: number): void {
     this.onMembersChanged();
-    for (const waiter of this.waiters.filter(({ givenIn }) => givenIn > 0)) waiter.mayBeInImage = true;
+    for (const waiter of this.waiters.filter(({ givenIn }) => givenIn > 0)) waiter.mayBeInSnapshot = true;
     this.onTermBegun(term);
   }
 
@@ -248,7 +250,7 @@ export class Proposals {
   /** Fails the requests that have waited too long. */
   expire(): void {
     const { now, node, patienceMs, waiters } = this;
-    for (let late = waiters.takeLate(now); late !== undefined; late = waiters.takeLate(now)) {
+    for (let late = waiters.removeExpired(now); late !== undefined; late = waiters.removeExpired(now)) {
       this.statistics.proposalsFailed++;
       if (late.givenIn === 0 && node.leader === NO_MEMBER)
         late.onFailed(late.requiresLeader ? ErrNoLeader : ErrProposalDeadline);

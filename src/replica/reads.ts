@@ -146,9 +146,9 @@ export class LinearizableReads {
   /** Fails the reads whose deadline has passed. */
   expire(now: number): void {
     const late: ReadWaiter[] = [];
-    this.queued = takeLate(this.queued, now, late);
-    this.asked = takeLate(this.asked, now, late);
-    this.takeLateConfirmed(now, late);
+    this.queued = removeExpired(this.queued, now, late);
+    this.asked = removeExpired(this.asked, now, late);
+    this.removeExpiredConfirmed(now, late);
     if (late.length > 0) this.slowReads++;
     // Last, because the caller may repeat a failed read at once.
     for (const read of late) read.onFailed(ErrTimeout);
@@ -184,10 +184,10 @@ export class LinearizableReads {
   }
 
   /** All reads wait equally long, so those confirmed first are late first. */
-  private takeLateConfirmed(now: number, late: ReadWaiter[]): void {
+  private removeExpiredConfirmed(now: number, late: ReadWaiter[]): void {
     for (let head = this.confirmed.peek(); head !== undefined; head = this.confirmed.peek()) {
       const before = head.reads.length;
-      head.reads = takeLate(head.reads, now, late);
+      head.reads = removeExpired(head.reads, now, late);
       this.confirmedCount -= before - head.reads.length;
       if (head.reads.length > 0) return;
       this.confirmed.shift();
@@ -196,7 +196,7 @@ export class LinearizableReads {
 }
 
 /** Moves the reads whose deadline has passed to `late`. @returns the others */
-function takeLate(reads: ReadWaiter[], now: number, late: ReadWaiter[]): ReadWaiter[] {
+function removeExpired(reads: ReadWaiter[], now: number, late: ReadWaiter[]): ReadWaiter[] {
   if (reads.length === 0 || reads[0].deadline > now) return reads;
   const kept: ReadWaiter[] = [];
   for (const read of reads) (read.deadline > now ? kept : late).push(read);

@@ -23,8 +23,8 @@ import type { SnapshotInstaller } from "./append-queue.js";
 import { completeConfState, readConfState, writeConfState } from "./applied.js";
 import { type AppliedLog, ApplyLoop } from "./apply-loop.js";
 import { Committer, type CommitterLog } from "./committer.js";
+import { prepareSnapshotTransfer, SnapshotReceiver } from "./database-snapshots.js";
 import { type DriverHost, RaftDriver } from "./driver.js";
-import { ImageReceiver, prepareImage } from "./images.js";
 import { LeaderLog } from "./leader-log.js";
 import { READS_MAX, TICK_MS } from "./limits.js";
 import { type CutLog, LogSnapshots } from "./log-snapshots.js";
@@ -58,13 +58,13 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   readonly snapshots: LogSnapshots;
   readonly driver: RaftDriver;
   readonly installer: SnapshotInstaller = {
-    announce: (snapshot, hardState) => this.snapshots.announce(snapshot, hardState),
-    install: (snapshot) => this.installSnapshot(snapshot),
+    recordSnapshot: (snapshot, hardState) => this.snapshots.recordSnapshot(snapshot, hardState),
+    installSnapshot: (snapshot) => this.installSnapshot(snapshot),
   };
   /** Takes the messages of other members, and passes them on to the driver. */
   readonly writeGate: WriteGate;
   private readonly applying: ApplyLoop;
-  private readonly images: ImageReceiver;
+  private readonly snapshotReceiver: SnapshotReceiver;
   private readonly succession: Succession;
   private readonly leaderLog: LeaderLog;
   private readonly ticks: Ticks;
@@ -73,7 +73,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   confState = new ConfState();
   isLearner = false;
   /** A database image has replaced the state since the start. */
-  hasInstalledImage = false;
+  hasInstalledSnapshot = false;
   /** This member is the only voter, so no other has to be asked. */
   isOnlyVoter = false;
   /** When the last leader was lost, by `Clock.now`; undefined while there is one. */
@@ -113,7 +113,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
       environment,
     );
     this.applying = new ApplyLoop(state, this, environment);
-    this.images = new ImageReceiver(origin, environment);
+    this.snapshotReceiver = new SnapshotReceiver(origin, environment);
     this.succession = new Succession(this.driver, localId, config.electionTimeoutMs);
     this.leaderLog = new LeaderLog(localId, logger);
     this.ticks = new Ticks(clock);
@@ -159,7 +159,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     // An image that is being installed replaces the database first and the state in memory after that.
     await this.driver.appends.settle();
     await this.snapshots.settle();
-    await this.images.settle();
+    await this.snapshotReceiver.settle();
     if (this.abandoned) return false;
     try {
       await this.committer.commit();
@@ -243,8 +243,8 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   // Messages of other members, and whether messages reached them.
 
   /** Takes in a Snap message with its image; raft gets the message once the image is on disk. */
-  async receiveImage(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.images.save(message.snapshot?.index ?? 0, chunks);
+  async receiveSnapshot(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.snapshotReceiver.save(message.snapshot?.index ?? 0, chunks);
     this.driver.receive(message);
   }
 
@@ -260,7 +260,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   }
 
   /** Raft continues to send entries, or tries again. */
-  onImageSent(to: MemberId, delivered: boolean): void {
+  onSnapshotSent(to: MemberId, delivered: boolean): void {
     this.driver.report((node) => node.reportSnapshot(to, delivered));
   }
 
@@ -277,7 +277,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   /** All voters have started, and none has a leader. @param rank by which they stand for election, 0 first */
   onAllStarted(rank: number): void {
     if (this.environment.config.initialElectionTickAdvance)
-      this.succession.takeTurn(rank, this.environment.clock.now());
+      this.succession.scheduleCampaign(rank, this.environment.clock.now());
   }
 
   /** For `ReplicaObserver.onApplied`: a log snapshot of what was just applied, after which no start reads the entries before it. */
@@ -366,16 +366,16 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.committer.hold();
     this.statistics.isInstalling = true;
     // In the same turn: requests are answered meanwhile, and the old state would look for its records in the new content.
-    await this.snapshots.install(snapshot, () => this.state.restore());
+    await this.snapshots.installSnapshot(snapshot, () => this.state.restore());
     const { backend } = this.origin;
     completeConfState(backend, snapshot.confState, []);
     this.useConfState(readConfState(backend));
     this.committer.release(snapshot.index, snapshot.term);
-    this.proposals.onImageInstalled(snapshot.term);
+    this.proposals.onSnapshotInstalled(snapshot.term);
     this.statistics.isInstalling = false;
-    this.hasInstalledImage = true;
+    this.hasInstalledSnapshot = true;
     this.observer.onApplied();
-    this.environment.audit?.onInstalled(snapshot.index);
+    this.environment.audit?.onSnapshotInstalled(snapshot.index);
     this.reads.onApplied(snapshot.index);
     this.driver.backlog.onApplied(snapshot.index);
   }
@@ -383,11 +383,11 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   sendSnapshot(message: RaftMessage): void {
     const { appliedIndex, appliedTerm } = this.committer;
     const snapshot = new Snapshot(appliedIndex, appliedTerm, this.confState, this.state.snapshotData());
-    prepareImage(this.origin.backend, message, snapshot).then(
-      (image) => this.links.sendImage(image),
+    prepareSnapshotTransfer(this.origin.backend, message, snapshot).then(
+      (transfer) => this.links.sendSnapshot(transfer),
       (error: unknown) => {
-        this.environment.logger.warn("failed to prepare a database image", { to: message.to, error });
-        this.onImageSent(message.to, false);
+        this.environment.logger.warn("failed to prepare a database snapshot", { to: message.to, error });
+        this.onSnapshotSent(message.to, false);
       },
     );
   }

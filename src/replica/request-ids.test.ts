@@ -48,8 +48,8 @@ class Run {
     return waiter;
   }
 
-  take(data: Uint8Array): Waiter | undefined {
-    return this.proposals.take(parsed(data));
+  removeWaiter(data: Uint8Array): Waiter | undefined {
+    return this.proposals.removeWaiter(parsed(data));
   }
 }
 
@@ -67,8 +67,8 @@ describe("a waiting request", () => {
       const [ours, theirs] = [own.propose(), other.propose()];
       const { prefix, counter } = parsed(ours.data);
       expect(parsed(theirs.data)).toMatchObject({ prefix, counter });
-      expect(own.take(theirs.data)).toBeUndefined();
-      expect(own.take(ours.data)).toBe(ours);
+      expect(own.removeWaiter(theirs.data)).toBeUndefined();
+      expect(own.removeWaiter(ours.data)).toBe(ours);
     },
   );
 
@@ -76,14 +76,14 @@ describe("a waiting request", () => {
     const own = new Run(OWN, new SeededRandom(7));
     const { prefix, counter } = parsed(own.propose().data);
     const theirs = wrapRequest(prefix, counter, EMPTY_BYTES, Operation.Put.field, BODY, 0, BODY.length);
-    expect(own.take(theirs)).toBeUndefined();
+    expect(own.removeWaiter(theirs)).toBeUndefined();
   });
 
   test("does not take an entry of an earlier run after the clock was set back", () => {
     for (let seed = 0; seed < 100; seed += 2) {
       const [before, after] = [seed, seed + 1].map((one) => new Run(OWN, new SeededRandom(one)));
       after.propose();
-      expect(after.take(before.propose().data)).toBeUndefined();
+      expect(after.removeWaiter(before.propose().data)).toBeUndefined();
     }
   });
 
@@ -91,7 +91,7 @@ describe("a waiting request", () => {
     const own = new Run(OWN, new SeededRandom(7), RANGE / 256 - 1);
     const waiters = Array.from({ length: 257 }, () => own.propose());
     expect(waiters.slice(-3).map(({ data }) => parsed(data).counter)).toEqual([RANGE - 1, 0, 1]);
-    for (const waiter of waiters) expect(own.take(waiter.data)).toBe(waiter);
+    for (const waiter of waiters) expect(own.removeWaiter(waiter.data)).toBe(waiter);
   });
 });
 
@@ -109,9 +109,9 @@ describe("a member that compares only request ids", () => {
     const own = new Run(OWN, new SeededRandom(7));
     const early = own.propose();
     own.node.applyConfChange(new ConfChange(1n, ConfChangeType.AddNode, OTHERS[0]));
-    own.proposals.takeConfChange(1n);
+    own.proposals.removeConfChangeWaiter(1n);
     expect(parsed(own.propose().data).prefix).toBe(prefix + 1);
-    expect(own.take(early.data)).toBe(early);
+    expect(own.removeWaiter(early.data)).toBe(early);
   });
 });
 

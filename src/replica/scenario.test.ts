@@ -82,7 +82,7 @@ class Member {
       send: (messages: readonly RaftMessage[]) => {
         for (const message of messages) this.send(message);
       },
-      sendImage: () => {},
+      sendSnapshot: () => {},
       reaches: () => true,
       activeSince: () => 0,
     };

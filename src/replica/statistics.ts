@@ -9,8 +9,8 @@ export class ReplicaStatistics {
   readonly snapSave = new Histogram(exponentialBounds(0.001, 2, 14));
   readonly backendCommit = new Histogram(exponentialBounds(0.001, 2, 14));
   /** Images of the database from other members: the whole of storing one, and its sync. */
-  readonly imageSave = new Histogram(exponentialBounds(0.1, 2, 10));
-  readonly imageSync = new Histogram(exponentialBounds(0.001, 2, 14));
+  readonly receivedSnapshotSave = new Histogram(exponentialBounds(0.1, 2, 10));
+  readonly receivedSnapshotFsync = new Histogram(exponentialBounds(0.001, 2, 14));
   /** A database image from another member is becoming this member's state. */
   isInstalling = false;
   readonly applies = new ApplyTimes();

@@ -29,7 +29,7 @@ function follower(id: MemberId) {
 test("after a start of all members each voter has its turn, and asks again while it lasts", () => {
   const { node, succession, asksForVotes } = follower(1n);
   node.forgetLeader();
-  succession.takeTurn(1, 0);
+  succession.scheduleCampaign(1, 0);
   const asked = [400, 500, 600, 900, 1000].map((nowMs) => {
     succession.onTick(nowMs);
     const requests = node.ready()?.messages.filter(({ type }) => type === MessageType.PreVote) ?? [];

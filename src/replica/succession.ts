@@ -37,11 +37,11 @@ export class Succession {
       .filter((voter) => voter !== id)
       .sort((a, b) => (a < b ? -1 : 1));
     const rank = heirs.indexOf(this.localId);
-    if (rank >= 0) this.takeTurn(rank, nowMs + NOTICE_MS);
+    if (rank >= 0) this.scheduleCampaign(rank, nowMs + NOTICE_MS);
   }
 
   /** The voters have no leader and stand for election from now on. @param rank of this member among them, 0 for the first */
-  takeTurn(rank: number, nowMs: number): void {
+  scheduleCampaign(rank: number, nowMs: number): void {
     this.term = this.driver.node.term;
     this.turnAtMs = nowMs + rank * this.stepMs;
   }

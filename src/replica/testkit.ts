@@ -82,8 +82,8 @@ export class PlayedReplica implements DriverHost {
     reaches: () => true,
   };
   readonly installer: DriverHost["installer"] = {
-    install: () => Promise.reject(new Error("no snapshots here")),
-    announce: () => Promise.reject(new Error("no snapshots here")),
+    installSnapshot: () => Promise.reject(new Error("no snapshots here")),
+    recordSnapshot: () => Promise.reject(new Error("no snapshots here")),
   };
   readonly statistics = new ReplicaStatistics(this.clock);
 
@@ -136,7 +136,7 @@ export class PlayedReplica implements DriverHost {
       }
       parseRequest(data, request);
       this.applied.push(utf8Text(data.subarray(request.start, request.end)));
-      this.proposals.take(request)?.onApplied({ error: undefined } as never);
+      this.proposals.removeWaiter(request)?.onApplied({ error: undefined } as never);
     }
   }
 

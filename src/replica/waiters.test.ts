@@ -44,17 +44,17 @@ test("is a map in order of arrival", () => {
           model.set(counter, listener);
         } else if (step.kind === "take") {
           const wanted = [...model.keys()][step.which % Math.max(1, model.size)] ?? counter - step.which;
-          expect(waiters.take(wanted)).toBe(model.get(wanted));
+          expect(waiters.remove(wanted)).toBe(model.get(wanted));
           model.delete(wanted);
-          expect(waiters.take(wanted)).toBeUndefined();
+          expect(waiters.remove(wanted)).toBeUndefined();
         } else if (step.kind === "expire") {
           now += step.elapsed;
           const due = [...model].filter(([, { deadline }]) => deadline <= now);
           for (const [late, listener] of due) {
-            expect(waiters.takeLate(now)).toBe(listener);
+            expect(waiters.removeExpired(now)).toBe(listener);
             model.delete(late);
           }
-          expect(waiters.takeLate(now)).toBeUndefined();
+          expect(waiters.removeExpired(now)).toBeUndefined();
         } else {
           waiters.failAll(ErrStopped);
           for (const listener of model.values()) expect(listener.failedWith).toBe(ErrStopped);
@@ -78,5 +78,5 @@ test("one that fails may make room for another", () => {
   waiters.add(1, new Again(), 0);
   waiters.failAll(ErrStopped);
   expect(later.failedWith).toBeUndefined();
-  expect(waiters.take(2)).toBe(later);
+  expect(waiters.remove(2)).toBe(later);
 });

@@ -20,7 +20,7 @@ export abstract class Waiter {
   /** Term of the leader that has the entry, or to which it was sent; 0 while it waits here. No leader of another term can take it. */
   givenIn = 0;
   /** A database image has come since, and may contain its effect. */
-  mayBeInImage = false;
+  mayBeInSnapshot = false;
   /** Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader. */
   requiresLeader = false;
   /** The client's call, if there is one. An entry that has had to wait is not proposed once its call is cancelled. */
@@ -62,7 +62,7 @@ export class Waiters {
   }
 
   /** Removes and returns the waiter, or undefined when it is another member's or has expired. */
-  take(counter: number): Waiter | undefined {
+  remove(counter: number): Waiter | undefined {
     if (counter < this.first || counter >= this.next) return undefined;
     const at = counter & this.mask;
     const waiter = this.slots[at];
@@ -78,9 +78,9 @@ export class Waiters {
   }
 
   /** Removes and returns the oldest waiter if its deadline has passed. */
-  takeLate(now: number): Waiter | undefined {
+  removeExpired(now: number): Waiter | undefined {
     const isLate = this.size > 0 && this.slots[this.first & this.mask]!.deadline <= now;
-    return isLate ? this.take(this.first) : undefined;
+    return isLate ? this.remove(this.first) : undefined;
   }
 
   /** The waiters that `isMeant` accepts, oldest first. */
@@ -96,7 +96,7 @@ export class Waiters {
   failAll(error: RpcError): void {
     // Only those who wait now: one that fails may add another.
     const end = this.next;
-    while (this.size > 0 && this.first < end) this.take(this.first)!.onFailed(error);
+    while (this.size > 0 && this.first < end) this.remove(this.first)!.onFailed(error);
   }
 
   private resize(size: number): void {

@@ -34,7 +34,7 @@ function giveBack(lent: Lent): void {
 
 /** A buffer of `outputLargeBytes`, not cleared. `OutputBuffer.lent` returns it. */
 export function takeLargeBuffer(): Buffer {
-  return large.take();
+  return large.acquire();
 }
 
 /** Frees pooled buffers that were not needed since the last call. */
@@ -152,15 +152,15 @@ export class OutputBuffer {
   private makeRoom(count: number): number {
     assert(count <= BUDGETS.outputLargeBytes, "no single write is larger than an output buffer");
     if (this.buf === NONE) {
-      this.buf = (count <= BUDGETS.outputSmallBytes ? small : large).take();
+      this.buf = (count <= BUDGETS.outputSmallBytes ? small : large).acquire();
     } else if (this.parts.length === 0 && this.length + count <= BUDGETS.outputLargeBytes) {
-      const larger = large.take();
+      const larger = large.acquire();
       this.buf.copy(larger, 0, 0, this.length);
       giveBack(this.buf);
       this.buf = larger;
     } else {
       this.flush();
-      this.buf = large.take();
+      this.buf = large.acquire();
     }
     const at = this.length;
     this.length = at + count;

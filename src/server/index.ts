@@ -1,4 +1,4 @@
-// server: one member of a cluster. boot/ opens its files, server.ts connects its parts, duties/ has its background tasks; api/ has the gRPC
+// server: one member of a cluster. boot/ opens its files, server.ts connects its parts, tasks/ has its background tasks; api/ has the gRPC
 // services, http/ the HTTP endpoints.
 
 export type { SharingCall, StreamCall, UnaryCall } from "./api/call.js";
@@ -12,7 +12,6 @@ export { MismatchedFilesError } from "./boot/data-matches-log.js";
 export type { FirstCluster } from "./boot/first-start.js";
 export { checkInitialCluster } from "./boot/initial-cluster.js";
 export { resolveUrl } from "./boot/resolve-url.js";
-export { RemovedError } from "./duties/removal.js";
 export { answer, type Exchange, type Route, refuse } from "./http/exchange.js";
 export { HealthChecks } from "./http/health.js";
 export { HttpApi, type HttpOptions, routeOf } from "./http/routes.js";
@@ -24,6 +23,7 @@ export { confirmed } from "./own-requests.js";
 export type { OtherMembers, PeerLinks, Questions } from "./peers.js";
 export { openServer, type Server, type ServerEnvironment } from "./server.js";
 export { sha1 } from "./sha1.js";
+export { RemovedError } from "./tasks/removal.js";
 export { findV2Keys, mayServeV2, v2KeysProblem } from "./v2-keys.js";
 export { type Evidence, judge, PROOF_TIMEOUTS } from "./voting/judge.js";
 export { standingOf } from "./voting/standing.js";

@@ -118,7 +118,7 @@ test("an index with the memory of many deleted keys is made again", async () => 
   expect(await disk.stat(FILE)).toBeUndefined();
 });
 
-test("a stop waits for a database image that is being installed, and keeps the index of the image", async () => {
+test("a stop waits for a database snapshot that is being installed, and keeps the index of the snapshot", async () => {
   const ahead = disk.clone();
   const source = await Life.begin(ahead);
   for (let i = 0; i < 20; i++) await source.put(`ahead${i}`);
@@ -133,11 +133,11 @@ test("a stop waits for a database image that is being installed, and keeps the i
   const view = await backend.openView();
 
   const life = await Life.begin(disk);
-  const { chunks } = await view.exportImage();
-  // The image is in place then, and older ones are looked for.
+  const { chunks } = await view.exportSnapshot();
+  // The snapshot is in place then, and older ones are looked for.
   const held: (() => void)[] = [];
   disk.plan = ({ kind }) => (kind === "list" ? { delay: (complete) => held.push(complete) } : {});
-  await life.server.replica.receiveImage(message, chunks);
+  await life.server.replica.receiveSnapshot(message, chunks);
   await until(() => held.length > 0);
   disk.plan = () => ({});
   const order: string[] = [];

@@ -31,8 +31,8 @@ export class KeptTokens {
     );
   }
 
-  async take(auth: Auth): Promise<void> {
-    const text = await this.file.take(async (file) => utf8Text(await file.read(0, await file.size())));
+  async consume(auth: Auth): Promise<void> {
+    const text = await this.file.consume(async (file) => utf8Text(await file.read(0, await file.size())));
     if (text === undefined) return;
     try {
       const { authRevision, writtenAt, tokens }: Content = JSON.parse(text);

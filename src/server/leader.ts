@@ -18,8 +18,8 @@ import {
 import type { Replica } from "#replica";
 import type { Unauthorized } from "./api/call.js";
 import { metadataOf } from "./api/client-metadata.js";
-import type { Duty } from "./duties/duties.js";
 import type { Questions } from "./peers.js";
+import type { BackgroundTask } from "./tasks/background-task.js";
 
 const RETRY_MS = 50;
 /** Between two checks while there is no leader. A new leader ends the wait at once. */
@@ -33,7 +33,7 @@ const PASSING: ReadonlySet<RpcError> = new Set([
   ErrTimeoutDueToLeaderFail,
 ]);
 
-export class Leader implements Duty {
+export class Leader implements BackgroundTask {
   /** Ends the questions to the present leader. */
   private readonly endings = new Set<() => void>();
 

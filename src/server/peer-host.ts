@@ -8,35 +8,35 @@ import { BUILD, ETCD_VERSION, type MemberId } from "#proto";
 import type { Replica } from "#replica";
 import { publisherIn, type State } from "#state";
 import type { Services } from "./api/services.js";
-import type { Duties } from "./duties/create-duties.js";
-import { RemovedError } from "./duties/removal.js";
 import { confirmed } from "./own-requests.js";
+import type { BackgroundTasks } from "./tasks/create-tasks.js";
+import { RemovedError } from "./tasks/removal.js";
 import { findV2Keys, v2KeysProblem } from "./v2-keys.js";
 import { standingOf } from "./voting/standing.js";
 
 export function createPeerHost(
   state: State,
   replica: Replica,
-  duties: Pick<Duties, "fullDisk" | "hashKv" | "votingRight">,
+  tasks: Pick<BackgroundTasks, "fullDisk" | "hashKv" | "votingRight">,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
   { clock, config, failure }: Pick<Environment, "clock" | "config" | "failure">,
 ): PeerHost {
   const { members } = state;
   return {
     receive: (message) => replica.writeGate.receive(message),
-    onSender: (address) => duties.votingRight.onSender(address),
-    receiveImage: async (message, chunks) => {
+    onSender: (address) => tasks.votingRight.onSender(address),
+    receiveSnapshot: async (message, chunks) => {
       const v2Keys = state.discardsV2Keys ? [] : findV2Keys(message.snapshot?.data, [], clock.wallTime());
       if (v2Keys.length > 0) panic(v2KeysProblem("the leader's snapshot", v2Keys));
-      await replica.receiveImage(message, chunks);
+      await replica.receiveSnapshot(message, chunks);
     },
     onGone: (id) => replica.onGone(id),
     onUnreachable: (id) => replica.onUnreachable(id),
-    onImageSent: (to, delivered) => replica.onImageSent(to, delivered),
+    onSnapshotSent: (to, delivered) => replica.onSnapshotSent(to, delivered),
     onRemoved: () => failure.report(new RemovedError()),
     onPanic: (panic) => failure.report(panic),
 
-    members: () => duties.votingRight.known,
+    members: () => tasks.votingRight.known,
     isRemoved: (id) => members.isRemoved(id),
     membersJson: () => `[${members.list().map(memberJson).join(",")}]`,
     versions: () => ({
@@ -50,14 +50,14 @@ export function createPeerHost(
       const member = members.member(id);
       const isPublished = (member?.clientUrls.length ?? 0) > 0 || isPublishing(id, replica);
       const standing = standingOf(id, replica.node, member !== undefined, isPublished);
-      const isDiskFull = duties.fullDisk.problem !== undefined;
+      const isDiskFull = tasks.fullDisk.problem !== undefined;
       return { ...standing, leaderPriority: config.leaderPriority ?? 0, isDiskFull };
     },
     promote: (id) => cluster.reconfigure.promote(id),
     renewLease: (id) => lease.renewals.renew(id),
     leaseTimeToLive: (id, withKeys) => lease.timeToLiveHere(id, withKeys),
     hashKv: async (wanted) => {
-      const outcome = await duties.hashKv(wanted);
+      const outcome = await tasks.hashKv(wanted);
       if (!outcome.ok) return outcome;
       const { hash, compactRevision, revision: hashRevision } = outcome.value;
       const { currentRevision: revision } = state.store;

@@ -45,21 +45,21 @@ test("--max-wals and --max-snapshots", async () => {
   expect(snapshots).toBeGreaterThan(10);
 });
 
-test("an image that raft refused goes; one behind the applied index may still be installed", async () => {
+test("a snapshot that raft refused goes; one behind the applied index may still be installed", async () => {
   const disk = new MemoryDisk();
   const { server } = await Life.begin(disk, { config: { maxSnapshots: 1 }, clock: HURRIED });
   for (const index of [1, 1000, 1001]) {
     const message = new RaftMessage(MessageType.Snap);
     message.snapshot = new Snapshot(index, 1, new ConfState([1n]));
     const view = await server.booted.origin.backend.openView();
-    await server.replica.receiveImage(message, (await view.exportImage()).chunks);
+    await server.replica.receiveSnapshot(message, (await view.exportSnapshot()).chunks);
     await view.close();
   }
-  const images = async (): Promise<string[]> =>
+  const snapshots = async (): Promise<string[]> =>
     (await disk.list("/d/member/snap")).filter((name) => name.endsWith(".snap.db"));
-  await expect.poll(images).not.toContain("0000000000000001.snap.db");
+  await expect.poll(snapshots).not.toContain("0000000000000001.snap.db");
   const looks = vi.spyOn(server.booted.origin.snapshotter, "removeOrphanDatabases");
   await until(() => looks.mock.calls.length === 2, "two further looks for old files");
-  expect(await images()).toEqual(["00000000000003e8.snap.db", "00000000000003e9.snap.db"]);
+  expect(await snapshots()).toEqual(["00000000000003e8.snap.db", "00000000000003e9.snap.db"]);
   await server.stop();
 });

@@ -11,11 +11,11 @@ import { Services } from "./api/services.js";
 import type { PasswordHasher } from "./auth/password-hash.js";
 import type { Booted } from "./boot/boot.js";
 import { closeAll, inTurn } from "./boot/open-files.js";
-import { createDuties, type Duties } from "./duties/create-duties.js";
 import { KEPT_INDEX_KEYS_MIN } from "./limits.js";
 import { withRemedies } from "./lost-data.js";
 import { createPeerHost } from "./peer-host.js";
 import type { OtherMembers } from "./peers.js";
+import { type BackgroundTasks, createBackgroundTasks } from "./tasks/create-tasks.js";
 import { translatingLinks } from "./translating-links.js";
 
 export interface ServerEnvironment extends ReplicaEnvironment {
@@ -32,7 +32,7 @@ export interface Authentication {
 export class Server {
   readonly state: State;
   readonly replica: Replica;
-  readonly duties: Duties;
+  readonly tasks: BackgroundTasks;
   readonly services: Services;
   /** Answers other members. */
   readonly peerHost: PeerHost;
@@ -55,9 +55,9 @@ export class Server {
     const remedying = { ...guarded, failure: withRemedies(guarded, this.state.members, booted.localId) };
     const links = translatingLinks(others.links, this.state.members);
     this.replica = new Replica(booted.origin, this.state, links, remedying);
-    this.duties = createDuties(booted, this.state, this.replica, others, guarded);
-    this.services = new Services(this.state, this.replica, this.duties, passwords, guarded);
-    this.peerHost = createPeerHost(this.state, this.replica, this.duties, this.services, guarded);
+    this.tasks = createBackgroundTasks(booted, this.state, this.replica, others, guarded);
+    this.services = new Services(this.state, this.replica, this.tasks, passwords, guarded);
+    this.peerHost = createPeerHost(this.state, this.replica, this.tasks, this.services, guarded);
     failure.listen(() => this.abandon());
   }
 
@@ -65,17 +65,17 @@ export class Server {
   start(output: { flush(): void }): void {
     this.output = output;
     this.replica.start(this);
-    this.duties.all.start();
+    this.tasks.all.start();
   }
 
   /** Resolves once the server can serve clients; rejects when it is stopped before. To be called once. */
   ready(): Promise<void> {
-    return this.duties.readiness.wait();
+    return this.tasks.readiness.wait();
   }
 
   /** Before a stop: lets another member lead, so that the cluster need not wait for an election. */
   handOver(): Promise<void> {
-    return this.duties.transferLeadership.handOver();
+    return this.tasks.transferLeadership.handOver();
   }
 
   /** Takes no more requests, commits everything that is applied, and closes the files. */
@@ -105,17 +105,17 @@ export class Server {
   // What the replica calls.
 
   onApplied(): void {
-    this.duties.all.onApplied();
+    this.tasks.all.onApplied();
   }
 
   onLeadership(): void {
-    this.duties.all.onLeadership();
+    this.tasks.all.onLeadership();
   }
 
   onTick(nowMs: number): void {
     this.state.watch.tick(nowMs);
     this.services.health.setOverrun(this.replica.isOverrun);
-    this.duties.all.onTick(nowMs);
+    this.tasks.all.onTick(nowMs);
     this.services.onTick(nowMs);
     this.onTurnEnd();
   }
@@ -141,7 +141,7 @@ export class Server {
   }
 
   private halt(): void {
-    this.duties.all.stop();
+    this.tasks.all.stop();
     this.onTurnEnd();
   }
 }
@@ -154,10 +154,10 @@ export async function openServer(
   environment: ServerEnvironment,
 ): Promise<Server> {
   try {
-    const keptIndex = await booted.keptIndex.take();
+    const keptIndex = await booted.keptIndex.consume();
     const make = () => new Server(booted, others, authentication, environment, keptIndex);
     const server = await booted.origin.keptHeads.use(booted.origin.backend, make);
-    await booted.keptTokens.take(server.state.auth);
+    await booted.keptTokens.consume(server.state.auth);
     return server;
   } catch (error) {
     await closeAll(booted.files);

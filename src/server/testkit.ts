@@ -24,7 +24,7 @@ const CONFIG: EtcdConfig = {
 /** The links of a cluster of one. */
 const NO_PEERS: PeerLinks = {
   send: () => {},
-  sendImage: () => {},
+  sendSnapshot: () => {},
   reaches: () => false,
   activeSince: () => undefined,
   updateMembers: () => {},

@@ -17,7 +17,7 @@ export function translatingLinks(links: Links, members: Pick<Membership, "mayBeB
       links.send(
         messages.some(mayNeedTranslation) && !members.mayBeBefore35 ? messages.map(translate) : messages,
       ),
-    sendImage: (image) => links.sendImage(image),
+    sendSnapshot: (transfer) => links.sendSnapshot(transfer),
     reaches: (id) => links.reaches(id),
     activeSince: (id) => links.activeSince(id),
   };

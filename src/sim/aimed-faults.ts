@@ -97,11 +97,11 @@ export class AimedFaults {
   }
 
   /** Delays the next image, so that it arrives after a later one. */
-  lateImage(lastsMs: number): void {
+  lateSnapshot(lastsMs: number): void {
     const { network } = this;
-    network.lateImages++;
+    network.lateSnapshots++;
     this.later(lastsMs, () => {
-      network.lateImages = 0;
+      network.lateSnapshots = 0;
     });
   }
 

@@ -76,7 +76,7 @@ export class Campaign {
         running = this.order(child);
       };
       child.on("message", (report: SeedReport) => {
-        this.take(report);
+        this.addReport(report);
         order();
       });
       child.on("error", reject);
@@ -99,7 +99,7 @@ export class Campaign {
     return seed;
   }
 
-  private take(report: SeedReport): void {
+  private addReport(report: SeedReport): void {
     const { totals, onReport } = this.options;
     if (report.violations.length > 0) this.failed++;
     totals.add(report);

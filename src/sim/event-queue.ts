@@ -25,7 +25,7 @@ export const EventKind = {
   Next: 2,
   Disk: 3,
   Message: 4,
-  Image: 5,
+  Snapshot: 5,
   Request: 6,
   Reply: 7,
   Client: 8,

@@ -246,13 +246,13 @@ export class Faults {
         return this.starve(host);
       case "late packets":
         return this.linkFaults(lastsMs, "heldBack", 0.3 * random.float());
-      case "late image":
-        this.aimed.lateImage(2 * STARVE_MS_MAX);
+      case "late snapshot":
+        this.aimed.lateSnapshot(2 * STARVE_MS_MAX);
         return this.starve(host);
-      case "cut images":
-        network.imageCut = 0.7;
+      case "cut snapshots":
+        network.snapshotCut = 0.7;
         this.later(lastsMs, () => {
-          network.imageCut = 0;
+          network.snapshotCut = 0;
         });
         return "";
       default:

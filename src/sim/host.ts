@@ -142,7 +142,7 @@ export class Host {
       audit: {
         wantsBodies: plan.comparesBodies,
         onApplied: (entry, outcome) => recorder.applied(life, entry, outcome),
-        onInstalled: (index) => recorder.installed(life, index),
+        onSnapshotInstalled: (index) => recorder.installed(life, index),
       },
     };
     const ask = this.parts.questionsOf(life);

@@ -5,13 +5,13 @@
 
 import type { SeededRandom } from "#base";
 import { LinkCodec } from "#peer";
-import { type ImageTransfer, type MemberId, MessageType, type RaftMessage } from "#proto";
+import { type MemberId, MessageType, type RaftMessage, type SnapshotTransfer } from "#proto";
 import type { PeerLinks } from "#server";
 import { EventKind } from "./event-queue.js";
 import type { Host } from "./host.js";
-import { ImageDelivery } from "./image-delivery.js";
 import type { Life } from "./life.js";
 import { around, type Plan } from "./plan.js";
+import { SnapshotDelivery } from "./snapshot-delivery.js";
 import type { World } from "./world.js";
 
 /** Faults that affect all links. */
@@ -43,7 +43,7 @@ const NO_FAULTS: LinkFaults = {
 
 /** Average delay of a message that is held back. */
 const HELD_BACK_MS = 700;
-const LATE_IMAGE_MS = 1500;
+const LATE_SNAPSHOT_MS = 1500;
 /** A broken connection is dialled again after this time. */
 const REDIAL_MS = 100;
 
@@ -57,9 +57,9 @@ export class Network {
   /** Members with slow links, by place. */
   readonly slowHosts = new Map<number, Slowness>();
   /** Probability that an image transfer breaks in the middle. */
-  imageCut = 0;
+  snapshotCut = 0;
   /** Number of following images that arrive only after their sender has given up. */
-  lateImages = 0;
+  lateSnapshots = 0;
   private lossAlways: number;
   private clientLossAlways: number;
   messages = 0;
@@ -97,7 +97,7 @@ export class Network {
         if (life.isOver) return;
         for (const message of messages) this.send(life, message);
       },
-      sendImage: (image) => this.sendImage(life, image),
+      sendSnapshot: (transfer) => this.sendSnapshot(life, transfer),
       reaches: (id) => this.activeSince(life, id) !== undefined,
       activeSince: (id) => this.activeSince(life, id),
       updateMembers: () => {},
@@ -164,8 +164,8 @@ export class Network {
     this.halfOpen.clear();
     this.slowHosts.clear();
     Object.assign(this.linkFaults, NO_FAULTS);
-    this.imageCut = 0;
-    this.lateImages = 0;
+    this.snapshotCut = 0;
+    this.lateSnapshots = 0;
   }
 
   /** Draws the delay of a small message between members. */
@@ -258,16 +258,16 @@ export class Network {
     this.world.after(this.delay(), EventKind.Message, report, life);
   }
 
-  private sendImage(life: Life, image: ImageTransfer): void {
-    const to = this.hosts.get(image.message.to);
+  private sendSnapshot(life: Life, transfer: SnapshotTransfer): void {
+    const to = this.hosts.get(transfer.message.to);
     const isBlocked = (a: Life, b: Life): boolean => this.isBlocked(a, b);
-    const transfer = new ImageDelivery(this.world, life, to, image, () => this.delay(), isBlocked);
-    if (this.random.float() < this.imageCut) transfer.cutAfter(this.random.below(6));
-    else if (this.lateImages > 0) {
-      this.lateImages--;
-      transfer.beLate(around(this.random, LATE_IMAGE_MS));
+    const delivery = new SnapshotDelivery(this.world, life, to, transfer, () => this.delay(), isBlocked);
+    if (this.random.float() < this.snapshotCut) delivery.cutAfter(this.random.below(6));
+    else if (this.lateSnapshots > 0) {
+      this.lateSnapshots--;
+      delivery.beLate(around(this.random, LATE_SNAPSHOT_MS));
     }
-    transfer.start();
+    delivery.start();
   }
 }
 

@@ -21,7 +21,7 @@ export const FAULT_KINDS = [
   "slow member",
   "lossy",
   "slow net",
-  "cut images",
+  "cut snapshots",
   "slow disk",
   "hung disk",
   "failing disk",
@@ -36,7 +36,7 @@ export const FAULT_KINDS = [
   "stale append",
   "voter crash",
   "late packets",
-  "late image",
+  "late snapshot",
   "lost disk",
   "old disk",
   "one gray disk",
@@ -55,7 +55,7 @@ const NEEDS_PEERS: ReadonlySet<FaultKind> = new Set([
   "slow member",
   "lossy",
   "slow net",
-  "cut images",
+  "cut snapshots",
   "transfer",
   "joint change",
   "hasty change",
@@ -63,7 +63,7 @@ const NEEDS_PEERS: ReadonlySet<FaultKind> = new Set([
   "stale append",
   "voter crash",
   "late packets",
-  "late image",
+  "late snapshot",
 ]);
 
 /** Kinds that only a profile draws: their promise holds while no other member fails at the same time. */

@@ -75,8 +75,8 @@ const PROFILES: Readonly<Record<string, Profile>> = {
     faultEveryMs: pick(random, [1000, 2500]),
     netReorders: true,
     faults: [
-      "late image",
-      "late image",
+      "late snapshot",
+      "late snapshot",
       "late packets",
       "isolate leader",
       "transfer",

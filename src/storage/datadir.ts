@@ -78,7 +78,7 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
   await prepare(disk, paths.member, "cannot access member directory", logger);
   const locks: DiskLock[] = [];
   try {
-    await takeLocks(disk, dataDir, paths, locks);
+    await acquireLocks(disk, dataDir, paths, locks);
     // The names may be there without being durable, if an earlier start ended before its sync.
     await attempt("cannot access data directory", () => disk.syncDirectory(dataDir));
     await prepare(disk, paths.snap, "failed to create snapshot directory", logger);
@@ -95,7 +95,12 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
 }
 
 /** @param locks gets those taken, also before a failure */
-async function takeLocks(disk: Disk, dataDir: string, paths: DataDirPaths, locks: DiskLock[]): Promise<void> {
+async function acquireLocks(
+  disk: Disk,
+  dataDir: string,
+  paths: DataDirPaths,
+  locks: DiskLock[],
+): Promise<void> {
   const files = [`${paths.member}/.lock`];
   // A log elsewhere could be claimed by a second member with another data directory.
   if (!paths.wal.startsWith(`${paths.member}/`)) files.push(`${paths.wal}.lock`);

@@ -23,7 +23,7 @@ export class KeptFile {
   }
 
   /** @returns what `read` makes of the file; undefined without one, and if the disk refuses it */
-  async take<T>(read: (file: DiskFile) => Promise<T>): Promise<T | undefined> {
+  async consume<T>(read: (file: DiskFile) => Promise<T>): Promise<T | undefined> {
     if ((await this.disk.stat(this.path)) === undefined) return undefined;
     try {
       const file = await this.disk.open(this.path, "r");

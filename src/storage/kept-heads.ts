@@ -41,15 +41,15 @@ export class KeptHeads {
    * As `use`, for a database that `install` puts in the place of the backend's. A thread makes the file for it first, because a member answers nothing
    * while it walks over all revisions itself.
    */
-  async useForImage(
+  async useForSnapshot(
     backend: Pick<StorageBackend, "keptHeads">,
-    imagePath: string,
+    snapshotPath: string,
     install: () => Promise<void>,
   ): Promise<void> {
-    const bytes = (await this.disk.stat(imagePath))?.size ?? 0;
+    const bytes = (await this.disk.stat(snapshotPath))?.size ?? 0;
     if (bytes < this.bytesMin) return install();
     const openView = async (): Promise<BackendView> => {
-      const { reader, file } = await openReader(this.disk, imagePath);
+      const { reader, file } = await openReader(this.disk, snapshotPath);
       return new TreeView(file, reader.pin(true), () => file.close(), true);
     };
     await this.turns.run(async () => {

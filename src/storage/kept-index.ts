@@ -52,8 +52,8 @@ export class KeptIndex {
   }
 
   /** The pieces, if there are any for the database as it is in the file. They can be taken once. */
-  take(): Promise<readonly ArrayBuffer[] | undefined> {
-    return this.file.take(async (file) => {
+  consume(): Promise<readonly ArrayBuffer[] | undefined> {
+    return this.file.consume(async (file) => {
       const pieces = await this.read(file);
       if (pieces === undefined)
         this.logger.info("the kept key index is not of this database; making it again");

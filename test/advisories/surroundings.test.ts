@@ -275,7 +275,7 @@ const ADVISORIES: readonly Advisory<Place>[] = [
     mistake: "a snapshot may begin with a message of a terabyte",
     patch: {
       file: "peer/image-receiver.js",
-      find: 'input.uint64(IMAGE_HEAD_BYTES_MAX, "message length")',
+      find: 'input.uint64(SNAPSHOT_MESSAGE_BYTES_MAX, "message length")',
       replace: 'input.uint64(2 ** 50, "message length")',
     },
     expected: ["cut"],

@@ -99,7 +99,7 @@ function bigEndian(value: number): Uint8Array {
 
 /** A snapshot file as Maintenance.Snapshot delivers it: the image and its SHA-256. */
 async function saveSnapshot(view: BackendView, path: string): Promise<void> {
-  const { size, chunks } = await view.exportImage();
+  const { size, chunks } = await view.exportSnapshot();
   const hash = createHash("sha256");
   const fd = openSync(path, "w");
   let written = 0;

@@ -45,7 +45,7 @@ export class PeerMember implements PeerHost {
   addresses: readonly PeerAddress[];
   json = "[]";
   image: { readonly message: RaftMessage; readonly bytes: Buffer } | undefined;
-  imagesSent = 0;
+  snapshotsSent = 0;
   wasRemoved = false;
   readonly node: RawNode;
   private readonly storage = new MemoryLogStorage();
@@ -138,17 +138,17 @@ export class PeerMember implements PeerHost {
 
   private send(messages: readonly RaftMessage[]): void {
     this.peers.send(messages.filter((message) => message.type !== MessageType.Snap));
-    for (const message of messages) if (message.type === MessageType.Snap) this.sendImage(message);
+    for (const message of messages) if (message.type === MessageType.Snap) this.sendSnapshot(message);
   }
 
-  private sendImage(message: RaftMessage): void {
+  private sendSnapshot(message: RaftMessage): void {
     const { image } = this;
     if (image === undefined) throw new Error("there is no database image to send");
     const chunks = (async function* () {
       yield image.bytes;
     })();
     const open = async () => ({ size: image.bytes.length, chunks });
-    this.peers.sendImage({ message, open, close: async () => {} });
+    this.peers.sendSnapshot({ message, open, close: async () => {} });
   }
 
   standingOf(): Standing {
@@ -163,7 +163,7 @@ export class PeerMember implements PeerHost {
     this.work();
   }
 
-  async receiveImage(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async receiveSnapshot(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const parts: Uint8Array[] = [];
     for await (const chunk of chunks) parts.push(chunk);
     this.image = { message, bytes: Buffer.concat(parts) };
@@ -177,8 +177,8 @@ export class PeerMember implements PeerHost {
     this.work();
   }
 
-  onImageSent(to: MemberId, delivered: boolean): void {
-    if (delivered) this.imagesSent++;
+  onSnapshotSent(to: MemberId, delivered: boolean): void {
+    if (delivered) this.snapshotsSent++;
     this.node.reportSnapshot(to, delivered);
     this.work();
   }

@@ -152,7 +152,7 @@ describe.runIf(hasReference)("with the reference etcd", () => {
     const cluster = `m1=${urlOf(ports.m1)},ours=${urlOf(ports.ours)},m3=${urlOf(ports.m3)}`;
     const m3 = reference("m3", urlOf(ports.m3), cluster, ["--initial-cluster-state", "existing"]);
     await m3.start();
-    expect(ours.imagesSent).toBe(1);
+    expect(ours.snapshotsSent).toBe(1);
     await ctl.out(["member", "promote", m3Id.toString(16)]);
     expect(ours.node.confState().voters).toContain(m3Id);
     const ctl3 = new Etcdctl(m3.endpoint);

@@ -3,8 +3,8 @@
 import type { Member, Membership } from "#cluster";
 import type { Environment } from "#config";
 import { messageBytes, type Outcome, rpcpb } from "#proto";
-import type { Duties } from "../duties/create-duties.js";
 import { Reconfigure } from "../reconfigure.js";
+import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { answerAfter, decodeMessage, type UnaryCall } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
 import { NO_REVISION, type Responder } from "./responder.js";
@@ -15,10 +15,10 @@ export class ClusterService {
   constructor(
     private readonly members: Membership,
     private readonly responder: Responder,
-    private readonly duties: Pick<Duties, "leader" | "statistics">,
+    private readonly tasks: Pick<BackgroundTasks, "leader" | "statistics">,
     environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {
-    this.reconfigure = new Reconfigure(members, responder.replica, duties.statistics, environment);
+    this.reconfigure = new Reconfigure(members, responder.replica, tasks.statistics, environment);
   }
 
   memberList(call: UnaryCall, message: Uint8Array): void {
@@ -48,7 +48,7 @@ export class ClusterService {
   /** Only the leader can promote; it may be another member. */
   memberPromote(call: UnaryCall, message: Uint8Array): void {
     const { ID } = decodeMessage(rpcpb.MemberPromoteRequestSchema, message);
-    const promoted = this.duties.leader.ask(
+    const promoted = this.tasks.leader.ask(
       () => this.reconfigure.promote(ID),
       (ask, urls) => ask.promote(urls, ID, metadataOf(call).token ?? ""),
       call,

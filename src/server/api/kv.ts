@@ -39,8 +39,8 @@ import {
 } from "#proto";
 import { OutcomeCallbacks, ReadCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
-import type { Duties } from "../duties/create-duties.js";
 import { RANGE_COST, READ_COST } from "../limits.js";
+import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
 import { answerRange } from "./range/message-answer.js";
 import { Ranges } from "./range/ranges.js";
@@ -63,7 +63,7 @@ export class KvService {
   constructor(
     private readonly store: Store,
     private readonly responder: Responder,
-    private readonly duties: Pick<Duties, "compact" | "noSpace">,
+    private readonly tasks: Pick<BackgroundTasks, "compact" | "noSpace">,
     private readonly environment: Pick<Environment, "clock" | "config">,
   ) {
     this.ranges = new Ranges(store, responder, environment.clock);
@@ -114,7 +114,7 @@ export class KvService {
 
   readonly put = (call: Unauthorized<UnaryCall>, message: Uint8Array): void => {
     const head = decodePutHead(message, 0, message.length, putHead);
-    const refusal = this.duties.noSpace.refusal(putCost(head), checkPut(head));
+    const refusal = this.tasks.noSpace.refusal(putCost(head), checkPut(head));
     if (refusal !== undefined) return failWith(call, refusal);
     this.responder.authorizer.propose(call, Operation.Put, message, new WriteReply(call, this.responder));
   };
@@ -135,7 +135,7 @@ export class KvService {
     );
     if (request === undefined) return failWith(call, ErrTooManyOps);
     const fault = checkTxn(request, this.environment.config.maxTxnOps);
-    const refusal = this.duties.noSpace.refusal(txnCost(request), fault);
+    const refusal = this.tasks.noSpace.refusal(txnCost(request), fault);
     if (refusal !== undefined) return failWith(call, refusal);
     if (this.refusesSize(call, request)) return;
     if (!isTxnReadOnly(request)) return this.propose(call, Operation.Txn, message);
@@ -206,7 +206,7 @@ export class KvService {
     const onApplied = (outcome: EntryOutcome): void => {
       const { error, revision } = outcome;
       if (error !== undefined && error !== ErrCompacted) return reply.onApplied(outcome);
-      this.duties.compact.onceFinished(this.store.compactedRevision, () => {
+      this.tasks.compact.onceFinished(this.store.compactedRevision, () => {
         if (call.cancelled) return;
         if (error !== undefined) failWith(call, error);
         else this.responder.answer(call, EMPTY_BYTES, revision);

@@ -17,8 +17,8 @@ import {
   rpcpb,
 } from "#proto";
 import type { CallObserver } from "#rpc";
-import type { Duties } from "../duties/create-duties.js";
 import { confirmed } from "../own-requests.js";
+import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { authorizedEach } from "./authorizer.js";
 import {
   answerAfter,
@@ -44,17 +44,17 @@ export class LeaseService {
   constructor(
     private readonly leases: Lessor,
     private readonly responder: Responder,
-    private readonly duties: Pick<Duties, "leader" | "noSpace" | "revokeLeases">,
+    private readonly tasks: Pick<BackgroundTasks, "leader" | "noSpace" | "revokeLeases">,
     private readonly leaderGuard: LeaderGuard,
     private readonly clock: Clock,
   ) {
     const { replica } = responder;
-    this.renewals = new Renewals(leases, replica, duties.revokeLeases, clock);
+    this.renewals = new Renewals(leases, replica, tasks.revokeLeases, clock);
   }
 
   grant(call: UnaryCall, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.LeaseGrantRequestSchema, message);
-    const refusal = this.duties.noSpace.refusal(LEASE_GRANT_COST);
+    const refusal = this.tasks.noSpace.refusal(LEASE_GRANT_COST);
     if (refusal !== undefined) return failWith(call, refusal);
     // Checked here too, since the log keeps TTLs only as far as a lease can have them.
     if (request.TTL > TTL_SECONDS_MAX) return failWith(call, ErrLeaseTTLTooLarge);
@@ -81,7 +81,7 @@ export class LeaseService {
   timeToLive(asked: Unauthorized<UnaryCall>, message: Uint8Array): void {
     const { ID, keys } = decodeMessage(rpcpb.LeaseTimeToLiveRequestSchema, message);
     if (this.responder.authorizer.authorizeAs(asked, "user") === undefined) return;
-    const asLeader = this.duties.leader.ask<LeaseTimeToLive | undefined>(
+    const asLeader = this.tasks.leader.ask<LeaseTimeToLive | undefined>(
       () => this.timeToLiveHere(ID, keys),
       (ask, urls) => ask.leaseTimeToLive(urls, ID, keys),
       asked,
@@ -128,7 +128,7 @@ export class LeaseService {
     const { renewals, responder } = this;
     const call = authorizedEach(asked);
     const renewElsewhere = (id: LeaseId): Promise<Outcome<number>> =>
-      this.duties.leader.ask(
+      this.tasks.leader.ask(
         () => renewals.renew(id),
         (ask, urls) => ask.renewLease(urls, id),
         call,

@@ -17,7 +17,6 @@ import {
 import type { CallObserver } from "#rpc";
 import { AlarmType, type State } from "#state";
 import type { BackendView } from "#storage";
-import type { Duties } from "../duties/create-duties.js";
 import {
   HASHES_AT_ONCE,
   SNAPSHOT_TURN_BLOBS,
@@ -26,6 +25,7 @@ import {
   SNAPSHOTS_OPEN_MAX,
 } from "../limits.js";
 import { proposeOwn } from "../own-requests.js";
+import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import {
   answerAfter,
   decodeMessage,
@@ -37,7 +37,7 @@ import {
 import type { HealthService } from "./health.js";
 import type { Responder } from "./responder.js";
 import { sharedWork } from "./shared-work.js";
-import { SnapshotSession, sendImage } from "./snapshot.js";
+import { SnapshotSession, streamSnapshot } from "./snapshot.js";
 
 export class MaintenanceService {
   private readonly addHash = sharedWork<UnaryCall>(HASHES_AT_ONCE, (calls) => this.runHash(calls));
@@ -49,7 +49,7 @@ export class MaintenanceService {
   constructor(
     private readonly state: State,
     private readonly responder: Responder,
-    private readonly duties: Duties,
+    private readonly tasks: BackgroundTasks,
     private readonly health: HealthService,
     private readonly environment: Environment,
   ) {
@@ -98,7 +98,7 @@ export class MaintenanceService {
 
   moveLeader(call: UnaryCall, message: Uint8Array): void {
     const { targetID } = decodeMessage(rpcpb.MoveLeaderRequestSchema, message);
-    this.duties.transferLeadership.transfer(targetID).then((error) => {
+    this.tasks.transferLeadership.transfer(targetID).then((error) => {
       if (call.cancelled) return;
       if (error !== undefined) return failWith(call, error);
       // Its header is empty in etcd, too.
@@ -107,7 +107,7 @@ export class MaintenanceService {
   }
 
   /** Takes the cluster to the minor version below its own. Enabling it is one log entry; the leader then sets the cluster's version
-   *  (duties/cluster-version.ts), and members of the lower version may be started one by one. */
+   *  (tasks/cluster-version.ts), and members of the lower version may be started one by one. */
   downgrade(call: UnaryCall, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.DowngradeRequestSchema, message);
     if (rpcpb.DowngradeRequest_DowngradeAction[request.action] === undefined)
@@ -150,7 +150,7 @@ export class MaintenanceService {
 
   hashKv(call: UnaryCall, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.HashKVRequestSchema, message);
-    const { hashKv, statistics } = this.duties;
+    const { hashKv, statistics } = this.tasks;
     const { clock } = this.environment;
     const began = clock.now();
     // Older clients take the header's revision for the one that was hashed, whatever is written meanwhile.
@@ -183,7 +183,7 @@ export class MaintenanceService {
     const stopsServing = featureEnabled(this.environment.config, "StopGRPCServiceOnDefrag");
     if (stopsServing) this.health.setServing(false);
     const failed = (error: unknown): string => this.report("maintenance request failed", error);
-    const problem = await this.duties.defragment.run().then(() => undefined, failed);
+    const problem = await this.tasks.defragment.run().then(() => undefined, failed);
     if (stopsServing) this.health.setServing(true);
     if (call.cancelled) return;
     if (problem === undefined) call.reply(new Uint8Array(0));
@@ -195,7 +195,7 @@ export class MaintenanceService {
     const began = clock.now();
     try {
       const hash = await this.withView((view) => view.hash());
-      this.duties.statistics.hash.observe((clock.now() - began) / 1000);
+      this.tasks.statistics.hash.observe((clock.now() - began) / 1000);
       const body = messageBytes(rpcpb.HashResponseSchema, { hash });
       for (const call of calls) if (!call.cancelled) this.responder.answer(call, body);
     } catch (error) {
@@ -220,12 +220,18 @@ export class MaintenanceService {
     const began = clock.now();
     try {
       await this.withView(async (view) => {
-        const image = await view.exportImage();
-        const fields = { "total-bytes": image.size, clients: sessions.length };
+        const snapshot = await view.exportSnapshot();
+        const fields = { "total-bytes": snapshot.size, clients: sessions.length };
         logger.info("sending database snapshot to client", fields);
-        await sendImage(image, () => view.exportImage(), sessions, clock, this.state.members.storageVersion);
+        await streamSnapshot(
+          snapshot,
+          () => view.exportSnapshot(),
+          sessions,
+          clock,
+          this.state.members.storageVersion,
+        );
         const took = clock.now() - began;
-        this.duties.statistics.snapshot.observe(took / 1000);
+        this.tasks.statistics.snapshot.observe(took / 1000);
         const served = sessions.filter(({ cancelled }) => !cancelled).length;
         const sent = { ...fields, clients: served, took: `${took.toFixed(3)}ms` };
         if (served > 0) logger.info("successfully sent database snapshot to client", sent);

@@ -14,8 +14,8 @@ import {
   type RpcError,
 } from "#proto";
 import type { Replica } from "#replica";
-import type { RevokeLeases } from "../duties/revoke-leases.js";
 import { confirmed, type Proposer, proposeOwn } from "../own-requests.js";
+import type { RevokeLeases } from "../tasks/revoke-leases.js";
 
 export class Renewals {
   constructor(

@@ -7,7 +7,7 @@ import type { PasswordHasher } from "../auth/password-hash.js";
 import { Clients } from "../clients/clients.js";
 import { Scheduler } from "../clients/scheduler.js";
 import { Throttling } from "../clients/throttling.js";
-import type { Duties } from "../duties/create-duties.js";
+import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { Admission } from "./admission.js";
 import { AuthService } from "./auth.js";
 import { Authorizer } from "./authorizer.js";
@@ -38,7 +38,7 @@ export class Services {
   constructor(
     state: State,
     replica: Replica,
-    duties: Duties,
+    tasks: BackgroundTasks,
     passwords: PasswordHasher,
     environment: Environment,
   ) {
@@ -53,12 +53,12 @@ export class Services {
     this.throttling = new Throttling(state.throttles, environment);
     this.admission = new Admission(replica, authorizer, alarms, this.clients, this.throttling);
     this.health = new HealthService(logger);
-    this.kv = new KvService(store, responder, duties, environment);
-    this.lease = new LeaseService(leases, responder, duties, leaderGuard, clock);
+    this.kv = new KvService(store, responder, tasks, environment);
+    this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock);
     this.watch = new WatchService(state.watch, authorizer, leaderGuard, clock);
-    this.cluster = new ClusterService(members, responder, duties, environment);
+    this.cluster = new ClusterService(members, responder, tasks, environment);
     this.auth = new AuthService(state, responder, passwords, environment);
-    this.maintenance = new MaintenanceService(state, responder, duties, this.health, environment);
+    this.maintenance = new MaintenanceService(state, responder, tasks, this.health, environment);
     this.clientsService = new ClientsService(
       this.clients,
       this.throttling,

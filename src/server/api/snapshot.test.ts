@@ -1,4 +1,4 @@
-// One image for several calls: those that take nothing hold up no other, and get the same bytes later.
+// One snapshot for several calls: those that take nothing hold up no other, and get the same bytes later.
 
 import { createHash } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
@@ -10,9 +10,9 @@ import { MemoryDisk } from "#storage";
 import { SNAPSHOTS_AT_ONCE } from "../limits.js";
 import { Life } from "../testkit.js";
 import type { StreamCall } from "./call.js";
-import { SnapshotSession, sendImage } from "./snapshot.js";
+import { SnapshotSession, streamSnapshot } from "./snapshot.js";
 
-const IMAGE = Buffer.from(Array.from({ length: 300_000 }, (_, i) => (i * 7) % 251));
+const SNAPSHOT = Buffer.from(Array.from({ length: 300_000 }, (_, i) => (i * 7) % 251));
 
 /** A client that has room for so many messages at a time, and reads when it is told to. */
 class Reader implements StreamCall {
@@ -59,18 +59,18 @@ test("readers that take one snapshot after the other get all of them", async () 
     // Where the chunks end does not matter.
     const length = 70_000 + runs++ * 1000;
     const chunks = async function* () {
-      for (let at = 0; at < IMAGE.length; at += length) yield IMAGE.subarray(at, at + length);
+      for (let at = 0; at < SNAPSHOT.length; at += length) yield SNAPSHOT.subarray(at, at + length);
     };
-    return { size: IMAGE.length, chunks: chunks() };
+    return { size: SNAPSHOT.length, chunks: chunks() };
   };
-  const sent = sendImage(
+  const sent = streamSnapshot(
     await open(),
     open,
     readers.map(({ session }) => session),
     NODE_CLOCK,
     "3.7.0",
   );
-  const expected = Buffer.concat([IMAGE, createHash("sha256").update(IMAGE).digest()]);
+  const expected = Buffer.concat([SNAPSHOT, createHash("sha256").update(SNAPSHOT).digest()]);
   for (const reader of readers) {
     reader.read();
     await expect.poll(() => reader.bytes.length).toBe(expected.length);

@@ -4,7 +4,7 @@
 
 import { createHash } from "node:crypto";
 import { type Clock, endOf, type Lane, sleep, type Task, WireWriter } from "#base";
-import type { DatabaseImage, StatusCode } from "#proto";
+import type { DatabaseSnapshot, StatusCode } from "#proto";
 import type { CallObserver } from "#rpc";
 import { SNAPSHOT_BLOB_BYTES, SNAPSHOT_PATIENCE_MS, SNAPSHOT_PAUSE_MS } from "../limits.js";
 import type { StreamCall } from "./call.js";
@@ -93,16 +93,16 @@ const SUM_BYTES = 32;
  * Sends one image to all of the sessions.
  * @param open begins to read the image anew; its bytes are the same each time
  */
-export async function sendImage(
-  image: DatabaseImage,
-  open: () => Promise<DatabaseImage>,
+export async function streamSnapshot(
+  snapshot: DatabaseSnapshot,
+  open: () => Promise<DatabaseSnapshot>,
   sessions: readonly SnapshotSession[],
   clock: Clock,
   version: string,
 ): Promise<void> {
-  const total = image.size + SUM_BYTES;
+  const total = snapshot.size + SUM_BYTES;
   let left = sessions;
-  for (let next = image; ; next = await open()) {
+  for (let next = snapshot; ; next = await open()) {
     await sendOnce(next, left, clock, version);
     left = left.filter(({ cancelled, position }) => !cancelled && position < total);
     if (left.length === 0) return;
@@ -113,7 +113,7 @@ export async function sendImage(
 
 /** Reads the image once, and sends each session what it lacks for as long as it keeps up with the quickest one. */
 async function sendOnce(
-  image: DatabaseImage,
+  snapshot: DatabaseSnapshot,
   sessions: readonly SnapshotSession[],
   clock: Clock,
   version: string,
@@ -132,7 +132,7 @@ async function sendOnce(
     const start = at;
     at = end;
     if (takers.length === 0) return;
-    const messages = messagesOf(bytes, isLast ? 0 : image.size - end, version, out);
+    const messages = messagesOf(bytes, isLast ? 0 : snapshot.size - end, version, out);
     for (const session of takers) {
       const { position } = session;
       session.send(messages.slice((position - start) / SNAPSHOT_BLOB_BYTES), end - position, isLast);
@@ -143,7 +143,7 @@ async function sendOnce(
     // One that is left behind keeps its messages.
     if (takers.some(({ isBusy }) => isBusy)) out = new WireWriter();
   };
-  for await (const chunk of wholeBlobs(image.chunks)) {
+  for await (const chunk of wholeBlobs(snapshot.chunks)) {
     sum.update(chunk);
     if (sessions.every(({ cancelled, position }) => cancelled || position < at)) return;
     await send(chunk, false);

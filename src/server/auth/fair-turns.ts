@@ -60,14 +60,14 @@ export class FairTurns {
       const [address] = this.addresses.keys();
       if (address === undefined) return undefined;
       const [connection] = this.addresses.get(address)!.keys();
-      const waiter = this.take(address, connection, 0);
+      const waiter = this.dequeue(address, connection, 0);
       if (!waiter.claimant.cancelled) return waiter;
       waiter.start(false);
     }
   }
 
   /** Takes one out. Its address and its connection have had their turn, and go behind the others. */
-  private take(address: string, connection: string, index: number): Waiter {
+  private dequeue(address: string, connection: string, index: number): Waiter {
     const connections = this.addresses.get(address)!;
     const waiters = connections.get(connection)!;
     const [waiter] = waiters.splice(index, 1);
@@ -83,7 +83,7 @@ export class FairTurns {
     for (const [address, connections] of [...this.addresses])
       for (const [connection, waiters] of [...connections])
         for (let i = waiters.length - 1; i >= 0; i--)
-          if (waiters[i].claimant.cancelled) this.take(address, connection, i).start(false);
+          if (waiters[i].claimant.cancelled) this.dequeue(address, connection, i).start(false);
   }
 
   /** The latest of the connection where most waits, at the address where most waits. */
@@ -92,7 +92,7 @@ export class FairTurns {
       [...one.values()].reduce((sum, { length }) => sum + length, 0),
     );
     const [connection, waiters] = largest(connections, ({ length }) => length);
-    this.take(address, connection, waiters.length - 1).start(false);
+    this.dequeue(address, connection, waiters.length - 1).start(false);
   }
 }
 

@@ -16,7 +16,7 @@ import {
 } from "#storage";
 import { KeptTokens } from "../kept-tokens.js";
 import { type BootQuestions, closeAll, type OpenFiles } from "./open-files.js";
-import { type ClusterSources, start } from "./plan.js";
+import { type ClusterSources, openOrCreateLog } from "./plan.js";
 
 const MEBIBYTE = 1024 * 1024;
 
@@ -43,7 +43,7 @@ export interface Booted {
 export async function boot(options: BootOptions): Promise<Booted> {
   const files: OpenFiles = [];
   try {
-    return await open(options, files);
+    return await openMemberFiles(options, files);
   } catch (error) {
     await closeAll(files).catch((again: unknown) => {
       // Why the start failed matters more.
@@ -53,7 +53,7 @@ export async function boot(options: BootOptions): Promise<Booted> {
   }
 }
 
-async function open(options: BootOptions, files: OpenFiles): Promise<Booted> {
+async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<Booted> {
   const { config, disk, logger, clock, failure } = options;
   const statistics = new ReplicaStatistics(clock);
   const dataDir = await openDataDir(disk, { dataDir: dataDirOf(config), walDir: config.walDir, logger });
@@ -62,7 +62,7 @@ async function open(options: BootOptions, files: OpenFiles): Promise<Booted> {
   await snapshotter.removeLeftovers();
   const backend = await options.openBackend(dataDir.snapDirectory);
   files.push(() => backend.close());
-  await giveSpaceBack(backend, config.bootstrapDefragThresholdMegabytes, logger);
+  await defragmentIfWorthwhile(backend, config.bootstrapDefragThresholdMegabytes, logger);
   const walOptions = {
     segmentBytes: options.bounds?.walSegmentBytes,
     unsafeNoFsync: config.unsafeNoFsync,
@@ -74,8 +74,8 @@ async function open(options: BootOptions, files: OpenFiles): Promise<Booted> {
   };
   const { ask } = options;
   const parts = { config, clock, disk, files, dataDir, snapshotter, backend, walOptions, logger, ask };
-  const found = await start(parts, options);
-  const { clusterId, localId, learned } = found;
+  const log = await openOrCreateLog(parts, options);
+  const { clusterId, localId, learned } = log;
   const { memberDirectory, snapDirectory } = dataDir;
   const { bbolt } = databasePaths(snapDirectory);
   const keptIndex = new KeptIndex(disk, `${memberDirectory}/keys.index`, bbolt, logger);
@@ -85,14 +85,14 @@ async function open(options: BootOptions, files: OpenFiles): Promise<Booted> {
     logger,
     options.bounds?.keptHeadsBytes,
   );
-  const origin = { ...found, disk, backend, keptHeads, snapshotter, statistics };
+  const origin = { ...log, disk, backend, keptHeads, snapshotter, statistics };
   const tokensFile = new KeptFile(disk, `${memberDirectory}/tokens.json`, logger);
   const keptTokens = new KeptTokens(tokensFile, clock, logger);
   return { clusterId, localId, learned, files, origin, keptIndex, keptTokens };
 }
 
 /** --bootstrap-defrag-threshold-megabytes. */
-async function giveSpaceBack(
+async function defragmentIfWorthwhile(
   backend: StorageBackend,
   thresholdMegabytes: number,
   logger: Logger,

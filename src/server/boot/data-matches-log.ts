@@ -13,7 +13,7 @@ import type { MemberId, Snapshot } from "#proto";
 import { membersChanged, readApplied } from "#replica";
 import { type DataDir, type StorageBackend, verifyWal, type WalContents, WalSnapshot } from "#storage";
 import { type Named, replacementOf } from "../lost-data.js";
-import type { BootParts } from "./open-files.js";
+import type { BootContext } from "./open-files.js";
 
 /** Of a database that has followed no leader since it was restored. */
 const RESTORED_TERM = 1;
@@ -49,7 +49,7 @@ export function checkNoDataWithoutLog(backend: StorageBackend, dataDir: DataDir,
 
 /** A restore without --wal-dir leaves its log beside the database. The entries of the one that --wal-dir names would change the restored keys. */
 export async function checkRestoredLog(
-  { disk, dataDir, backend }: Pick<BootParts, "disk" | "dataDir" | "backend">,
+  { disk, dataDir, backend }: Pick<BootContext, "disk" | "dataDir" | "backend">,
   { hardState }: WalContents,
 ): Promise<void> {
   const { memberDirectory, snapDirectory, walDirectory } = dataDir;

@@ -10,7 +10,7 @@ import type { Questions } from "../peers.js";
 import { sha1 } from "../sha1.js";
 import { type Beginning, judgeFirstStart } from "../voting/judge-first-start.js";
 import { MismatchedFilesError } from "./data-matches-log.js";
-import type { BootParts, Found } from "./open-files.js";
+import type { BootContext, LocalMember } from "./open-files.js";
 import type { MemberLog } from "./restart.js";
 
 /** The cluster that a member without data begins in. */
@@ -32,7 +32,7 @@ export function newCluster(config: EtcdConfig): FirstCluster {
   return { clusterId: clusterIdOf(ids, sha1), localId: local.id, members: members.value, isNew: true };
 }
 
-export async function firstStart(parts: BootParts, cluster: FirstCluster): Promise<Found> {
+export async function firstStart(parts: BootContext, cluster: FirstCluster): Promise<LocalMember> {
   const { config, disk, dataDir, files, walOptions, logger, ask } = parts;
   const { clusterId, localId } = cluster;
   await refuseFormerMember(ask, { name: config.name, peerUrls: config.initialAdvertisePeerUrls }, cluster);
@@ -44,7 +44,11 @@ export async function firstStart(parts: BootParts, cluster: FirstCluster): Promi
 }
 
 /** The first start crashed before anything was logged: it is still the first start. */
-export function resumeFirstStart({ dataDir }: BootParts, cluster: FirstCluster, log: MemberLog): Found {
+export function resumeFirstStart(
+  { dataDir }: BootContext,
+  cluster: FirstCluster,
+  log: MemberLog,
+): LocalMember {
   if (cluster.localId === log.localId && cluster.clusterId === log.clusterId)
     return emptyMember(cluster, log.wal);
   throw new MismatchedFilesError(
@@ -52,7 +56,7 @@ export function resumeFirstStart({ dataDir }: BootParts, cluster: FirstCluster, 
   );
 }
 
-function emptyMember({ clusterId, localId, members, isNew }: FirstCluster, wal: Wal): Found {
+function emptyMember({ clusterId, localId, members, isNew }: FirstCluster, wal: Wal): LocalMember {
   const peers = members.map((member) => ({ id: member.id, context: bootstrapContext(member) }));
   const beginning = isNew ? { peers, learned: [] } : { peers: [], learned: members };
   return { clusterId, localId, wal, contents: undefined, snapshot: undefined, ...beginning };

@@ -20,14 +20,14 @@ import {
 } from "#proto";
 import { readApplied, readConfState } from "#replica";
 import type { StorageBackend } from "#storage";
-import type { BootParts, Found } from "./open-files.js";
+import type { BootContext, LocalMember } from "./open-files.js";
 import type { MemberLog } from "./restart.js";
 
 const ANSWER_MS_MAX = 1000;
 
 /** A member that answers is not lost: it would continue with the same data as another cluster. @throws ConfigError */
 async function refuseBesideOthers(
-  { ask, backend }: BootParts,
+  { ask, backend }: BootContext,
   { clusterId, localId }: MemberLog,
 ): Promise<void> {
   const membership = new Membership(backend);
@@ -47,7 +47,10 @@ async function refuseBesideOthers(
   );
 }
 
-export async function forceNewCluster(parts: BootParts, log: Found & MemberLog): Promise<Found> {
+export async function forceNewCluster(
+  parts: BootContext,
+  log: LocalMember & MemberLog,
+): Promise<LocalMember> {
   const { backend, config, dataDir, logger } = parts;
   const { wal, contents, localId } = log;
   if (!config.forceNewClusterBesideOthers) await refuseBesideOthers(parts, log);

@@ -30,7 +30,7 @@ export async function inTurn(steps: readonly (() => Promise<void>)[]): Promise<v
 
 export type BootQuestions = Pick<Questions, "members" | "version" | "isDowngradeEnabled">;
 
-export interface BootParts {
+export interface BootContext {
   readonly config: EtcdConfig;
   readonly clock: Clock;
   readonly disk: Disk;
@@ -46,7 +46,7 @@ export interface BootParts {
 }
 
 /** The member's ids and its log. */
-export interface Found
+export interface LocalMember
   extends Pick<Origin, "clusterId" | "localId" | "wal" | "contents" | "snapshot" | "peers"> {
   /** The members of a running cluster that this one joins. */
   readonly learned: readonly Member[];

@@ -11,7 +11,7 @@ import { findCluster } from "./find-cluster.js";
 import { type FirstCluster, firstStart, newCluster, resumeFirstStart } from "./first-start.js";
 import { forceNewCluster } from "./force-new.js";
 import { checkInitialCluster } from "./initial-cluster.js";
-import type { BootParts, Found } from "./open-files.js";
+import type { BootContext, LocalMember } from "./open-files.js";
 import { isEmpty, openLog, restart } from "./restart.js";
 
 /** Where a member without data learns of its cluster. */
@@ -22,7 +22,7 @@ export interface ClusterSources {
   readonly firstCluster?: () => Promise<FirstCluster>;
 }
 
-export async function start(parts: BootParts, sources: ClusterSources): Promise<Found> {
+export async function openOrCreateLog(parts: BootContext, sources: ClusterSources): Promise<LocalMember> {
   const { config, dataDir, backend } = parts;
   const log = dataDir.hasWal ? await openLog(parts) : undefined;
   if (log === undefined || isEmpty(log)) {
@@ -30,11 +30,11 @@ export async function start(parts: BootParts, sources: ClusterSources): Promise<
     const cluster = await clusterOf(parts, sources);
     return log === undefined ? firstStart(parts, cluster) : resumeFirstStart(parts, cluster, log);
   }
-  const found = await restart(parts, log);
-  return config.forceNewCluster ? forceNewCluster(parts, found) : found;
+  const restarted = await restart(parts, log);
+  return config.forceNewCluster ? forceNewCluster(parts, restarted) : restarted;
 }
 
-async function clusterOf(parts: BootParts, sources: ClusterSources): Promise<FirstCluster> {
+async function clusterOf(parts: BootContext, sources: ClusterSources): Promise<FirstCluster> {
   const { discover = async (config) => config, firstCluster } = sources;
   if (firstCluster !== undefined) return firstCluster();
   const config = await discover(parts.config);

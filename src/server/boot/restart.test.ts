@@ -40,7 +40,7 @@ describe.each([
     for (let start = 0; start < 2; start++) await (await live(disk, 20)).server.stop();
   });
 
-  test("a member that receives it as an image knows its cluster", async () => {
+  test("a member that receives it as a snapshot knows its cluster", async () => {
     const behind = await live(disk.clone(), 0);
     const ahead = await live(disk, 20);
     await ahead.server.stop();
@@ -51,7 +51,9 @@ describe.each([
     const file = await target.open(snapshotter.databasePath(appliedIndex), "w+");
     await file.write(0, await image.read(0, await image.size()));
     await Promise.all([image.close(), file.close()]);
-    await behind.server.replica.installer.install(new Snapshot(appliedIndex, term, new ConfState([localId])));
+    await behind.server.replica.installer.installSnapshot(
+      new Snapshot(appliedIndex, term, new ConfState([localId])),
+    );
     expect(behind.server.replica.isOnlyVoter).toBe(true);
     await behind.server.stop();
   });

@@ -2,18 +2,18 @@
 
 import { WireReader } from "#base";
 import { ConfState, Snapshot } from "#proto";
-import { completeConfState, installImage, readApplied, readConfState } from "#replica";
+import { completeConfState, installDatabaseSnapshot, readApplied, readConfState } from "#replica";
 import { validSnapshots, Wal, type WalContents, WalSnapshot } from "#storage";
 import { checkDataMatchesLog, checkRestoredLog } from "./data-matches-log.js";
-import type { BootParts, Found } from "./open-files.js";
+import type { BootContext, LocalMember } from "./open-files.js";
 import { checkNoV2Keys } from "./v2-data.js";
 
 /** An open log, and whose it is. Without a snapshot it is there from its first entry. */
-export interface MemberLog extends Omit<Found, "peers" | "learned"> {
+export interface MemberLog extends Omit<LocalMember, "peers" | "learned"> {
   readonly contents: WalContents;
 }
 
-export async function openLog(parts: BootParts): Promise<MemberLog> {
+export async function openLog(parts: BootContext): Promise<MemberLog> {
   const { disk, dataDir, files, snapshotter, walOptions } = parts;
   const snapshot = (await snapshotter.findNewest(dataDir.walDirectory)) ?? (await snapshotInDatabase(parts));
   const at = snapshot === undefined ? new WalSnapshot() : new WalSnapshot(snapshot.index, snapshot.term);
@@ -40,12 +40,12 @@ export function isEmpty({ snapshot, contents }: MemberLog): boolean {
   return snapshot === undefined && contents.hardState.term === 0;
 }
 
-export async function restart(parts: BootParts, log: MemberLog): Promise<Found & MemberLog> {
+export async function restart(parts: BootContext, log: MemberLog): Promise<LocalMember & MemberLog> {
   const { backend, config, dataDir, logger } = parts;
   const { snapshot, contents, localId, clusterId } = log;
   await checkRestoredLog(parts, contents);
   checkNoV2Keys(parts, log);
-  if (snapshot !== undefined) await finishInstall(parts, snapshot.index);
+  if (snapshot !== undefined) await finishSnapshotInstall(parts, snapshot.index);
   completeConfState(backend, snapshot?.confState ?? new ConfState(), contents.entries);
   const self = { id: localId, name: config.name, peerUrls: config.initialAdvertisePeerUrls };
   checkDataMatchesLog(backend, snapshot, contents, dataDir, self);
@@ -61,7 +61,7 @@ export async function restart(parts: BootParts, log: MemberLog): Promise<Found &
  * A log may begin after its first entries although there is no snapshot file: etcd 3.8 writes none, and one may be damaged. The database
  * is then the snapshot, from the newest mark in the log that it has reached.
  */
-async function snapshotInDatabase({ disk, dataDir, backend }: BootParts): Promise<Snapshot | undefined> {
+async function snapshotInDatabase({ disk, dataDir, backend }: BootContext): Promise<Snapshot | undefined> {
   const applied = readApplied(backend);
   const marks = await validSnapshots(disk, dataDir.walDirectory);
   const mark = marks.filter(({ index }) => index > 0 && index <= applied.index).at(-1);
@@ -70,8 +70,11 @@ async function snapshotInDatabase({ disk, dataDir, backend }: BootParts): Promis
 }
 
 /** A crash between the announcement of a received log snapshot and the end of its installation: its image is still there. */
-async function finishInstall({ disk, snapshotter, backend }: BootParts, index: number): Promise<void> {
+async function finishSnapshotInstall(
+  { disk, snapshotter, backend }: BootContext,
+  index: number,
+): Promise<void> {
   if (readApplied(backend).index >= index) await snapshotter.removeOrphanDatabases(index + 1);
   else if ((await disk.stat(snapshotter.databasePath(index))) !== undefined)
-    await installImage(snapshotter, backend, index);
+    await installDatabaseSnapshot(snapshotter, backend, index);
 }

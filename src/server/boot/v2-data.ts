@@ -5,11 +5,11 @@ import { ConfigError, dataDirOf } from "#config";
 import type { Snapshot } from "#proto";
 import type { WalContents } from "#storage";
 import { findV2Keys, mayServeV2, v2KeysProblem } from "../v2-keys.js";
-import type { BootParts } from "./open-files.js";
+import type { BootContext } from "./open-files.js";
 
 /** @throws ConfigError unless there are no such keys, or --discard-v2-keys gives them up */
 export function checkNoV2Keys(
-  { backend, clock, config, logger }: BootParts,
+  { backend, clock, config, logger }: BootContext,
   { snapshot, contents }: { readonly snapshot: Snapshot | undefined; readonly contents: WalContents },
 ): void {
   const membership = new Membership(backend);

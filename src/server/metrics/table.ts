@@ -9,9 +9,9 @@ import type { ApplyOutcomes, Replica } from "#replica";
 import type { RpcServer } from "#rpc";
 import { AlarmType, type State } from "#state";
 import type { Services } from "../api/services.js";
-import type { Compact } from "../duties/compact.js";
 import type { HealthChecks } from "../http/health.js";
 import type { Server } from "../server.js";
+import type { Compact } from "../tasks/compact.js";
 import { CallTimes, labelsOf } from "./call-times.js";
 import { clientMetrics } from "./clients.js";
 import type { MaintenanceStatistics } from "./maintenance-statistics.js";
@@ -29,12 +29,12 @@ export function registerMetrics(
   health: HealthChecks,
   logger: Logger,
 ): void {
-  const { replica, state, duties, services } = server;
+  const { replica, state, tasks, services } = server;
   const times = new CallTimes(rpc, config.warningUnaryRequestDurationMs, replica.statistics.delays, logger);
   const all = [
     replicaMetrics(replica),
-    storeMetrics(state, duties.compact),
-    diskMetrics(replica, duties.statistics),
+    storeMetrics(state, tasks.compact),
+    diskMetrics(replica, tasks.statistics),
     identityMetrics(server, config),
     healthMetrics(health),
     networkMetrics(server, peers),
@@ -49,7 +49,7 @@ export function registerMetrics(
 /** What kind of server this is, in labels; and the promotions that it has seen to. */
 function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
   const { booted, replica, state } = server;
-  const { statistics } = server.duties;
+  const { statistics } = server.tasks;
   const { members, alarms } = state;
   const one = (labels: Readonly<Record<string, string>>): Sample[] => [{ labels, value: 1 }];
   const clusterVersion = () =>
@@ -166,7 +166,8 @@ function storeMetrics({ store, watch, leases, auth }: State, compact: Compact): 
 /** Log, database, snapshots, and work over the whole of them. */
 function diskMetrics(replica: Replica, maintenance: MaintenanceStatistics): MetricRows {
   const { backend, wal, statistics } = replica.origin;
-  const { walFsync, walWrite, backendCommit, snapSave, imageSave, imageSync } = statistics;
+  const { walFsync, walWrite, backendCommit, snapSave, receivedSnapshotSave, receivedSnapshotFsync } =
+    statistics;
   // biome-ignore format: a table, one metric a line
   return {
     gauges: [
@@ -187,14 +188,14 @@ function diskMetrics(replica: Replica, maintenance: MaintenanceStatistics): Metr
       ["etcd_disk_wal_write_duration_seconds", "Latency of log writes without their sync.", walWrite],
       ["etcd_disk_backend_commit_duration_seconds", "Latency of backend commits.", backendCommit],
       ["etcd_disk_backend_defrag_duration_seconds", "Latency of defragmentations.", maintenance.defragment],
-      ["etcd_disk_backend_snapshot_duration_seconds", "Time taken to send images.", maintenance.snapshot],
+      ["etcd_disk_backend_snapshot_duration_seconds", "Time to send snapshots.", maintenance.snapshot],
       ["etcd_mvcc_hash_duration_seconds", "Time taken to hash the database.", maintenance.hash],
       ["etcd_mvcc_hash_rev_duration_seconds", "Time taken to hash a revision.", maintenance.hashRevision],
       // A snapshot file is some hundred bytes: saving it is its sync.
       ["etcd_snap_fsync_duration_seconds", "Latency of snapshot syncs.", snapSave],
       ["etcd_debugging_snap_save_total_duration_seconds", "Time taken to save snapshots.", snapSave],
-      ["etcd_snap_db_fsync_duration_seconds", "Latency of syncs of received databases.", imageSync],
-      ["etcd_snap_db_save_total_duration_seconds", "Time taken to store received databases.", imageSave],
+      ["etcd_snap_db_fsync_duration_seconds", "Latency of syncs of received databases.", receivedSnapshotFsync],
+      ["etcd_snap_db_save_total_duration_seconds", "Time taken to store received databases.", receivedSnapshotSave],
     ],
   };
 }
@@ -222,8 +223,8 @@ function networkMetrics({ booted, state }: Server, peers: Peers): MetricRows {
       ["etcd_network_peer_missing_since_timestamp_seconds", "Since when the peer has not been active, in Unix seconds. 0: it is.", between((peer) => peer.missingSinceMs / 1000)],
       ["etcd_network_peer_certificate_mismatch", "Whether TLS with the peer fails because one side does not trust the other's certificate.", between((peer) => Number(peer.hasCertificateMismatch))],
       ["etcd_network_peer_round_trip_recent_seconds", "Median of the last nine round trips to peers.", to((peer) => peer.roundTripSeconds.recent)],
-      ["etcd_network_snapshot_send_inflights_total", "Snapshots being sent.", to((peer) => peer.imagesSent.inFlight)],
-      ["etcd_network_snapshot_receive_inflights_total", "Snapshots being received.", from((peer) => peer.imagesReceived.inFlight)],
+      ["etcd_network_snapshot_send_inflights_total", "Snapshots being sent.", to((peer) => peer.snapshotsSent.inFlight)],
+      ["etcd_network_snapshot_receive_inflights_total", "Snapshots being received.", from((peer) => peer.snapshotsReceived.inFlight)],
     ],
     counters: [
       ["etcd_network_disconnected_peers_total", "Times that a peer became inactive.", between((peer) => peer.disconnects)],
@@ -231,15 +232,15 @@ function networkMetrics({ booted, state }: Server, peers: Peers): MetricRows {
       ["etcd_network_peer_sent_failures_total", "Messages to peers that were lost.", to((peer) => peer.sentFailures)],
       ["etcd_network_peer_received_bytes_total", "Bytes received from peers.", from((peer) => peer.receivedBytes)],
       ["etcd_network_peer_received_failures_total", "Streams of peers that broke.", from((peer) => peer.receivedFailures)],
-      ["etcd_network_snapshot_send_success", "Snapshots sent.", to((peer) => peer.imagesSent.successes)],
-      ["etcd_network_snapshot_send_failures", "Snapshots that could not be sent.", to((peer) => peer.imagesSent.failures)],
-      ["etcd_network_snapshot_receive_success", "Snapshots received.", from((peer) => peer.imagesReceived.successes)],
-      ["etcd_network_snapshot_receive_failures", "Snapshots that broke off.", from((peer) => peer.imagesReceived.failures)],
+      ["etcd_network_snapshot_send_success", "Snapshots sent.", to((peer) => peer.snapshotsSent.successes)],
+      ["etcd_network_snapshot_send_failures", "Snapshots that could not be sent.", to((peer) => peer.snapshotsSent.failures)],
+      ["etcd_network_snapshot_receive_success", "Snapshots received.", from((peer) => peer.snapshotsReceived.successes)],
+      ["etcd_network_snapshot_receive_failures", "Snapshots that broke off.", from((peer) => peer.snapshotsReceived.failures)],
     ],
     histograms: [
       ["etcd_network_peer_round_trip_time_seconds", "Round-trip time to peers.", each((To, peer) => ({ labels: { To }, histogram: peer.roundTripSeconds }))],
-      ["etcd_network_snapshot_send_total_duration_seconds", "Time taken to send snapshots.", each((To, peer) => ({ labels: { To }, histogram: peer.imagesSent.seconds }))],
-      ["etcd_network_snapshot_receive_total_duration_seconds", "Time taken to receive snapshots.", each((From, peer) => ({ labels: { From }, histogram: peer.imagesReceived.seconds }))],
+      ["etcd_network_snapshot_send_total_duration_seconds", "Time taken to send snapshots.", each((To, peer) => ({ labels: { To }, histogram: peer.snapshotsSent.seconds }))],
+      ["etcd_network_snapshot_receive_total_duration_seconds", "Time taken to receive snapshots.", each((From, peer) => ({ labels: { From }, histogram: peer.snapshotsReceived.seconds }))],
     ],
   };
 }

@@ -3,7 +3,7 @@
 // their terms and log positions. DESIGN.md explains the rules and has a table of cases.
 //
 // The decision is a pure function of the member's own state, its peers' responses and the time since startup.
-// duties/voting-right.ts polls the peers and carries out the decision.
+// tasks/voting-right.ts polls the peers and carries out the decision.
 
 import { hexId } from "#cluster";
 import type { Standing } from "#peer";

@@ -83,7 +83,7 @@ export const SERVER_BUGS: readonly PlantedBug[] = [
       "a member that has just started votes before others have said what is committed, also with an old copy of its disk",
     patches: [
       {
-        file: "server/duties/voting-right.js",
+        file: "server/tasks/voting-right.js",
         find: "replica.abstain();",
         replace: "this.isDecided = true;",
       },

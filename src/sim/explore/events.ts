@@ -2,8 +2,8 @@
 
 import { type MemberId, NO_MEMBER } from "#proto";
 import type { Configuration } from "#raft";
+import { answerFor, backgroundActsOf } from "./background-acts.js";
 import { type Act, BEAT, type Cluster, LOSE_DISK, PERSIST, READ, START, STOP, TIME_OUT } from "./cluster.js";
-import { answerFor, dutiesOf } from "./duties.js";
 import type { Budget, State } from "./layout.js";
 import { type Input, NEVER } from "./machine.js";
 import type { Outcome } from "./steps.js";
@@ -100,7 +100,7 @@ class Events {
       this.spend("writes", place, cluster.act(`write ${write}`, { do: "write", write }));
     if (isServing && state[layout.read] === 0 && this.may("reads")) this.read(place);
     if (bounds.asks !== true) return;
-    for (const act of dutiesOf(cluster, state, place))
+    for (const act of backgroundActsOf(cluster, state, place))
       if (act[1].do === "publish") this.spend("publications", place, act);
       else this.happen(state.slice(), place, act);
   }

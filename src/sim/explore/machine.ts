@@ -123,7 +123,7 @@ export class Machine {
     const effects: Effects = { messages: [], acknowledged: [], reads: [], syncs: 0, part: undefined };
     this.effects = effects;
     try {
-      this.take(input);
+      this.handleInput(input);
       this.settle(effects, failsAt);
     } catch (error) {
       if (error instanceof Panic) this.refusal = error.message;
@@ -139,7 +139,7 @@ export class Machine {
     this.effects!.part = { term, required };
   }
 
-  private take(input: Input): void {
+  private handleInput(input: Input): void {
     switch (input.do) {
       case "start":
         return this.start();
@@ -237,7 +237,7 @@ export class Machine {
     this.decide(this.process, this.process.question);
   }
 
-  /** As duties/voting-right.ts does. */
+  /** As tasks/voting-right.ts does. */
   private decide(process: Process, { atStart, answers, timeouts }: Question): void {
     const { id, rules } = this;
     const { last, configuration } = process.node;

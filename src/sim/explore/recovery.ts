@@ -2,8 +2,8 @@
 // be elected from every state then. A member that waits for ever would prevent it.
 
 import type { MemberId } from "#proto";
+import { answerFor, backgroundActsOf } from "./background-acts.js";
 import { type Act, BEAT, type Cluster, PERSIST, START, STOP_FOR_GOOD, TIME_OUT } from "./cluster.js";
-import { answerFor, dutiesOf } from "./duties.js";
 import type { State } from "./layout.js";
 import { Seen } from "./seen.js";
 
@@ -25,19 +25,19 @@ export function recover(
 ): Recovered {
   const { layout, steps, ids } = cluster;
   const next = state.slice(0, layout.network);
-  const take = (place: number, act: Act): void => {
+  const perform = (place: number, act: Act): void => {
     onAct(place, act);
     cluster.change(next, place, steps.step(next[place], act));
   };
   for (let round = 0; round < ROUNDS_MAX; round++) {
     cluster.all(next).forEach(({ isUp, machine }, place) => {
-      if (!isUp && machine.refusal === "") take(place, START);
+      if (!isUp && machine.refusal === "") perform(place, START);
     });
-    for (let act = nextAct(cluster, next); act !== undefined; act = nextAct(cluster, next)) take(...act);
+    for (let act = nextAct(cluster, next); act !== undefined; act = nextAct(cluster, next)) perform(...act);
     if (isServing(cluster, next) || isEnough(next)) return { state: next, isServing: true };
     // Twice each: with one turn each, a member whose term is behind would stay behind.
     const heir = heirs(cluster, next)[Math.floor(round / 2) % ids.length];
-    if (heir !== undefined) take(heir, cluster.local(next, heir).isLeader ? BEAT : TIME_OUT);
+    if (heir !== undefined) perform(heir, cluster.local(next, heir).isLeader ? BEAT : TIME_OUT);
   }
   return { state: next, isServing: false };
 }
@@ -53,7 +53,7 @@ function nextAct(cluster: Cluster, next: number[]): readonly [place: number, act
   }
   if (cluster.bounds.asks !== true) return undefined;
   for (let place = 0; place < cluster.ids.length; place++) {
-    const act = answerFor(cluster, next, place) ?? dutiesOf(cluster, next, place)[0];
+    const act = answerFor(cluster, next, place) ?? backgroundActsOf(cluster, next, place)[0];
     if (act !== undefined) return [place, act];
   }
   return undefined;

@@ -9,7 +9,7 @@
 // memory.
 
 import { type Disk, type DiskFile, Panic } from "#base";
-import type { Backend, BucketName, DatabaseImage } from "#proto";
+import type { Backend, BucketName, DatabaseSnapshot } from "#proto";
 
 /** Name of the revision log where databases are exchanged. */
 export const REVISION_BUCKET = "key";
@@ -72,7 +72,7 @@ export interface StorageBackend extends Backend {
    * pending is dropped. After a crash at any moment the member has either the old content or the new.
    * @param onReplaced called in the turn in which reads begin to find the new content
    */
-  replaceWith(imagePath: string, onReplaced?: () => void): Promise<void>;
+  replaceWith(snapshotPath: string, onReplaced?: () => void): Promise<void>;
   /** Closes without committing what is pending. Nothing may be called afterwards. */
   close(): Promise<void>;
 }
@@ -80,7 +80,7 @@ export interface StorageBackend extends Backend {
 /** A consistent state of the whole backend. Its work runs off the main thread where there is one to run on. */
 export interface BackendView {
   /** The database as one file, as the view sees it. It costs no more than reading it. */
-  exportImage(): Promise<DatabaseImage>;
+  exportSnapshot(): Promise<DatabaseSnapshot>;
   /** etcd's Hash: CRC-32C over every bucket name, key and value, without the meta keys that members may differ in. */
   hash(): Promise<number>;
   /** Writes a file for `keptHeads`, or brings it up to date. @param signal ends it, with an error */

@@ -10,10 +10,10 @@ import {
   type RevisionWalker,
   writeRevisionKey,
 } from "#proto";
-import { verifyFile } from "../bbolt/image.js";
 import { REVISION_KEY } from "../bbolt/keys.js";
 import { LeafHeads } from "../bbolt/leaf-heads.js";
 import { spaceOfRecord } from "../bbolt/page-builder.js";
+import { verifyFile } from "../bbolt/snapshot.js";
 import type { PlaceVisitor } from "../bbolt/tree-reader.js";
 import type { Committed } from "../bbolt/tree-writer.js";
 import { parentOf } from "../disk/directories.js";
@@ -220,16 +220,16 @@ export class BboltBackend implements StorageBackend {
     else await readInThread("check", path, path);
   }
 
-  async replaceWith(imagePath: string, onReplaced = (): void => {}): Promise<void> {
+  async replaceWith(snapshotPath: string, onReplaced = (): void => {}): Promise<void> {
     const { disk, path } = this.options;
     await this.transactions.run(async () => {
       const old = this.tree;
       // The file has its lock before it has the name.
-      const lock = await lockFile(disk, imagePath);
+      const lock = await lockFile(disk, snapshotPath);
       try {
         await this.stopCommitter();
         // A crash leaves the old file or the new one.
-        await disk.rename(imagePath, path);
+        await disk.rename(snapshotPath, path);
         await disk.syncDirectory(parentOf(path));
         this.tree = await OpenTree.open(this.options);
         const { reader } = this.tree;

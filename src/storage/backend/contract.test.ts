@@ -9,7 +9,7 @@ import type { BucketName } from "#proto";
 import { turns } from "#testing";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { CorruptImageError } from "../bbolt/format.js";
-import { linesOfImage } from "../bbolt/testkit.js";
+import { linesOfSnapshot } from "../bbolt/testkit.js";
 import { NodeDisk } from "../disk/index.js";
 import { type BackendView, BUCKET_NAMES, type StorageBackend } from "./backend.js";
 import { BboltBackend } from "./bbolt-backend.js";
@@ -112,11 +112,11 @@ function exchanged(model: Model): string[] {
 }
 
 async function recordsOf(view: BackendView): Promise<string[]> {
-  return linesOfImage(await imageOf(view));
+  return linesOfSnapshot(await snapshotOf(view));
 }
 
-async function imageOf(view: BackendView): Promise<Uint8Array> {
-  const { size, chunks } = await view.exportImage();
+async function snapshotOf(view: BackendView): Promise<Uint8Array> {
+  const { size, chunks } = await view.exportSnapshot();
   const parts: Uint8Array[] = [];
   for await (const chunk of chunks) parts.push(chunk.slice());
   const image = concatBytes(parts);
@@ -311,8 +311,8 @@ describe.each([
       await run.backend.commit();
     }
     expect(await recordsOf(view)).toEqual(expected);
-    const image = await imageOf(view);
-    expect(await linesOfImage(image)).toEqual(expected);
+    const image = await snapshotOf(view);
+    expect(await linesOfSnapshot(image)).toEqual(expected);
     const hash = await view.hash();
     await view.close();
     // The image brings another backend of the same kind to the same state, whatever was in it before.
@@ -385,7 +385,7 @@ describe.each([
       backend.appendRevision(main, 0, false, new Uint8Array(200).fill(1));
     const view = await backend.openView();
     const expected = await recordsOf(view);
-    const image = await imageOf(view);
+    const image = await snapshotOf(view);
     await view.close();
     for (let round = 0; round < 4; round++) {
       const path = await subject.store(image);
@@ -416,7 +416,7 @@ describe.each([
     backend.appendRevision(3, 0, false, bytesOf("stays"));
     backend.put("meta", bytesOf("k"), bytesOf("v"));
     const view = await backend.openView();
-    const image = await imageOf(view);
+    const image = await snapshotOf(view);
     await view.close();
     backend.put("meta", bytesOf("pending"), bytesOf("too"));
     const path = await subject.store(image.fill(0xff, 2 * 4096));

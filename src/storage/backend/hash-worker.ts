@@ -3,8 +3,8 @@
 
 import { parentPort } from "node:worker_threads";
 import { assert, type DiskFile } from "#base";
-import { verifyFile } from "../bbolt/image.js";
 import { saveHeads } from "../bbolt/leaf-heads.js";
+import { verifyFile } from "../bbolt/snapshot.js";
 import { TreeReader } from "../bbolt/tree-reader.js";
 import { useNativeCrc32c } from "../disk/native-crc.js";
 import { NodeDisk } from "../disk/node-disk.js";

@@ -2,9 +2,9 @@
 // made in a thread of its own where the file is a real one.
 
 import type { Disk, DiskFile } from "#base";
-import type { DatabaseImage } from "#proto";
-import { imageOf } from "../bbolt/image.js";
+import type { DatabaseSnapshot } from "#proto";
 import { saveHeads } from "../bbolt/leaf-heads.js";
+import { snapshotOf } from "../bbolt/snapshot.js";
 import { type TreePin, TreeReader } from "../bbolt/tree-reader.js";
 import { openForPass } from "../disk/uncached-file.js";
 import type { BackendView } from "./backend.js";
@@ -16,16 +16,16 @@ export class TreeView implements BackendView {
 
   /**
    * @param source stays open until `release` is called, once
-   * @param isImage the file has come from another member, so that all of its leaves are new to `saveHeads`
+   * @param isReceived the file has come from another member, so that all of its leaves are new to `saveHeads`
    */
   constructor(
     private readonly source: DiskFile,
     private readonly pin: TreePin,
     private readonly release: () => Promise<void>,
-    private readonly isImage = false,
+    private readonly isReceived = false,
   ) {}
 
-  async exportImage(): Promise<DatabaseImage> {
+  async exportSnapshot(): Promise<DatabaseSnapshot> {
     const { pages, pageSize } = this.pin.state;
     return { size: pages * pageSize, chunks: this.chunks() };
   }
@@ -33,7 +33,7 @@ export class TreeView implements BackendView {
   private async *chunks(): AsyncGenerator<Uint8Array> {
     const uncached = await openForPass(this.source);
     try {
-      yield* imageOf(uncached ?? this.source, this.pin);
+      yield* snapshotOf(uncached ?? this.source, this.pin);
     } finally {
       await uncached?.close();
     }
@@ -57,7 +57,7 @@ export class TreeView implements BackendView {
       descriptor,
       state,
       target: path,
-      readsAll: this.isImage,
+      readsAll: this.isReceived,
     };
     await readInThread("heads", path, request, signal);
   }

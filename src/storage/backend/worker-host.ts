@@ -26,7 +26,7 @@ export function workerFile(name: ThreadName): URL {
 interface WireFailure {
   readonly message: string;
   readonly stack: string;
-  readonly image?: ConstructorParameters<typeof CorruptImageError>;
+  readonly corruption?: ConstructorParameters<typeof CorruptImageError>;
   readonly disk?: readonly [code: string, operation: string, path: string];
 }
 
@@ -39,7 +39,7 @@ interface WorkerAnswer {
 function failureOf(error: unknown): WireFailure {
   const { message, stack = "" } = error instanceof Error ? error : new Error(String(error));
   if (error instanceof CorruptImageError)
-    return { message, stack, image: [error.path, error.offset, error.detail] };
+    return { message, stack, corruption: [error.path, error.offset, error.detail] };
   const code = error instanceof Panic ? undefined : errorCode(error);
   if (code === undefined) return { message, stack };
   const { operation, path } = error instanceof DiskError ? error : { operation: "access", path: "" };
@@ -48,8 +48,8 @@ function failureOf(error: unknown): WireFailure {
 
 /** The error that a failure stands for: of the image, of the system (DiskError), and else a Panic. */
 function errorOf(failure: WireFailure, path: string): Error {
-  const { image, disk } = failure;
-  if (image !== undefined) return new CorruptImageError(...image);
+  const { corruption, disk } = failure;
+  if (corruption !== undefined) return new CorruptImageError(...corruption);
   if (disk !== undefined) return new DiskError(disk[0], disk[1], disk[2] || path, failure);
   return new Panic(failure.message, { path }, failure);
 }

@@ -31,7 +31,7 @@ export class WriteBatch {
 
   appendRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     const keyLength = tombstone ? REVISION_KEY + 1 : REVISION_KEY;
-    const start = this.take(keyLength + value.length);
+    const start = this.allocate(keyLength + value.length);
     const { chunk } = this.memory;
     writeRevisionKey(chunk, main, sub, tombstone, start);
     copyInto(chunk, start + keyLength, value, 0, value.length);
@@ -39,7 +39,7 @@ export class WriteBatch {
   }
 
   deleteRevision(main: number, sub: number): void {
-    const start = this.take(REVISION_KEY);
+    const start = this.allocate(REVISION_KEY);
     writeRevisionKey(this.memory.chunk, main, sub, false, start);
     this.deleted.add(this.memory.chunk, start, REVISION_KEY, DELETED);
   }
@@ -76,16 +76,16 @@ export class WriteBatch {
 
   private write(list: ChangeList, key: Uint8Array, value: Uint8Array | null): void {
     const length = value?.length ?? DELETED;
-    const start = this.memory.take(key.length + Math.max(0, length));
+    const start = this.memory.allocate(key.length + Math.max(0, length));
     const { chunk } = this.memory;
     chunk.set(key, start);
     if (value !== null) chunk.set(value, start + key.length);
     list.add(chunk, start, key.length, length);
   }
 
-  private take(bytes: number): number {
+  private allocate(bytes: number): number {
     this.count++;
     this.bytes += bytes;
-    return this.memory.take(bytes);
+    return this.memory.allocate(bytes);
   }
 }

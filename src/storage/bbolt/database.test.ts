@@ -7,9 +7,9 @@ import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
 import { Changes } from "./changes.js";
 import { readTable } from "./database.js";
 import { ELEMENT, FLAG_LEAF, PAGE_HEADER } from "./format.js";
-import { imageOf } from "./image.js";
 import { metaPage } from "./meta.js";
 import { pagesOfTable } from "./page-table.js";
+import { snapshotOf } from "./snapshot.js";
 import { Database, readUntrusted } from "./testkit.js";
 import { TreeReader } from "./tree-reader.js";
 
@@ -247,7 +247,7 @@ describe("database file", () => {
     const pin = reader.pin();
     const read = async (): Promise<Uint8Array> => {
       const chunks: Uint8Array[] = [];
-      for await (const chunk of imageOf(file, pin)) chunks.push(chunk.slice());
+      for await (const chunk of snapshotOf(file, pin)) chunks.push(chunk.slice());
       return concatBytes(chunks);
     };
     const image = await read();

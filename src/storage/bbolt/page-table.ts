@@ -262,7 +262,7 @@ export class PageTable {
   }
 
   /** Rolls back every change since `settle`. */
-  takeBack(): void {
+  rollBack(): void {
     for (let i = this.changed.length - 1; i >= 0; i--) {
       const page = this.changed[i];
       this.countFree(this.entries[page], this.before[i]);

@@ -21,7 +21,7 @@ export class ScratchMemory {
   private used = 0;
 
   /** Allocates uninitialized bytes, and returns their offset in `chunk`. */
-  take(bytes: number): number {
+  allocate(bytes: number): number {
     while (this.used + bytes > this.chunk.length) {
       if (this.count === this.chunks.length) this.chunks.push(mappedMemory(Math.max(CHUNK_BYTES, bytes)));
       this.chunk = this.chunks[this.count++];

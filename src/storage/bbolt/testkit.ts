@@ -60,7 +60,7 @@ export async function readUntrusted(
 }
 
 /** Formats a snapshot with one line per record. */
-export async function linesOfImage(image: Uint8Array): Promise<string[]> {
+export async function linesOfSnapshot(image: Uint8Array): Promise<string[]> {
   const { reader } = await readUntrusted(await diskWith("/image", image), "/image");
   return Array.from(recordsOf(reader), ({ bucket, key, value }) => `${bucket} ${hexOf(key)} ${hexOf(value)}`);
 }

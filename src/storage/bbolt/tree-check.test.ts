@@ -16,14 +16,14 @@ import {
   viewOf,
   writeUint64LE,
 } from "./format.js";
-import { Database, linesOfImage } from "./testkit.js";
+import { Database, linesOfSnapshot } from "./testkit.js";
 
 /** The database of a small member of etcd 3.5, with most buckets in place in the root bucket. */
 const ETCD = new Uint8Array(gunzipSync(readFileSync(join(import.meta.dirname, "testdata/etcd-3.5.db.gz"))));
 
 async function answers(image: Uint8Array): Promise<boolean> {
   try {
-    await linesOfImage(image);
+    await linesOfSnapshot(image);
     return true;
   } catch (error) {
     expect(error).toBeInstanceOf(CorruptImageError);
@@ -32,10 +32,10 @@ async function answers(image: Uint8Array): Promise<boolean> {
 }
 
 test("a file of etcd is read, also with a hash behind it, and not when it ends early", async () => {
-  const lines = await linesOfImage(ETCD);
+  const lines = await linesOfSnapshot(ETCD);
   expect(lines.filter((line) => line.startsWith("key "))).toHaveLength(26);
   expect(lines.filter((line) => line.startsWith("auth"))).not.toHaveLength(0);
-  expect(await linesOfImage(concatBytes([ETCD, new Uint8Array(32)]))).toEqual(lines);
+  expect(await linesOfSnapshot(concatBytes([ETCD, new Uint8Array(32)]))).toEqual(lines);
   for (const cut of [1, 31, 4096, ETCD.length - 4096, ETCD.length])
     expect(await answers(ETCD.subarray(0, ETCD.length - cut))).toBe(false);
 });
@@ -56,9 +56,9 @@ test("flipped bits and random bytes are answered", async () => {
 test("one whole meta page is enough", async () => {
   const copy = ETCD.slice();
   copy[16 + 20] ^= 1;
-  expect((await linesOfImage(copy)).length).toBeGreaterThan(30);
+  expect((await linesOfSnapshot(copy)).length).toBeGreaterThan(30);
   copy[4096 + 16 + 20] ^= 1;
-  await expect(linesOfImage(copy)).rejects.toThrow("no valid meta page");
+  await expect(linesOfSnapshot(copy)).rejects.toThrow("no valid meta page");
 });
 
 test("a tree whose leaves lie at different depths is refused", async () => {
@@ -75,8 +75,8 @@ test("a tree whose leaves lie at different depths is refused", async () => {
   const firstChild = (page: number): number => readUint64LE(view, page * 4096 + PAGE_HEADER + 8);
   const pages = Array.from({ length: image.length / 4096 }, (_, page) => page);
   const root = pages.find((page) => isBranch(page) && isBranch(firstChild(page)))!;
-  expect(await linesOfImage(image)).toHaveLength(2000);
+  expect(await linesOfSnapshot(image)).toHaveLength(2000);
   // The first leaf takes the place of the branch above it.
   writeUint64LE(view, root * 4096 + PAGE_HEADER + 8, firstChild(firstChild(root)));
-  await expect(linesOfImage(image)).rejects.toThrow("different depths");
+  await expect(linesOfSnapshot(image)).rejects.toThrow("different depths");
 });

@@ -103,7 +103,7 @@ export class TreeWriter implements MergeFile {
       await this.writePages();
       await this.writeMeta(next);
     } catch (error) {
-      table.takeBack();
+      table.rollBack();
       throw error;
     } finally {
       this.writes = [];
@@ -254,7 +254,7 @@ export class TreeWriter implements MergeFile {
 }
 
 function allocateIn(memory: ScratchMemory, length: number): Uint8Array {
-  const start = memory.take(length);
+  const start = memory.allocate(length);
   return new Uint8Array(memory.chunk.buffer, start, length);
 }
 

@@ -19,7 +19,7 @@ const held = new Map<string, Held>();
 export function lockDatabase(file: string): DiskLock | undefined {
   if (process.platform === "win32") return { release: async () => {} };
   const known = fs.statSync(file, { bigint: true, throwIfNoEntry: false });
-  const lock = (known && held.get(nameOf(known))) ?? take(file);
+  const lock = (known && held.get(nameOf(known))) ?? acquire(file);
   if (lock === undefined) return undefined;
   lock.users++;
   let isReleased = false;
@@ -34,7 +34,7 @@ export function lockDatabase(file: string): DiskLock | undefined {
   };
 }
 
-function take(file: string): Held | undefined {
+function acquire(file: string): Held | undefined {
   const fd = openLocked(file, "shared");
   if (fd === undefined) return undefined;
   const lock = { fd, users: 0 };

@@ -97,7 +97,7 @@ export class DirectFile implements AsyncFile {
 
   /** Writes as many of the bytes as the buffer holds, and returns their number. */
   private async writeBlocks(position: number, bytes: Uint8Array): Promise<number> {
-    this.memory ??= takeMemory();
+    this.memory ??= acquireBuffer();
     const { memory } = this;
     const before = position % BLOCK_BYTES;
     const start = position - before;
@@ -128,7 +128,7 @@ export class DirectFile implements AsyncFile {
   }
 }
 
-function takeMemory(): Uint8Array {
+function acquireBuffer(): Uint8Array {
   const memory = spare ?? mappedMemory(MEMORY_BYTES);
   spare = undefined;
   return memory;

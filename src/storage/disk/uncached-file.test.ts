@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { concatBytes, DiskError, errorCode, SeededRandom, UNSYNCED_BYTES_MAX } from "#base";
 import { BboltBackend } from "../backend/bbolt-backend.js";
-import { writeImage } from "../bbolt/image.js";
 import { readBack } from "../bbolt/read-back.js";
+import { writeSnapshot } from "../bbolt/snapshot.js";
 import { writeLong } from "./long-write.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { NodeDisk } from "./node-disk.js";
@@ -185,7 +185,7 @@ test.skipIf(!hasDirect)("a database passes the cache by only if it is larger tha
   const path = join(directory, "image");
   const copy = async (): Promise<Buffer> => {
     const file = await disk.open(path, "w+");
-    await writeImage(file, (await view.exportImage()).chunks);
+    await writeSnapshot(file, (await view.exportSnapshot()).chunks);
     await file.close();
     return fs.readFileSync(path);
   };
@@ -211,7 +211,7 @@ test.skipIf(!hasDirect)("a database passes the cache by only if it is larger tha
 
   // A reader that gives up leaves no file open.
   closes.mockClear();
-  for await (const _ of (await view.exportImage()).chunks) break;
+  for await (const _ of (await view.exportSnapshot()).chunks) break;
   expect(closes).toHaveBeenCalledOnce();
   await view.close();
   await backend.close();

@@ -75,14 +75,14 @@ export class UncachedFile extends NodeFile {
 
   override async read(position: number, length: number, memory?: Uint8Array): Promise<Uint8Array> {
     const target = memory ?? new Uint8Array(length);
-    let done = this.take(position, target, 0, length);
+    let done = this.copyFromWindow(position, target, 0, length);
     while (done < length) {
       const start = this.moveTo(position + done);
       this.window = await this.direct.read(start, WINDOW_BYTES, this.memory).catch((error: unknown) => {
         expectRefusal(error);
         return super.read(start, WINDOW_BYTES, this.memory);
       });
-      const count = this.take(position + done, target, done, length - done);
+      const count = this.copyFromWindow(position + done, target, done, length - done);
       if (count === 0) break;
       done += count;
     }
@@ -91,7 +91,7 @@ export class UncachedFile extends NodeFile {
 
   /** A walk over a tree strays now and then, as for a branch page. Such reads go through the cache, and the window stays where it is. */
   override readSync(position: number, target: Uint8Array, at: number, length: number): number {
-    let done = this.take(position, target, at, length);
+    let done = this.copyFromWindow(position, target, at, length);
     while (done < length) {
       const from = position + done;
       const goesOn = isSoonAfter(from, this.start + this.window.length);
@@ -101,7 +101,7 @@ export class UncachedFile extends NodeFile {
       }
       this.ahead = goesOn ? Math.min(2 * this.ahead, WINDOW_BYTES) : WINDOW_BYTES_MIN;
       this.fillSync(this.moveTo(from), this.ahead);
-      const count = this.take(from, target, at + done, length - done);
+      const count = this.copyFromWindow(from, target, at + done, length - done);
       if (count === 0) break;
       done += count;
     }
@@ -120,7 +120,7 @@ export class UncachedFile extends NodeFile {
   }
 
   /** Copies what the window has of these bytes, from their beginning. @returns how many */
-  private take(position: number, target: Uint8Array, at: number, length: number): number {
+  private copyFromWindow(position: number, target: Uint8Array, at: number, length: number): number {
     const from = position - this.start;
     if (from < 0 || from >= this.window.length) return 0;
     const count = Math.min(length, this.window.length - from);

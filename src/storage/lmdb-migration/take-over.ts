@@ -39,7 +39,7 @@ export async function takeOverLmdb(disk: Disk, snapDirectory: string, logger: Lo
       await file.close();
     }
   }
-  await convertImages(disk, snapDirectory);
+  await convertSnapshots(disk, snapDirectory);
   for (const rest of ["", "-lock", ".new", ".new-lock"]) await disk.remove(`${old}${rest}`);
   await disk.syncDirectory(snapDirectory);
   logger.info("removed the database of an earlier release", { path: old });
@@ -49,7 +49,7 @@ export async function takeOverLmdb(disk: Disk, snapDirectory: string, logger: Lo
  * Converts LMDB snapshots that were received from a leader of an earlier release but not yet installed. They
  * are installed after this.
  */
-async function convertImages(disk: Disk, snapDirectory: string): Promise<void> {
+async function convertSnapshots(disk: Disk, snapDirectory: string): Promise<void> {
   for (const name of await disk.list(snapDirectory)) {
     if (!name.endsWith(".snap.db")) continue;
     const path = `${snapDirectory}/${name}`;

@@ -40,7 +40,7 @@ export class NextSegment {
   }
 
   /** Hands over the file (its path still ends in .tmp), waiting for it if need be. */
-  async take(): Promise<AsyncFile> {
+  async acquire(): Promise<AsyncFile> {
     this.prepare();
     const file = await this.preparing;
     this.preparing = undefined;

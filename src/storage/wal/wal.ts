@@ -383,7 +383,7 @@ export class Wal {
     const sequence = last.sequence + 1;
     const firstIndex = this.lastIndex + 1;
     const name = segmentName(sequence, firstIndex);
-    const file = await this.next.take();
+    const file = await this.next.acquire();
     const old = this.file;
     this.file = file;
     this.offset = 0;

@@ -6,18 +6,18 @@ import { AnswerBuffers } from "./ranges.js";
 test("uses buffers again, lends a bounded number, and frees what is not needed", () => {
   const clock = new ManualClock();
   const buffers = new AnswerBuffers(clock);
-  const first = buffers.take();
+  const first = buffers.acquire();
   buffers.giveBack(first);
-  expect(buffers.take()).toBe(first);
+  expect(buffers.acquire()).toBe(first);
   const taken = Array.from({ length: ANSWER_BUFFERS_MAX - 1 }, () => {
     expect(buffers.mayLend).toBe(true);
-    return buffers.take();
+    return buffers.acquire();
   });
   expect(buffers.mayLend).toBe(false);
   buffers.giveBack(taken[0]);
   expect(buffers.mayLend).toBe(true);
   // The others are lost with their connections: they stop counting once all is quiet.
   clock.advance(5000);
-  expect(buffers.take()).not.toBe(taken[0]);
+  expect(buffers.acquire()).not.toBe(taken[0]);
   expect(buffers.mayLend).toBe(true);
 });

@@ -46,7 +46,7 @@ class MessageAnswer extends RangeAnswer {
 
   protected open(): RangeReader {
     const { buffers, responder, store } = this.ranges;
-    this.out = responder.begin(0, buffers.take());
+    this.out = responder.begin(0, buffers.acquire());
     this.headerBytes = this.out.length;
     this.measured = 0;
     this.reader = store.openRange(this.request, this.out);

@@ -46,8 +46,8 @@ export class AnswerBuffers {
   }
 
   /** An empty buffer. */
-  take(): WireWriter {
-    const out = this.free.take();
+  acquire(): WireWriter {
+    const out = this.free.acquire();
     this.isUsed = true;
     out.reset();
     return out;

@@ -1,0 +1,88 @@
+// Automatic compaction, on the leader only. Mode revision keeps the newest N revisions. Mode periodic keeps a span of time:
+// revisions are sampled ten times a period, every six minutes for longer ones, and what was current a period ago is
+// compacted to: first after a whole period, then once a period, or every hour if that is shorter.
+
+import { formatDuration, type Timer } from "#base";
+import type { Environment } from "#config";
+import { ErrCompacted, Operation, type RpcError } from "#proto";
+import type { Replica } from "#replica";
+import { type Proposer, proposeOwn } from "../own-requests.js";
+import type { BackgroundTask } from "./background-task.js";
+
+const HOUR_MS = 3_600_000;
+const REVISION_INTERVAL_MS = 300_000;
+/** Samples between two compactions. */
+const STEPS = 10;
+
+export function autoCompact(
+  store: { readonly currentRevision: number },
+  replica: Pick<Replica, "isLeader"> & Proposer,
+  { clock, config, logger }: Pick<Environment, "clock" | "config" | "logger">,
+): BackgroundTask {
+  /** Mode periodic: milliseconds of history kept; mode revision: revisions kept. */
+  const { autoCompactionMode: mode, autoCompactionRetention: retention } = config;
+  if (retention <= 0) return {};
+  const isPeriodic = mode === "periodic";
+  const intervalMs = isPeriodic ? Math.min(retention, HOUR_MS) / STEPS : REVISION_INTERVAL_MS;
+  const stepsOfPeriod = Math.max(1, Math.floor(retention / intervalMs));
+  /** For the log, as are the messages: under etcd's names. */
+  const kept = isPeriodic
+    ? { "compact-period": formatDuration(retention * 1e6) }
+    : { "revision-compaction-retention": retention };
+  /** Mode periodic: revisions of the kept span, oldest first. */
+  const samples: number[] = [];
+  /** Samples to take before the next compaction: those of a whole period at first. */
+  let stepsLeft = stepsOfPeriod;
+  let timer: Timer;
+  let lastRevision = 0;
+  let isUnderWay = false;
+
+  /** The revision to compact to now; 0 for none. After a failure it is the next step's turn. */
+  const target = (): number => {
+    const { currentRevision } = store;
+    if (!isPeriodic) return Math.max(0, currentRevision - retention);
+    const [oldest] = samples;
+    samples.push(currentRevision);
+    if (samples.length > stepsOfPeriod + 1) samples.shift();
+    if (stepsLeft > 0) stepsLeft--;
+    return stepsLeft === 0 ? oldest : 0;
+  };
+
+  const compact = (revision: number): void => {
+    isUnderWay = true;
+    const began = clock.now();
+    logger.info(`starting auto ${mode} compaction`, { revision, ...kept });
+    proposeOwn(
+      replica,
+      Operation.Compaction,
+      { revision: BigInt(revision) },
+      (error: RpcError | undefined) => {
+        isUnderWay = false;
+        // ErrCompacted: a client has already compacted to this revision or a later one.
+        if (error !== undefined && error !== ErrCompacted)
+          return logger.warn(`failed auto ${mode} compaction`, { revision, ...kept, error: error.message });
+        lastRevision = revision;
+        stepsLeft = STEPS;
+        logger.info(`completed auto ${mode} compaction`, {
+          revision,
+          ...kept,
+          took: `${(clock.now() - began).toFixed(3)}ms`,
+        });
+      },
+    );
+  };
+
+  const schedule = (): void => {
+    timer = clock.setTimer(intervalMs, () => {
+      schedule();
+      const revision = target();
+      if (revision > lastRevision && !isUnderWay && replica.isLeader) compact(revision);
+    });
+  };
+
+  const start = (): void => {
+    samples.push(store.currentRevision);
+    schedule();
+  };
+  return { start, stop: () => clock.clearTimer(timer) };
+}

@@ -1,0 +1,65 @@
+// The pace of a compaction: with a store that takes its time, on a manual clock.
+
+import { expect, test } from "vitest";
+import { CompactionProgress, type Store } from "#mvcc";
+import { ManualClock } from "#testing";
+import { environmentOf } from "../../replica/testkit.js";
+import { Compact } from "./compact.js";
+
+/** The budgets of the slices in so many milliseconds, in which each record costs `recordMs`. Each compaction takes so many slices. */
+async function budgets(
+  recordMs: number,
+  durationMs: number,
+  slicesOfOne = Number.POSITIVE_INFINITY,
+): Promise<number[]> {
+  const clock = new ManualClock();
+  const slices: number[] = [];
+  const store = {
+    compactionStep(budget: number) {
+      slices.push(budget);
+      clock.advance(budget * recordMs);
+      return slices.length % slicesOfOne === 0 ? CompactionProgress.Finished : CompactionProgress.More;
+    },
+    compactionHashes: () => [],
+    finishedCompactRevision: 1,
+  };
+  const compact = new Compact(store as unknown as Store, environmentOf(clock));
+  compact.start();
+  await new Promise((resolve) => setImmediate(resolve));
+  while (clock.now() < durationMs) clock.advance(1);
+  compact.stop();
+  return slices;
+}
+
+test("slices stay short while a compaction keeps its pace", async () => {
+  const slices = await budgets(0.001, 20_000);
+  expect(Math.max(...slices)).toBeLessThan(1000);
+  expect(slices.at(-1)! * 0.001).toBeLessThan(0.7);
+});
+
+test("slices grow when records cost too much for the pace", async () => {
+  const slices = await budgets(0.02, 30_000);
+  expect(slices[10] * 0.02).toBeLessThan(0.7);
+  // As much as is due after a rest of a millisecond.
+  expect(slices.at(-1)).toBe(100);
+});
+
+test("slices grow when one compaction after the other is behind, and do not stop growing", async () => {
+  expect((await budgets(0.02, 30_000, 500)).at(-1)).toBe(100);
+  const slices = await budgets(0.2, 600_000, 500);
+  expect(Math.max(...slices.slice(0, 10_000))).toBeLessThan(30);
+  expect(slices.at(-1)).toBeGreaterThan(90);
+});
+
+test("who waits for a compaction hears when a database snapshot brings the finished one", () => {
+  const store = { compactedRevision: 5, finishedCompactRevision: -1 };
+  const compact = new Compact(store as unknown as Store, environmentOf(new ManualClock()));
+  const finished: number[] = [];
+  for (const revision of [5, 9]) compact.onceFinished(revision, () => finished.push(revision));
+  compact.onApplied();
+  expect(finished).toEqual([]);
+  store.finishedCompactRevision = 5;
+  compact.onApplied();
+  expect(finished).toEqual([5]);
+  compact.stop();
+});

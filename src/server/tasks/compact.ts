@@ -1,0 +1,158 @@
+// Executes the compactions in the log. Each member deletes at its own pace; only the decision is replicated.
+//
+// The pace is one batch per sleep interval, as configured, unless that would delay requests. It is kept in slices as small as a
+// timer allows, not in whole batches: a request passes through several turns of the event loop, and would meet a slice of the
+// same batch in each. How much fits into a slice is learned from the last ones, since a record costs ten times as much while
+// the code is cold, or its page is not in memory. (bench: puts during compaction, scale section of `npm run bench`)
+
+import { exponentialBounds, Histogram, type Timer } from "#base";
+import type { Environment } from "#config";
+import { CompactionProgress, type Store } from "#mvcc";
+import type { BackgroundTask } from "./background-task.js";
+
+/** The shortest rest between two slices. */
+const REST_MS_MIN = 1;
+/** Milliseconds that a slice may take, and the share of the pause before it that it may take in addition. */
+const SLICE_MS = 0.5;
+const SLICE_SHARE = 0.1;
+/** The slices of compactions that are behind the configured pace grow by a time for each LAG_MS, up to GROWTH_MAX, and later by a time for each
+ *  LONG_LAG_MS: those that never kept up with the writes would let the database grow without end. */
+const LAG_MS = 2_000;
+const GROWTH_MAX = 8;
+const LONG_LAG_MS = 15_000;
+/** A slice makes some progress whatever a record costs. */
+const SLICE_MIN = 16;
+/** Keys or records per slice when the configured pause is 0. */
+const RESTLESS_SLICE = 200;
+/** Milliseconds that a record is taken to cost before the first one was measured. */
+const COLD_MS = 0.02;
+
+export class Compact implements BackgroundTask {
+  /** Revisions deleted per batch. */
+  private readonly batch: number;
+  /** Milliseconds between two batches. */
+  private readonly pauseMs: number;
+  private timer: Timer | undefined;
+  private running = false;
+  private stopped = false;
+  /** Since when there was always something to delete. */
+  private busySince = 0;
+  /** Keys and records looked at since then. */
+  private visited = 0;
+  /** Of the present compaction. */
+  private began = 0;
+  private sliceEndedAt = 0;
+  /** Milliseconds that a key or record took in the last slices. */
+  private costMs = COLD_MS;
+  /** Unix seconds; 0 before the first. */
+  lastFinishedAt = 0;
+  /** Waiting for a physical compaction: callbacks by revision. */
+  private waiting: { readonly revision: number; readonly callback: () => void }[] = [];
+  readonly pauses = new Histogram(exponentialBounds(1, 2, 13));
+  readonly totals = new Histogram(exponentialBounds(100, 2, 14));
+  private readonly runSlice = (): void => this.slice();
+
+  constructor(
+    private readonly store: Store,
+    private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
+  ) {
+    const { compactionBatchLimit, compactionSleepIntervalMs } = environment.config;
+    this.batch = compactionBatchLimit;
+    this.pauseMs = compactionSleepIntervalMs;
+  }
+
+  /** Goes on with what a restart interrupted. */
+  start(): void {
+    this.wake();
+  }
+
+  stop(): void {
+    this.stopped = true;
+    this.environment.clock.clearTimer(this.timer);
+    this.waiting = [];
+  }
+
+  onApplied(): void {
+    // A database image may have brought what a client waits for.
+    this.callBack();
+    if (this.store.finishedCompactRevision !== this.store.compactedRevision) this.wake();
+  }
+
+  /** Calls back once everything below `revision` is deleted. */
+  onceFinished(revision: number, callback: () => void): void {
+    if (this.store.finishedCompactRevision >= revision) callback();
+    else this.waiting.push({ revision, callback });
+  }
+
+  private wake(): void {
+    if (this.running || this.stopped) return;
+    this.running = true;
+    this.began = this.busySince = this.sliceEndedAt = this.environment.clock.now();
+    this.visited = 0;
+    this.environment.clock.setNext(this.runSlice);
+  }
+
+  private slice(): void {
+    if (this.stopped) return;
+    const { store } = this;
+    const { clock } = this.environment;
+    const began = clock.now();
+    const budget = this.budget(began - this.sliceEndedAt);
+    const progress = store.compactionStep(budget);
+    this.visited += budget;
+    this.sliceEndedAt = clock.now();
+    const took = this.sliceEndedAt - began;
+    this.pauses.observe(took);
+    const costMs = took / budget;
+    // Follows a rising cost at once, a falling one slowly (weight 1/4).
+    this.costMs = costMs > this.costMs ? costMs : (3 * this.costMs + costMs) / 4;
+    if (progress === CompactionProgress.Idle) {
+      this.running = false;
+      return;
+    }
+    if (progress === CompactionProgress.Finished) this.finished();
+    this.rest(progress === CompactionProgress.Waiting);
+  }
+
+  /** How many keys or records the next slice may visit, given the pause before it. */
+  private budget(restedMs: number): number {
+    if (this.pauseMs === 0) return Math.min(RESTLESS_SLICE, this.batch);
+    const due = (this.batch * restedMs) / this.pauseMs;
+    const lagMs = this.sliceEndedAt - this.busySince - (this.visited * this.pauseMs) / this.batch;
+    const growth = Math.min(1 + Math.max(lagMs, 0) / LAG_MS, Math.max(GROWTH_MAX, lagMs / LONG_LAG_MS));
+    const quick = Math.max((growth * (SLICE_MS + SLICE_SHARE * restedMs)) / this.costMs, SLICE_MIN);
+    return Math.max(Math.floor(Math.min(due, quick, this.batch)), 1);
+  }
+
+  private rest(isWaiting: boolean): void {
+    const { clock } = this.environment;
+    if (this.pauseMs === 0 && !isWaiting) return clock.setNext(this.runSlice);
+    const ms = isWaiting ? this.pauseMs : this.pauseMs / this.batch;
+    this.timer = clock.setTimer(Math.max(ms, REST_MS_MIN), this.runSlice);
+  }
+
+  private finished(): void {
+    const { store } = this;
+    const { clock, logger } = this.environment;
+    const took = clock.now() - this.began;
+    this.began = clock.now();
+    this.lastFinishedAt = Math.floor(clock.wallTime() / 1000);
+    this.totals.observe(took);
+    const revision = store.finishedCompactRevision;
+    const hash = store.compactionHashes().at(-1);
+    logger.info("finished scheduled compaction", {
+      "compact-revision": revision,
+      took: `${took.toFixed(3)}ms`,
+      hash: hash?.revision === revision ? hash.hash : undefined,
+    });
+    this.callBack();
+  }
+
+  private callBack(): void {
+    if (this.waiting.length === 0) return;
+    const revision = this.store.finishedCompactRevision;
+    const done = this.waiting.filter((one) => one.revision <= revision);
+    this.waiting = this.waiting.filter((one) => one.revision > revision);
+    for (const one of done) one.callback();
+  }
+}

@@ -1,0 +1,86 @@
+// Creates the duties of a server, in the order in which they get events.
+
+import { type Environment, requestTimeoutMs } from "#config";
+import type { Replica } from "#replica";
+import type { State } from "#state";
+import type { Booted } from "../boot/boot.js";
+import { Leader } from "../leader.js";
+import { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
+import type { OtherMembers } from "../peers.js";
+import { hasherOf } from "../store-hashes.js";
+import { autoCompact } from "./auto-compact.js";
+import { together } from "./background-task.js";
+import { ClusterVersion } from "./cluster-version.js";
+import { Compact } from "./compact.js";
+import { CorruptionCheck } from "./corruption-check.js";
+import { Defragment } from "./defragment.js";
+import { followMembers } from "./follow-members.js";
+import { FullDisk } from "./full-disk.js";
+import { KeepHeads } from "./keep-heads.js";
+import { NoSpace } from "./no-space.js";
+import { PlaceLeader } from "./place-leader.js";
+import { Readiness } from "./readiness.js";
+import { stopWhenRemoved } from "./removal.js";
+import { reportStalls } from "./report-stalls.js";
+import { RevokeLeases } from "./revoke-leases.js";
+import { TransferLeadership } from "./transfer-leadership.js";
+import { VotingRight } from "./voting-right.js";
+
+/** All duties as one, those that the services use, and what they share with them. */
+export type BackgroundTasks = ReturnType<typeof createBackgroundTasks>;
+
+export function createBackgroundTasks(
+  booted: Booted,
+  state: State,
+  replica: Replica,
+  { ask, links }: OtherMembers,
+  environment: Environment,
+) {
+  const { auth, leases, members, store } = state;
+  const { backend, keptHeads, wal } = booted.origin;
+  const statistics = new MaintenanceStatistics();
+  const hashKv = hasherOf(store, environment.clock);
+  const compact = new Compact(store, environment);
+  const corruptionCheck = new CorruptionCheck(state, replica, ask, hashKv, environment);
+  const leader = new Leader(replica, members, ask, environment.clock, requestTimeoutMs(environment.config));
+  const transferLeadership = new TransferLeadership(replica, environment);
+  const fullDisk = new FullDisk(members, replica, wal, transferLeadership, ask, environment);
+  const noSpace = new NoSpace(state, replica, wal, fullDisk, environment.logger);
+  const defragment = new Defragment(store, backend, noSpace, statistics, environment);
+  const revokeLeases = new RevokeLeases(leases, auth, replica, environment);
+  const votingRight = new VotingRight(booted, members, replica, ask, environment);
+  const readiness = new Readiness(members, replica, ask, votingRight, corruptionCheck, environment);
+  const all = together([
+    votingRight,
+    followMembers(members, links),
+    new ClusterVersion(members, replica, ask, environment),
+    revokeLeases,
+    stopWhenRemoved(members, replica.localId, environment),
+    compact,
+    autoCompact(store, replica, environment),
+    defragment,
+    new KeepHeads(keptHeads, backend),
+    fullDisk,
+    noSpace,
+    transferLeadership,
+    new PlaceLeader(members, replica, transferLeadership, ask, environment),
+    reportStalls(replica, environment.logger),
+    corruptionCheck,
+    readiness,
+    leader,
+  ]);
+  return {
+    all,
+    compact,
+    defragment,
+    fullDisk,
+    hashKv,
+    leader,
+    noSpace,
+    readiness,
+    revokeLeases,
+    statistics,
+    transferLeadership,
+    votingRight,
+  };
+}

@@ -1,0 +1,125 @@
+// When a member rewrites its database by itself, with a played backend and a manual clock.
+
+import { expect, test } from "vitest";
+import { ManualClock } from "#testing";
+import { environmentOf } from "../../replica/testkit.js";
+import { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
+import { Defragment } from "./defragment.js";
+
+const MEBIBYTE = 1024 * 1024;
+
+class PlayedMember {
+  readonly clock = new ManualClock();
+  private readonly startedAt = this.clock.now();
+  readonly store = { logSpace: 100 * MEBIBYTE };
+  readonly statistics = new MaintenanceStatistics();
+  size = 100 * MEBIBYTE;
+  rewriteMs = 10_000;
+  readonly noSpace = { hasAlarm: false };
+  openViews = 0;
+  /** What no rewrite gives back. */
+  sizeMin = 0;
+  /** The moments, in seconds, at which a rewrite began. */
+  readonly rewrites: number[] = [];
+  private readonly task: Defragment;
+
+  constructor() {
+    const { store, clock, statistics } = this;
+    const backend = {
+      sizeOnDisk: () => this.size,
+      defragment: () => this.rewrite(),
+      viewCount: () => this.openViews,
+    };
+    this.task = new Defragment(store, backend, this.noSpace, statistics, environmentOf(clock));
+  }
+
+  async pass(seconds: number): Promise<this> {
+    for (let i = 0; i < seconds; i++) {
+      this.clock.advance(1000);
+      this.task.onTick(this.clock.now());
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    return this;
+  }
+
+  private rewrite(): Promise<void> {
+    this.rewrites.push((this.clock.now() - this.startedAt) / 1000);
+    return new Promise((resolve) => {
+      this.clock.setTimer(this.rewriteMs, () => {
+        this.size = Math.max(this.sizeMin, this.store.logSpace);
+        resolve();
+      });
+    });
+  }
+}
+
+test("rewrites a file that is much larger than the most that its records have needed lately", async () => {
+  const member = new PlayedMember();
+  member.size = 200 * MEBIBYTE;
+  await member.pass(50);
+  member.store.logSpace = 170 * MEBIBYTE;
+  await member.pass(10);
+  member.store.logSpace = 100 * MEBIBYTE;
+  await member.pass(120);
+  expect(member.rewrites).toEqual([]);
+  await member.pass(1);
+  expect(member.rewrites).toEqual([181]);
+  await member.pass(10);
+  expect(member.size).toBe(100 * MEBIBYTE);
+});
+
+test("gives space back at once while the member is out of space", async () => {
+  const member = new PlayedMember();
+  member.noSpace.hasAlarm = true;
+  await member.pass(10);
+  expect(member.rewrites).toEqual([]);
+  member.store.logSpace = 10 * MEBIBYTE;
+  await member.pass(20);
+  expect(member.rewrites).toEqual([11]);
+  expect(member.size).toBe(10 * MEBIBYTE);
+});
+
+test("tries once a minute, or when records have gone, what gives no space back while the member is out of space", async () => {
+  const member = new PlayedMember();
+  member.noSpace.hasAlarm = true;
+  member.rewriteMs = 1000;
+  member.size = 4 * MEBIBYTE;
+  member.sizeMin = member.size;
+  member.store.logSpace = 2 * MEBIBYTE;
+  await member.pass(30);
+  expect(member.rewrites).toEqual([1]);
+  member.store.logSpace = MEBIBYTE;
+  await member.pass(60);
+  expect(member.rewrites).toEqual([1, 31, 62]);
+});
+
+test("leaves alone what is small, or not much larger", async () => {
+  const member = new PlayedMember();
+  member.size = 120 * MEBIBYTE;
+  await member.pass(200);
+  member.store.logSpace = MEBIBYTE;
+  member.size = 60 * MEBIBYTE;
+  await member.pass(200);
+  expect(member.rewrites).toEqual([]);
+});
+
+test("rests for four times as long as a rewrite took", async () => {
+  const member = new PlayedMember();
+  member.rewriteMs = 30_000;
+  for (let i = 0; i < 310; i++) {
+    member.size = 200 * MEBIBYTE;
+    await member.pass(1);
+  }
+  expect(member.rewrites).toEqual([121, 301]);
+});
+
+test("waits while a snapshot is being read", async () => {
+  const member = new PlayedMember();
+  member.size = 200 * MEBIBYTE;
+  member.openViews = 1;
+  await member.pass(130);
+  expect(member.rewrites).toEqual([]);
+  member.openViews = 0;
+  await member.pass(60);
+  expect(member.rewrites).toEqual([181]);
+});

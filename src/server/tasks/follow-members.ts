@@ -1,0 +1,15 @@
+// Opens and closes the connections to other members as the membership changes.
+
+import type { Membership } from "#cluster";
+import type { PeerLinks } from "../peers.js";
+import type { BackgroundTask } from "./background-task.js";
+
+export function followMembers(members: Membership, peers: PeerLinks): BackgroundTask {
+  let seen = -1;
+  const onApplied = (): void => {
+    if (members.changes === seen) return;
+    seen = members.changes;
+    peers.updateMembers();
+  };
+  return { onApplied };
+}

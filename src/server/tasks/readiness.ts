@@ -1,0 +1,112 @@
+// A server is ready when it has a leader, has applied its log, its data agrees with that of the other members, and the cluster knows its
+// name and its client URLs.
+
+import { sleep } from "#base";
+import type { Membership } from "#cluster";
+import type { Environment } from "#config";
+import { ErrStopped, Operation, type RpcError } from "#proto";
+import type { Replica } from "#replica";
+import { publishInV2, V2_OPERATION } from "#state";
+import { confirmed, proposeBytes, proposeOwn } from "../own-requests.js";
+import type { Questions } from "../peers.js";
+import type { BackgroundTask } from "./background-task.js";
+import { askVersions } from "./cluster-version.js";
+import type { CorruptionCheck } from "./corruption-check.js";
+import type { VotingRight } from "./voting-right.js";
+
+const RETRY_MS = 500;
+
+export class Readiness implements BackgroundTask {
+  /** Ends `wait`; without effect if the server has become ready before. */
+  stop = (): void => {};
+  private onLeader = (): void => {};
+  /** This member has published itself by a v2 request, which a member of etcd 3.7 that joins later would skip. */
+  private needsV3Publish = false;
+
+  constructor(
+    private readonly members: Membership,
+    private readonly replica: Replica,
+    private readonly ask: Pick<Questions, "version">,
+    private readonly votingRight: Pick<VotingRight, "onConfirmed">,
+    private readonly corruptionCheck: Pick<CorruptionCheck, "checkAtStart">,
+    private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
+  ) {}
+
+  /** Resolves once the server is ready, however long the first election takes; rejects when it stops before. To be called
+   *  once. */
+  wait(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.stop = () => reject(new Error(ErrStopped.message));
+      this.becomeReady().then(resolve, reject);
+    });
+  }
+
+  onLeadership(): void {
+    if (this.replica.hasLeader) this.onLeader();
+  }
+
+  onTick(): void {
+    if (!this.needsV3Publish || this.members.mayBeBefore35) return;
+    this.needsV3Publish = false;
+    this.publish().then((error) => {
+      if (error !== undefined) this.needsV3Publish = true;
+    });
+  }
+
+  private async becomeReady(): Promise<void> {
+    const { replica } = this;
+    // A read that is asked for before that would fail, and count as one that did.
+    if (!replica.hasLeader) await new Promise<void>((resolve) => (this.onLeader = resolve));
+    await this.untilDone(() => confirmed(replica));
+    // A member that has published must find a leader's entries in its WAL after a crash, or it counts as one that
+    // has lost its disk (voting/DESIGN.md).
+    await replica.whenDurable(replica.appliedIndex);
+    await this.corruptionCheck.checkAtStart();
+    // With other voters the entry is proposed in any case: when it is applied here, the leader's log and this one agree, so the cluster has
+    // confirmed this member's data.
+    if (!replica.isOnlyVoter || !this.isKnown()) {
+      if (!this.members.isVersionDecided) await this.lookForOldMembers();
+      await this.untilDone(() => this.publish());
+      this.environment.logger.info("published local member to cluster through raft", {
+        "local-member-id": replica.localId,
+        "cluster-id": replica.origin.clusterId,
+      });
+    }
+    this.votingRight.onConfirmed();
+  }
+
+  /** Only the members themselves can say whether one of them runs etcd 3.4. A silent one must not delay the start much. */
+  private async lookForOldMembers(): Promise<void> {
+    const { ask, environment, members, replica } = this;
+    members.noteServerVersions(
+      await askVersions(members, replica.localId, ask, environment.config.electionTimeoutMs),
+    );
+  }
+
+  /** Repeats what may fail while the cluster has no leader. */
+  private async untilDone(attempt: () => Promise<RpcError | undefined>): Promise<void> {
+    while ((await attempt()) !== undefined) {
+      if (this.replica.isStopped) throw new Error(ErrStopped.message);
+      await sleep(this.environment.clock, RETRY_MS);
+    }
+  }
+
+  private isKnown(): boolean {
+    const { name, advertiseClientUrls } = this.environment.config;
+    const known = this.members.member(this.replica.localId);
+    return known?.name === name && String(known.clientUrls) === String(advertiseClientUrls);
+  }
+
+  private publish(): Promise<RpcError | undefined> {
+    const { replica, members } = this;
+    const { name, advertiseClientUrls } = this.environment.config;
+    const memberAttributes = { name, clientUrls: [...advertiseClientUrls] };
+    const fields = { memberID: replica.localId, memberAttributes };
+    this.needsV3Publish = members.mayBeBefore35;
+    return new Promise((resolve) => {
+      if (members.mayBeBefore35)
+        proposeBytes(replica, V2_OPERATION, publishInV2(replica.localId, name, advertiseClientUrls), resolve);
+      else proposeOwn(replica, Operation.ClusterMemberAttrSet, fields, resolve);
+    });
+  }
+}

@@ -1,0 +1,170 @@
+// Checkpoints of leases from the flag to the disk: how much was left survives a restart, a renewal makes it worthless. And renewals that
+// wait for a revocation.
+
+import { afterEach, describe, expect, test } from "vitest";
+import { ANONYMOUS } from "#auth";
+import type { Clock, Timer } from "#base";
+import { Lessor } from "#lease";
+import { messageBytes, Operation, rpcpb } from "#proto";
+import type { Replica } from "#replica";
+import { NODE_CLOCK } from "#rpc";
+import { MemoryDisk } from "#storage";
+import { ManualClock, MemoryBuckets, until } from "#testing";
+import { environmentOf } from "../../replica/testkit.js";
+import type { StreamCall } from "../api/call.js";
+import { Life } from "../testkit.js";
+import { RevokeLeases } from "./revoke-leases.js";
+
+const ID = 7n;
+const TTL = 3600;
+const CHECKPOINTS = { LeaseCheckpoint: true };
+
+/** The real clock, and time can be skipped. */
+class SkippingClock implements Clock {
+  private skippedMs = 0;
+
+  skip(ms: number): void {
+    this.skippedMs += ms;
+  }
+
+  now(): number {
+    return NODE_CLOCK.now() + this.skippedMs;
+  }
+
+  wallTime(): number {
+    return NODE_CLOCK.wallTime() + this.skippedMs;
+  }
+
+  setTimer(delayMs: number, callback: () => void): Timer {
+    return NODE_CLOCK.setTimer(delayMs, callback);
+  }
+
+  clearTimer(timer: Timer): void {
+    NODE_CLOCK.clearTimer(timer);
+  }
+
+  setNext(callback: () => void): void {
+    NODE_CLOCK.setNext(callback);
+  }
+}
+
+async function grant(life: Life): Promise<void> {
+  const request = messageBytes(rpcpb.LeaseGrantRequestSchema, { ID, TTL: BigInt(TTL) });
+  expect(await life.propose(Operation.LeaseGrant, request)).toBeUndefined();
+}
+
+/** Seconds that the member says are left. */
+function left(life: Life, clock: Clock): number {
+  const { leases } = life.server.state;
+  const lease = leases.lookup(ID);
+  return lease === undefined ? -1 : leases.timeToLive(lease, clock.now());
+}
+
+function checkpointOf(life: Life): number {
+  return life.server.state.leases.lookup(ID)?.remainingTtl ?? -1;
+}
+
+/** Renews over a stream of the service. */
+function renew(life: Life): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const call: StreamCall = {
+      cancelled: false,
+      send: () => {
+        resolve();
+        return true;
+      },
+      end: () => undefined,
+      fail: (_code, text) => reject(new Error(text)),
+    };
+    const stream = life.server.services.lease.keepAlive(call);
+    stream.onMessage?.(messageBytes(rpcpb.LeaseKeepAliveRequestSchema, { ID }));
+  });
+}
+
+describe("checkpoints", () => {
+  let life: Life | undefined;
+  afterEach(() => life?.server.stop());
+
+  async function begin(disk: MemoryDisk, clock: Clock, featureGates: Record<string, boolean>): Promise<Life> {
+    life = await Life.begin(disk, { clock, config: { featureGates } });
+    return life;
+  }
+
+  async function beginWithCheckpoint(disk: MemoryDisk, clock: SkippingClock): Promise<Life> {
+    const first = await begin(disk, clock, CHECKPOINTS);
+    await until(() => first.server.state.members.storesCheckpoints, "the cluster has a version");
+    await grant(first);
+    clock.skip(1_200_000);
+    await until(() => checkpointOf(first) > 0, "a checkpoint comes back through the log");
+    return first;
+  }
+
+  test("are stored once the cluster is of a version that has them, so that a restart goes on from there", async () => {
+    const disk = new MemoryDisk();
+    const clock = new SkippingClock();
+    const first = await beginWithCheckpoint(disk, clock);
+    expect(left(first, clock)).toBeLessThanOrEqual(2400);
+    await first.server.stop();
+
+    const second = await begin(disk, clock, CHECKPOINTS);
+    expect(checkpointOf(second)).toBeGreaterThan(2300);
+    expect(left(second, clock)).toBeGreaterThan(2300);
+    expect(left(second, clock)).toBeLessThanOrEqual(2401);
+  });
+
+  test("are cleared by a renewal before it is answered", async () => {
+    const disk = new MemoryDisk();
+    const clock = new SkippingClock();
+    const first = await beginWithCheckpoint(disk, clock);
+    await renew(first);
+    expect(checkpointOf(first)).toBe(0);
+    await first.server.stop();
+
+    const second = await begin(disk, clock, CHECKPOINTS);
+    expect(checkpointOf(second)).toBe(0);
+    expect(left(second, clock)).toBeGreaterThanOrEqual(TTL - 1);
+  });
+
+  test("are not made without the gate: a restart gives the whole time again", async () => {
+    const disk = new MemoryDisk();
+    const clock = new SkippingClock();
+    const first = await begin(disk, clock, {});
+    await grant(first);
+    clock.skip(1_200_000);
+    // A checkpoint would be proposed here, and be stored before the key.
+    first.server.onTick(clock.now());
+    await first.put("k");
+    expect(checkpointOf(first)).toBe(0);
+    await first.server.stop();
+
+    const second = await begin(disk, clock, {});
+    expect(left(second, clock)).toBeGreaterThanOrEqual(TTL - 1);
+  });
+});
+
+test("a renewal that waits for a revocation goes on when another leader's database snapshot comes with the news of that leader", () => {
+  const clock = new ManualClock();
+  const options = { ttlMin: 1, revokeRetryMs: 5000, checkpoints: false, storesCheckpoints: () => false };
+  const leases = new Lessor(new MemoryBuckets(), options);
+  // No other member hears its proposals.
+  const replica = { isLeader: true, hasAppliedInTerm: true, propose: () => undefined };
+  const auth = { ownIdentity: () => ANONYMOUS };
+  const task = new RevokeLeases(leases, auth, replica as unknown as Replica, environmentOf(clock));
+  task.onApplied();
+  leases.grant(ID, 1, clock.now());
+  clock.advance(2000);
+  task.onTick();
+  expect(leases.renew(ID, clock.now())).toBe("expired");
+  let isOver = false;
+  task.onceGone(ID, () => {
+    isOver = true;
+  });
+
+  // The snapshot is installed before the tasks hear of the leader. The lease lives on there.
+  replica.isLeader = false;
+  leases.restore();
+  task.onApplied();
+  task.onLeadership();
+  expect(leases.exists(ID)).toBe(true);
+  expect(isOver).toBe(true);
+});

@@ -1,0 +1,88 @@
+// Hands leadership to another voter: when an operator asks for it, and before a leader stops, so that the cluster need not wait for
+// an election. The transfer ends when this member sees the new leader.
+
+import type { Timer } from "#base";
+import type { Environment } from "#config";
+import {
+  ErrBadLeaderTransferee,
+  ErrLeaderTransferTooLong,
+  ErrNotLeader,
+  type MemberId,
+  type RpcError,
+} from "#proto";
+import { REQUEST_TIMEOUT_MS, type Replica } from "#replica";
+import type { BackgroundTask } from "./background-task.js";
+
+interface Transfer {
+  readonly to: MemberId;
+  readonly resolve: (error: RpcError | undefined) => void;
+  readonly timer: Timer;
+}
+
+export class TransferLeadership implements BackgroundTask {
+  private waiting: Transfer[] = [];
+
+  constructor(
+    private readonly replica: Replica,
+    private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
+  ) {}
+
+  /** Resolves to the refusal, or to undefined once the other member leads. */
+  transfer(to: MemberId, patienceMs = REQUEST_TIMEOUT_MS): Promise<RpcError | undefined> {
+    const { replica } = this;
+    const { clock, logger } = this.environment;
+    const { localId } = replica;
+    if (!replica.isLeader) return Promise.resolve(ErrNotLeader);
+    if (!this.voters().includes(to)) return Promise.resolve(ErrBadLeaderTransferee);
+    if (to === localId) return Promise.resolve(undefined);
+    logger.info("leadership transfer starting", {
+      "current-leader-member-id": localId,
+      "transferee-member-id": to,
+    });
+    return new Promise((resolve) => {
+      const timer = clock.setTimer(patienceMs, () => this.end(to, ErrLeaderTransferTooLong));
+      this.waiting.push({ to, resolve, timer });
+      replica.driver.report((node) => node.transferLeader(to));
+    });
+  }
+
+  /**
+   * Before this member stops: hands over to the voter that it has been connected to for longest, if there is one. Raft gives up after one
+   * election timeout, because that voter has gone too.
+   */
+  async handOver(): Promise<void> {
+    const { replica } = this;
+    const { config, logger } = this.environment;
+    if (!replica.isLeader) return;
+    const connected = this.voters()
+      .filter((id) => id !== replica.localId && replica.links.activeSince(id) !== undefined)
+      .sort((a, b) => (replica.links.activeSince(a) ?? 0) - (replica.links.activeSince(b) ?? 0));
+    if (connected.length === 0) return;
+    const error = await this.transfer(connected[0], config.electionTimeoutMs);
+    if (error !== undefined) logger.warn("leadership transfer failed", { error: error.message });
+  }
+
+  onLeadership(): void {
+    const { leader, hasLeader } = this.replica;
+    if (!hasLeader) return;
+    for (const { to } of [...this.waiting])
+      this.end(to, to === leader ? undefined : ErrLeaderTransferTooLong);
+  }
+
+  stop(): void {
+    for (const { to } of [...this.waiting]) this.end(to, ErrLeaderTransferTooLong);
+  }
+
+  private end(to: MemberId, error: RpcError | undefined): void {
+    const ended = this.waiting.filter((transfer) => transfer.to === to);
+    this.waiting = this.waiting.filter((transfer) => transfer.to !== to);
+    for (const { resolve, timer } of ended) {
+      this.environment.clock.clearTimer(timer);
+      resolve(error);
+    }
+  }
+
+  private voters(): readonly MemberId[] {
+    return this.replica.node.confState().voters;
+  }
+}

@@ -1,0 +1,240 @@
+// Asks the other members whether this one may vote after its start, and does what voting/judge.ts decides. Until then it abstains.
+
+import { hexId, type Member, type Membership, parseMembers } from "#cluster";
+import type { Environment } from "#config";
+import type { PeerAddress, Standing } from "#peer";
+import { EntryType, type MemberId } from "#proto";
+import type { LogPosition } from "#raft";
+import type { Replica } from "#replica";
+import type { Booted } from "../boot/boot.js";
+import { refusalError } from "../lost-data.js";
+import { knownMembers, type Questions } from "../peers.js";
+import { askStanding } from "../voting/ask-standing.js";
+import {
+  BIRTH_TERM,
+  type Evidence,
+  judge,
+  NOTHING,
+  PROOF_TIMEOUTS,
+  type Refusal,
+  type Vote,
+} from "../voting/judge.js";
+import type { BackgroundTask } from "./background-task.js";
+
+/** Time between two questions to a member that has not answered. None waits for the one before: a question to a machine that is still
+ *  booting may hang for as long as this member waits for answers. */
+const ASK_AGAIN_MS = 250;
+/**
+ * Election timeouts without a leader, during which no log counts without the last entry of every log that was heard of. The last
+ * committed entries are among those that no log calls committed yet. A member with a longer log wins an election within a few
+ * timeouts; if it is gone, the others must go on without what it had alone.
+ */
+const WHOLE_LOG_TIMEOUTS = 10;
+/** Senders whose URLs are kept: more than a cluster has members. */
+const SENDERS_MAX = 16;
+
+type AtStart = Pick<Evidence, "lastAtStart" | "wasRestored" | "hadPublished" | "isOnlyVoter">;
+
+export class VotingRight implements BackgroundTask {
+  private readonly answers = new Map<MemberId, Standing>();
+  /** Where members say that they can be reached. */
+  private readonly senders = new Map<MemberId, readonly string[]>();
+  private isDecided = false;
+  private atStart: AtStart = {
+    lastAtStart: NOTHING,
+    wasRestored: false,
+    hadPublished: false,
+    isOnlyVoter: false,
+  };
+  private startedAt = 0;
+  private askedAt = Number.NEGATIVE_INFINITY;
+  private hasComplained = false;
+  private requiredWithoutLeader: LogPosition | undefined;
+  private leaderlessSince = 0;
+
+  constructor(
+    private readonly booted: Pick<Booted, "clusterId" | "learned"> & {
+      readonly origin: Pick<Booted["origin"], "snapshot">;
+    },
+    private readonly members: Membership,
+    private readonly replica: Replica,
+    private readonly ask: Questions,
+    private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
+  ) {}
+
+  start(): void {
+    const { replica, members, booted } = this;
+    const { clock, config } = this.environment;
+    const lastAtStart = replica.node.last;
+    this.atStart = {
+      lastAtStart,
+      wasRestored: lastAtStart.term <= BIRTH_TERM && booted.origin.snapshot !== undefined,
+      hadPublished: (members.member(replica.localId)?.clientUrls.length ?? 0) > 0,
+      isOnlyVoter: replica.isOnlyVoter && !hasUnappliedChange(replica),
+    };
+    this.startedAt = clock.now();
+    // The operator has said that the others do not count.
+    if (config.forceNewCluster) this.isDecided = true;
+    else replica.abstain();
+    this.onTick(this.startedAt);
+  }
+
+  stop(): void {
+    this.isDecided = true;
+    this.requiredWithoutLeader = undefined;
+  }
+
+  onApplied(): void {
+    // The members of a new cluster are known now.
+    if (!this.isDecided) this.onTick(this.environment.clock.now());
+  }
+
+  onTick(nowMs: number): void {
+    if (this.isDecided) return this.relax(nowMs);
+    if (nowMs - this.askedAt >= ASK_AGAIN_MS)
+      for (const member of this.others()) {
+        this.askedAt = nowMs;
+        if (!this.answers.has(member.id)) this.askMember(member);
+      }
+    this.decide();
+  }
+
+  /**
+   * An entry that this member has proposed since its start is committed and applied here, so its log is complete. Answers of other members are
+   * no longer needed. Those from before may have named entries that were lost, so they no longer count either.
+   */
+  onConfirmed(): void {
+    this.isDecided = true;
+    this.requiredWithoutLeader = undefined;
+    this.replica.takePart(0, NOTHING);
+  }
+
+  /** The members and their URLs may have changed while this one was down. Those that want its vote can be asked all the same. */
+  onSender(address: PeerAddress): void {
+    const { id, peerUrls } = address;
+    // A removed member that still runs knows nothing of the cluster.
+    if (this.members.isRemoved(id)) return;
+    if (this.isDecided) return this.suspect(address);
+    if (this.senders.has(id) || this.senders.size < SENDERS_MAX) this.senders.set(id, peerUrls);
+  }
+
+  /**
+   * A member that an only voter does not know shows that its data is from before that one was added, or new: it leads a cluster of one,
+   * while the others have no majority without it and cannot contradict.
+   */
+  private suspect({ id, peerUrls }: PeerAddress): void {
+    const { replica, ask } = this;
+    const { clock, config } = this.environment;
+    const isStranger = (): boolean => replica.readableNow && this.members.member(id) === undefined;
+    if (config.forceNewCluster || !isStranger() || this.timeouts >= PROOF_TIMEOUTS) return;
+    const now = clock.now();
+    if (now - this.askedAt < ASK_AGAIN_MS) return;
+    this.askedAt = now;
+    Promise.all([ask.standing(peerUrls, this.booted.clusterId, replica.localId), ask.members(peerUrls)]).then(
+      ([answer, list]) => {
+        if (answer === undefined || answer === "unsupported" || !isStranger()) return;
+        const decision = judge(this.evidence, new Map([[id, answer]]), this.timeouts);
+        const all = list.ok ? (parseMembers(list.value.json) ?? []) : [];
+        if (decision.do === "refuse") this.refuse(decision, all);
+      },
+      (error: unknown) => this.environment.failure.report(error),
+    );
+  }
+
+  /** Election timeouts since the start. */
+  private get timeouts(): number {
+    const { clock, config } = this.environment;
+    return (clock.now() - this.startedAt) / config.electionTimeoutMs;
+  }
+
+  /** The members, as far as this one knows. */
+  get known(): readonly Member[] {
+    return knownMembers(this.members, this.booted.learned);
+  }
+
+  private get evidence(): Evidence {
+    const { replica, atStart, known } = this;
+    const { last, configuration } = replica.node;
+    const { incoming, outgoing } = configuration.voters;
+    const halves = [incoming.ids, outgoing.ids].filter((ids) => ids.length > 0);
+    const learned = this.booted.learned.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
+    return {
+      ...atStart,
+      id: replica.localId,
+      last,
+      isOnlyVoter: atStart.isOnlyVoter || replica.readableNow,
+      voters: halves.length > 0 ? halves : [learned],
+      members: known.map(({ id }) => id),
+    };
+  }
+
+  private others(): readonly PeerAddress[] {
+    const urls = new Map(this.known.map(({ id, peerUrls }) => [id, peerUrls]));
+    for (const [id, told] of this.senders) urls.set(id, [...new Set([...(urls.get(id) ?? []), ...told])]);
+    urls.delete(this.replica.localId);
+    return [...urls].map(([id, peerUrls]) => ({ id, peerUrls }));
+  }
+
+  private askMember(member: PeerAddress): void {
+    const { clusterId } = this.booted;
+    const { hadPublished } = this.atStart;
+    askStanding(this.ask, member, { clusterId, id: this.replica.localId, hadPublished }).then(
+      (answer) => {
+        if (answer === undefined || this.isDecided) return;
+        this.answers.set(member.id, answer);
+        this.decide();
+      },
+      (error: unknown) => this.environment.failure.report(error),
+    );
+  }
+
+  private decide(): void {
+    const decision = judge(this.evidence, this.answers, this.timeouts);
+    if (decision.do === "vote") return this.grant(decision);
+    if (decision.do === "refuse") return this.refuse(decision, this.known);
+    if (this.timeouts >= 1 && !this.hasComplained) this.complain();
+  }
+
+  private grant({ term, required, requiredWithoutLeader, rank }: Vote): void {
+    this.isDecided = true;
+    this.requiredWithoutLeader = requiredWithoutLeader;
+    this.leaderlessSince = this.environment.clock.now();
+    this.replica.takePart(term, required);
+    if (rank !== undefined) this.replica.onAllStarted(rank);
+  }
+
+  /** @param members of the cluster, as far as they are known */
+  private refuse(refusal: Refusal, members: readonly Member[]): void {
+    const { localId } = this.replica;
+    this.isDecided = true;
+    const self = this.known.find(({ id }) => id === localId) ?? { id: localId, name: "", peerUrls: [] };
+    this.environment.failure.report(refusalError(refusal, self, members));
+  }
+
+  private relax(nowMs: number): void {
+    const { requiredWithoutLeader, replica } = this;
+    if (requiredWithoutLeader === undefined) return;
+    if (replica.hasLeader) this.leaderlessSince = nowMs;
+    if (nowMs - this.leaderlessSince < WHOLE_LOG_TIMEOUTS * this.environment.config.electionTimeoutMs) return;
+    this.requiredWithoutLeader = undefined;
+    replica.takePart(0, requiredWithoutLeader);
+  }
+
+  private complain(): void {
+    this.hasComplained = true;
+    if (this.replica.hasLeader) return;
+    const silent = this.others().filter(({ id }) => !this.answers.has(id));
+    this.environment.logger.warn("waiting for other members before this one votes", {
+      "local-member-id": hexId(this.replica.localId),
+      waiting: silent.map(({ id, peerUrls }) => `${hexId(id)}=${peerUrls.join(",")}`),
+      remedy:
+        "start them, or look why they cannot be reached; only if a majority is lost for good, continue with one member: --force-new-cluster",
+    });
+  }
+}
+
+/** Whether the log has changes of the members that the state lacks. */
+function hasUnappliedChange({ appliedIndex, driver: { storage } }: Replica): boolean {
+  const unapplied = storage.entries(appliedIndex + 1, storage.lastIndex() + 1, Number.POSITIVE_INFINITY);
+  return unapplied === undefined || unapplied.some(({ type }) => type !== EntryType.Normal);
+}
