@@ -1,5 +1,5 @@
-// Tests with a cluster: three real members in the test's own process, which can be killed, frozen and cut off. Works the same in vitest
-// and jest.
+// Testing an application against a cluster: three real members run in the test's own process, where they can
+// be killed, frozen and partitioned. This works the same way in vitest and jest.
 //
 //   node --test examples/cluster.test.ts
 

@@ -1,8 +1,9 @@
-// Job queue: adds jobs for the workers of examples/worker-pool.ts, and shows those that were given up.
+// Job queue: adds jobs for the workers of examples/worker-pool.ts, and lists or retries the failed ones.
 //
-//   ETCD=127.0.0.1:2379 node examples/job-queue.ts add report 'send the report'      one job for a name at a time
-//   ETCD=127.0.0.1:2379 node examples/job-queue.ts failed                            what gave up, and why
-//   ETCD=127.0.0.1:2379 node examples/job-queue.ts retry                             adds all of that again
+//   export ETCD=127.0.0.1:2379
+//   node examples/job-queue.ts add report 'send the report'   adds a job, unless "report" is already queued
+//   node examples/job-queue.ts failed                         lists the failed jobs with their errors
+//   node examples/job-queue.ts retry                          queues all failed jobs again
 
 import { Client } from "etcd-ts";
 

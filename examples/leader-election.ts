@@ -1,4 +1,5 @@
-// Leader election: one of all schedulers runs, and another takes over when it stops or is cut off.
+// Leader election: only one of several schedulers is active at a time. Another one takes over when the leader
+// exits or is partitioned from the cluster.
 //
 //   ETCD=127.0.0.1:2379 node examples/leader-election.ts host-7
 

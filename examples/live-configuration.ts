@@ -1,5 +1,5 @@
-// Live configuration: a change in etcd takes effect at once, without a restart. A value that is no valid setting is reported, and the
-// last good one stays in effect.
+// Live configuration: a change in etcd takes effect immediately, without a restart. An invalid value is
+// reported, and the last valid one stays in effect.
 //
 //   ETCD=127.0.0.1:2379 node examples/live-configuration.ts
 //   etcdctl put config/workers '{"size": 8}'

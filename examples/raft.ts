@@ -1,5 +1,6 @@
-// Raft without etcd: three members in one process agree on a log. A real driver writes to a disk where this one has `storage`, and
-// sends messages over a network. The order of its steps matters: `Ready` explains it.
+// The Raft library without etcd: three members in one process replicate a log. A real driver would write to
+// disk where this one uses `storage`, and would send the messages over a network. The order of the steps in
+// `work` matters; the documentation of `Ready` explains why.
 //
 //   node examples/raft.ts
 
@@ -45,7 +46,7 @@ function work(member: Member): void {
 let isProposed = false;
 while ([...members.values()].some(({ log }) => log.length === 0)) {
   for (const member of members.values()) {
-    member.node.tick(); // a real driver: every 100 ms
+    member.node.tick(); // A real driver ticks every 100 ms.
     while (member.node.hasReady()) work(member);
     if (member.node.isLeader && !isProposed) {
       const text = new TextEncoder().encode("hello, world");

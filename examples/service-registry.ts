@@ -1,4 +1,4 @@
-// Service registry: each instance is listed for as long as it lives, and all of them know the others.
+// Service registry: each instance is listed for as long as it runs, and keeps a live list of all instances.
 //
 //   ETCD=127.0.0.1:2379 node examples/service-registry.ts 10.0.0.7:8080
 

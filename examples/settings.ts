@@ -1,5 +1,5 @@
-// Settings with schemas: each key below config/ has its own type, checked by a schema of zod. The library is the project's choice: valibot and
-// arktype work too.
+// Settings with schemas: each key under config/ has its own type, which a zod schema validates. Any library
+// that implements Standard Schema works too, such as valibot or arktype.
 //
 //   ETCD=127.0.0.1:2379 node examples/settings.ts
 //   etcdctl put config/pool '{"size": 8}'

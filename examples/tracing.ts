@@ -1,5 +1,5 @@
-// Every call to etcd as a span of OpenTelemetry. The trace goes on in the server, if that has --enable-distributed-tracing. Set up the SDK
-// before this program runs:
+// Tracing: records every unary call to etcd as an OpenTelemetry span. The trace continues in the server if it
+// runs with --enable-distributed-tracing. Set up the OpenTelemetry SDK before this example starts:
 //
 //   ETCD=127.0.0.1:2379 node --import ./your-opentelemetry.js examples/tracing.ts
 

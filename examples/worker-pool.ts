@@ -1,5 +1,6 @@
-// Worker pool: any number of workers share the jobs of one queue, each runs four at a time. A job whose worker is killed, frozen or cut off runs
-// on another one. `finish` records the result together with the end of the job, so there is one result for each job.
+// Worker pool: any number of workers share one queue, and each runs four jobs at a time. If a worker is
+// killed, frozen or partitioned, its jobs run on another one. `finish` writes the result and completes the
+// job in one transaction, so each job has exactly one result.
 //
 //   ETCD=127.0.0.1:2379 node examples/worker-pool.ts
 //   ETCD=127.0.0.1:2379 node examples/job-queue.ts add report 'send the report'

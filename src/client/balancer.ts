@@ -1,14 +1,18 @@
-// Chooses the connection of a call. Every endpoint has at most one. Calls go round-robin over those that are ready (link.ts). While there
-// is none, the balancer dials all endpoints at once, and callers wait until one is ready or their time is over. An endpoint whose
-// connection is lost is dialled again, with growing pauses, until it is connected.
+// The client-side load balancer, which picks a connection for each call. Every endpoint has at most one
+// connection (link.ts), and calls go round-robin over those that are ready. While none is ready, the balancer
+// dials all endpoints at once, and callers wait until one connects or their deadline passes. A lost
+// connection is redialed with exponential backoff.
+//
+// The balancer also owns the timer that drives the links' health checks, and it decides when to fail over:
+// calls move away from an unhealthy member only after another member has passed a probe.
 
 import { errorText, listenForAbort } from "#base";
 import { StatusCode } from "#proto";
 import type { ResolvedConfig } from "./config.js";
 import { parseEndpoint } from "./endpoint.js";
 import { canceled, deadlineExceeded, UnreachableError } from "./errors.js";
-import { isSlow } from "./fitness.js";
-import { Link, type LinkOwner, LOOKS } from "./link.js";
+import { isSlow } from "./failure-kinds.js";
+import { Link, type LinkOwner, TICKS_PER_TIMEOUT } from "./link.js";
 import { StatusBoard } from "./status.js";
 import { CallFailure, type Target } from "./transport.js";
 import { timerMs } from "./within.js";
@@ -16,24 +20,26 @@ import { timerMs } from "./within.js";
 const REDIAL_MS_MIN = 50;
 const REDIAL_MS_MAX = 3000;
 const REDIAL_GROWTH = 1.6;
-/** Time between two looks of a client that does not look for silent members. */
-const LOOK_MS = 250;
+/**
+ * The interval of the health timer when `silentAfterMs` is 0. It then only probes members that are avoided.
+ */
+const DEFAULT_TICK_MS = 250;
 
 class Endpoint {
   link: Link | undefined;
   redialMs = REDIAL_MS_MIN;
   timer: NodeJS.Timeout | undefined;
-  /** Why it cannot be used; undefined when it can, or was not tried yet. */
+  /** Why the endpoint is unusable. Undefined if it is usable or has not been tried yet. */
   failure: CallFailure | undefined;
 
   constructor(readonly name: string) {}
 }
 
-/** Which connection a call wants. */
-export interface Wish {
-  /** Absent: any. */
+/** What a call requires of its connection. */
+export interface PickCriteria {
+  /** The endpoint that the call is pinned to. Undefined means any endpoint. */
   readonly endpoint?: string | undefined;
-  /** Only a member with a leader can serve the call. Others are taken if there is no other place to wait for. */
+  /** Whether the call should wait rather than go to a member that is known to have no leader. */
   readonly needsLeader: boolean;
 }
 
@@ -45,19 +51,22 @@ interface Waiter {
 export class Balancer implements LinkOwner {
   readonly status = new StatusBoard();
   private endpoints: Endpoint[];
-  /** Endpoints that calls named and that are not in the list. They stay while they are connected, or a call waits for them. */
+  /**
+   * Endpoints outside the list that a call was pinned to. Each is kept while it is connected or a call is
+   * waiting for it.
+   */
   private readonly extra = new Map<string, Endpoint>();
   private readonly waiters = new Set<Waiter>();
-  /** Links that take no new calls, and have some to finish. */
+  /** Links that accept no new calls but still have calls in flight. */
   private readonly draining = new Set<Link>();
   private next = 0;
   isClosed = false;
-  /** Some endpoint has been connected, so the client itself is set up well. */
+  /** Whether any endpoint has ever been ready, which shows that the client is configured correctly. */
   private wasReached = false;
-  /** Runs while something is open. */
-  private looks: NodeJS.Timeout | undefined;
+  /** The health timer. It runs only while there is a link to monitor or to probe. */
+  private healthTimer: NodeJS.Timeout | undefined;
 
-  /** @param metadata of the questions whether a member can serve */
+  /** @param metadata returns the gRPC metadata for probes */
   constructor(
     private readonly config: ResolvedConfig,
     readonly metadata: LinkOwner["metadata"],
@@ -78,7 +87,10 @@ export class Balancer implements LinkOwner {
     return this.endpoints.some(({ link }) => link?.state === "ready");
   }
 
-  /** Replaces the list. Connections to endpoints that stay are kept; the others are closed after their writes. */
+  /**
+   * Replaces the endpoint list. Connections to endpoints that remain are kept. The others are closed once
+   * their writes in flight have finished.
+   */
   setEndpoints(names: readonly string[]): void {
     checkReadable(names);
     const before = this.endpoints;
@@ -103,35 +115,44 @@ export class Balancer implements LinkOwner {
   }
 
   /**
-   * A connection that takes calls. Waits for one, without `timeoutMs` as long as `unreachableAfterMs`.
-   * @throws EtcdError when the time is over, when `signal` is aborted, or when the balancer is closed
+   * Returns a usable connection, waiting for one if necessary. Without `timeoutMs` it waits for up to
+   * `unreachableAfterMs`.
+   * @throws EtcdError on timeout, when `signal` is aborted, or when the balancer is closed
    */
-  async pick(wish: Wish, timeoutMs: number | undefined, signal: AbortSignal | undefined): Promise<Link> {
-    const ready = this.readyPick(wish);
+  async pick(
+    criteria: PickCriteria,
+    timeoutMs: number | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<Link> {
+    const ready = this.readyPick(criteria);
     if (ready !== undefined) return ready;
     const limit = timeoutMs ?? this.config.unreachableAfterMs;
-    // If the program itself stood still, no more than this counts, unless its caller has set a deadline.
-    const step = timeoutMs === undefined ? limit / LOOKS : limit;
+    // Without a deadline, each wait counts for at most one step, so a pause of this process does not use up
+    // the limit.
+    const step = timeoutMs === undefined ? limit / TICKS_PER_TIMEOUT : limit;
     for (let waited = 0; ; ) {
-      const candidates = this.candidates(wish.endpoint);
+      const candidates = this.candidates(criteria.endpoint);
       if (this.isClosed || signal?.aborted) throw canceled(signal, whyWaiting(candidates));
       this.dialAll(candidates);
       const left = limit - waited;
-      if (left <= 0 || this.isHopeless(candidates)) {
-        const error = this.unreachable(wish.endpoint);
+      if (left <= 0 || this.isMisconfigured(candidates)) {
+        const error = this.unreachable(criteria.endpoint);
         throw timeoutMs === undefined || left > 0 ? error : deadlineExceeded(error);
       }
       const began = performance.now();
-      await this.wait(wish.endpoint, Math.min(left, step), signal);
+      await this.wait(criteria.endpoint, Math.min(left, step), signal);
       waited += Math.min(performance.now() - began, step);
-      const found = this.readyPick(wish);
+      const found = this.readyPick(criteria);
       if (found !== undefined) return found;
     }
   }
 
-  /** The next ready connection in turn. If there is none: one that is to be avoided, or undefined when it is better to wait. */
-  readyPick({ endpoint: name, needsLeader }: Wish): Link | undefined {
-    // Its connections refuse all calls, as if another one could take them.
+  /**
+   * Returns the next ready connection in round-robin order. If none is ready, it returns an avoided one as a
+   * last resort, or undefined if the call should wait.
+   */
+  readyPick({ endpoint: name, needsLeader }: PickCriteria): Link | undefined {
+    // Closed links fail calls with a retryable error, so handing one out would only cause retries.
     if (this.isClosed) return undefined;
     if (name !== undefined) {
       const { link } = this.named(name);
@@ -153,7 +174,7 @@ export class Balancer implements LinkOwner {
 
   close(): void {
     this.isClosed = true;
-    this.stopLooking();
+    this.stopHealthTimer();
     this.status.end();
     const failure = new CallFailure(StatusCode.Canceled, "the client was closed");
     for (const endpoint of [...this.endpoints, ...this.extra.values()]) {
@@ -165,7 +186,7 @@ export class Balancer implements LinkOwner {
   }
 
   onBusy(): void {
-    if (this.looks === undefined && this.isWatchful) this.startLooking();
+    if (this.healthTimer === undefined && this.detectsSilence) this.startHealthTimer();
   }
 
   onChange(link: Link): void {
@@ -176,7 +197,7 @@ export class Balancer implements LinkOwner {
     if (endpoint?.link !== link || this.isClosed) return;
     endpoint.failure = cause;
     this.status.set(endpoint.name, state === "ready" ? "connected" : "disconnected", cause?.reason);
-    if (link.isAvoided) this.startLooking();
+    if (link.isAvoided) this.startHealthTimer();
     this.wasReached ||= state === "ready";
     if (state === "draining" || state === "closed") this.lost(endpoint, link);
     if (state === "closed" && cause?.isLasting !== true) return;
@@ -185,25 +206,25 @@ export class Balancer implements LinkOwner {
   }
 
   onStuck(link: Link): void {
-    for (const { link: other } of this.endpoints) if (other !== link) other?.ask();
+    for (const { link: other } of this.endpoints) if (other !== link) other?.probe();
   }
 
-  onFit(link: Link): void {
+  onHealthy(link: Link): void {
     if (!this.endpoints.some((endpoint) => endpoint.link === link)) return;
-    for (const { link: other } of this.endpoints) if (other !== link) other?.leave();
+    for (const { link: other } of this.endpoints) if (other !== link) other?.failOver();
   }
 
-  /** Names every endpoint and why it cannot be used. */
+  /** Creates the error that lists every candidate endpoint and why it is unusable. */
   unreachable(name: string | undefined): UnreachableError {
     const candidates = this.candidates(name);
     const text = describeFailures(candidates);
-    // What does not answer in time may be a cluster that starts on a busy machine.
+    // An endpoint that is merely slow may belong to a cluster that is starting on a busy machine.
     const mayBeThere = candidates.some(({ failure }) => failure === undefined || isSlow(failure));
-    return new UnreachableError(text, this.isHopeless(candidates), this.wasReached || mayBeThere);
+    return new UnreachableError(text, this.isMisconfigured(candidates), this.wasReached || mayBeThere);
   }
 
-  /** Whether no endpoint can be reached before something is changed in the client. */
-  private isHopeless(candidates: readonly Endpoint[]): boolean {
+  /** Whether every endpoint fails because of the client's own configuration, so that waiting cannot help. */
+  private isMisconfigured(candidates: readonly Endpoint[]): boolean {
     return !this.wasReached && candidates.every(({ failure }) => failure?.isLasting === true);
   }
 
@@ -211,29 +232,29 @@ export class Balancer implements LinkOwner {
     return [...this.endpoints, ...this.extra.values()].flatMap(({ link }) => link ?? []);
   }
 
-  /** Whether there is another member to go to when one is silent. */
-  private get isWatchful(): boolean {
+  /** Detecting an unresponsive member is useful only if there is another member to fail over to. */
+  private get detectsSilence(): boolean {
     return this.endpoints.length > 1 && this.config.silentAfterMs > 0;
   }
 
-  private startLooking(): void {
-    if (this.looks !== undefined || this.isClosed) return;
+  private startHealthTimer(): void {
+    if (this.healthTimer !== undefined || this.isClosed) return;
     const { silentAfterMs } = this.config;
-    this.looks = setInterval(
-      () => this.look(),
-      silentAfterMs === 0 ? LOOK_MS : silentAfterMs / LOOKS,
+    this.healthTimer = setInterval(
+      () => this.tick(),
+      silentAfterMs === 0 ? DEFAULT_TICK_MS : silentAfterMs / TICKS_PER_TIMEOUT,
     ).unref();
   }
 
-  private look(): void {
-    const { isWatchful, links } = this;
-    for (const link of links) link.look(isWatchful);
-    if (!links.some((link) => link.isAvoided || (isWatchful && link.isBusy))) this.stopLooking();
+  private tick(): void {
+    const { detectsSilence, links } = this;
+    for (const link of links) link.tick(detectsSilence);
+    if (!links.some((link) => link.isAvoided || (detectsSilence && link.isBusy))) this.stopHealthTimer();
   }
 
-  private stopLooking(): void {
-    clearInterval(this.looks);
-    this.looks = undefined;
+  private stopHealthTimer(): void {
+    clearInterval(this.healthTimer);
+    this.healthTimer = undefined;
   }
 
   private candidates(name: string | undefined): Endpoint[] {
@@ -271,8 +292,9 @@ export class Balancer implements LinkOwner {
   }
 
   /**
-   * The endpoint that is dialled first usually connects first, and gets the waiting calls and streams. Starting at
-   * a random one keeps short-lived clients, and the watches of all clients, from piling up on one member.
+   * The endpoint that is dialed first usually connects first, and gets the waiting calls and streams.
+   * Starting at a random one keeps short-lived clients, and the watches of all clients, from piling up on one
+   * member.
    */
   private dialAll(endpoints: readonly Endpoint[]): void {
     const first = Math.floor(Math.random() * endpoints.length);
@@ -288,7 +310,7 @@ export class Balancer implements LinkOwner {
     } else endpoint.link = new Link(endpoint.name, target, this.config, this);
   }
 
-  /** The endpoint has left the list. */
+  /** Releases an endpoint that was removed from the list. */
   private drop(endpoint: Endpoint): void {
     const { link } = endpoint;
     endpoint.link = undefined;
@@ -301,14 +323,15 @@ export class Balancer implements LinkOwner {
     endpoint.link = undefined;
     if (this.forget(endpoint)) return;
     if (connectedAt === undefined) return this.redialLater(endpoint);
-    // Something that ends every connection soon, such as a proxy without a member behind it, is dialled at once only the first time.
+    // If connections keep closing soon after they are established, as with a proxy that has no backend, only
+    // the first redial is immediate. Later ones back off.
     if (performance.now() - connectedAt >= REDIAL_MS_MAX) endpoint.redialMs = REDIAL_MS_MIN;
     else if (endpoint.redialMs > REDIAL_MS_MIN) return this.redialLater(endpoint);
     else endpoint.redialMs *= REDIAL_GROWTH;
     this.dial(endpoint);
   }
 
-  /** Forgets an endpoint that only calls have named, if none waits for it. Returns whether it did. */
+  /** Forgets an endpoint outside the list if no call is waiting for it. Returns whether it did. */
   private forget(endpoint: Endpoint): boolean {
     const { name } = endpoint;
     if (this.extra.get(name) !== endpoint || [...this.waiters].some((waiter) => waiter.endpoint === name))
@@ -325,7 +348,7 @@ export class Balancer implements LinkOwner {
       endpoint.timer = undefined;
       this.dial(endpoint);
     }, pause);
-    // Callers that wait have a timer of their own; an idle client must not keep the process alive.
+    // Waiting callers have their own timers, and an idle client must not keep the process alive.
     endpoint.timer.unref();
   }
 }
@@ -336,12 +359,12 @@ function describeFailures(endpoints: readonly Endpoint[]): string {
   return `etcdclient: ${isReached ? "no endpoint can serve" : "cannot reach"} ${causes.join("; ")}`;
 }
 
-/** What a call has waited for, if that is known. */
+/** Describes why a call had to wait, if any endpoint has a recorded failure. */
 function whyWaiting(endpoints: readonly Endpoint[]): string | undefined {
   return endpoints.some(({ failure }) => failure !== undefined) ? describeFailures(endpoints) : undefined;
 }
 
-/** Where an endpoint is, or why its text does not say so. */
+/** Parses an endpoint, and returns a permanent failure if it is malformed. */
 function targetOf(name: string, tls: boolean): Target | CallFailure {
   try {
     return parseEndpoint(name, tls);
@@ -351,7 +374,10 @@ function targetOf(name: string, tls: boolean): Target | CallFailure {
   }
 }
 
-/** One endpoint that cannot be read is like a member that is down. @throws Error if no other is left */
+/**
+ * A malformed endpoint is treated like a member that is down.
+ * @throws Error if all endpoints are malformed
+ */
 function checkReadable(names: readonly string[]): void {
   if (names.every((name) => targetOf(name, false) instanceof CallFailure)) parseEndpoint(names[0]);
 }

@@ -1,5 +1,6 @@
-// A client without the recipes, which take it and are made of its calls: the endpoints of a cluster and, for each gRPC service of etcd, an
-// object with that service's calls.
+// The core of the client: the endpoints of a cluster, and one object for each of etcd's gRPC services (`kv`,
+// `watch`, `lease` and so on). It is separate from `Client` so that the recipes, such as locks and views, can
+// be built on it without an import cycle.
 
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { AuthClient } from "./auth.js";
@@ -23,7 +24,7 @@ export class BaseClient implements AsyncDisposable {
   private readonly caller: Caller;
   private readonly syncTimer: NodeJS.Timeout | undefined;
 
-  /** @throws Error when an endpoint or a certificate cannot be read, or there is no endpoint */
+  /** @throws Error if there is no valid endpoint, or a certificate cannot be parsed */
   constructor(config: ClientConfigWithText);
   constructor(config: ClientConfig);
   constructor(config: ClientConfig | ClientConfigWithText) {
@@ -43,18 +44,20 @@ export class BaseClient implements AsyncDisposable {
     return this.caller.balancer.isClosed;
   }
 
+  /** The current endpoints, including changes by `setEndpoints` and `sync`. */
   get endpoints(): string[] {
     return this.caller.balancer.endpointNames;
   }
 
-  /** Replaces the endpoints. Connections to endpoints that stay are kept. */
+  /** Replaces the endpoints. Connections to endpoints that remain are kept. */
   setEndpoints(endpoints: string | readonly string[]): void {
     this.caller.balancer.setEndpoints(listedEndpoints(endpoints));
   }
 
   /**
-   * Takes the endpoints from the member list. Leaves out learners and members that have not started. A new cluster does not know its client
-   * URLs in its first moments: the endpoints stay as they are then.
+   * Replaces the endpoints with the client URLs in the member list, leaving out learners and members that
+   * have not started. If no client URL has been published yet, as in a new cluster, the endpoints stay
+   * unchanged.
    */
   async sync(options: CallOptions = {}): Promise<void> {
     const { members } = await this.cluster.list(options);
@@ -63,16 +66,21 @@ export class BaseClient implements AsyncDisposable {
     if (urls.length > 0) this.setEndpoints(urls);
   }
 
-  /** Which endpoints can be reached, or why not: first what is known, then every change, until the client is closed. Keeps no process running. */
+  /**
+   * Reports which endpoints are connected, and why the others are not. It yields the current state first and
+   * then every change, until the client is closed. It does not keep the process alive.
+   */
   status(): AsyncIterableIterator<ConnectionStatus> {
     this.caller.balancer.connect();
-    // A program that only follows the status still needs the client.
+    // The reference keeps the client from being garbage-collected while the application holds only the
+    // iterator.
     return Object.assign(this.caller.balancer.status.follow(), { client: this });
   }
 
   /**
-   * Any unary call, in the messages generated from etcd's schemas. For calls that the services above do not offer.
-   * @param request the fields of the method's request, or its encoding
+   * Makes any unary call with the messages generated from etcd's protobuf schemas. Use it for calls that the
+   * service objects do not offer.
+   * @param request the fields of the request message, or its encoded bytes
    */
   call<I extends DescMessage, O extends DescMessage>(
     method: UnaryMethod<I, O>,
@@ -83,22 +91,22 @@ export class BaseClient implements AsyncDisposable {
   }
 
   /**
-   * Logs in now, if the client has a user. Without this the first call does it.
-   * @throws EtcdError with row ErrAuthFailed when the user or the password is wrong
+   * Logs in now, if the client has credentials. Otherwise the first call logs in.
+   * @throws EtcdError with row ErrAuthFailed if the user name or password is wrong
    */
   logIn(options: CallOptions = {}): Promise<void> {
     return this.caller.logIn(options);
   }
 
   /**
-   * As `call`, in encoded messages: for programs that pass calls on.
+   * Like `call`, but with encoded messages. It is meant for proxies.
    * @param path `/package.Service/Method`
    */
   forward(path: string, request: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     return this.caller.unary(path, request, options);
   }
 
-  /** As `forward`, for methods that answer with a stream. */
+  /** Like `forward`, for server-streaming methods. */
   forwardStream(
     path: string,
     request: Uint8Array,
@@ -107,7 +115,10 @@ export class BaseClient implements AsyncDisposable {
     return this.caller.serverStream(path, request, options);
   }
 
-  /** Closes all connections. Loops over watches end without an error; calls fail with "context canceled"; locks and leaderships are lost. */
+  /**
+   * Closes all connections. Loops over watches end without an error, calls in flight fail with "context
+   * canceled", and locks and leaderships are lost.
+   */
   close(): void {
     clearInterval(this.syncTimer);
     this.watch.close();
@@ -120,13 +131,14 @@ export class BaseClient implements AsyncDisposable {
   }
 }
 
-/** Takes the endpoints from the member list, for as long as the client is in use. */
+/** Calls `sync` periodically until the client is closed or garbage-collected. */
 function syncEvery(ms: number, client: WeakRef<BaseClient>): NodeJS.Timeout {
   const timer = setInterval(() => {
     const used = client.deref();
     if (used === undefined) return clearInterval(timer);
     used.sync().catch((error: unknown) => {
-      // The endpoints stay as they are. `onAttemptFailed` has reported the failure; the next interval tries again.
+      // The endpoints stay unchanged. `onAttemptFailed` has reported the failure, and the next interval
+      // retries.
       if (!(error instanceof EtcdError)) throw error;
     });
   }, ms);

@@ -1,16 +1,17 @@
-// Values of different types below one prefix: each key has its own schema.
+// `byKey` builds a codec that picks a schema by the name of the key. With it, one view or namespace can hold
+// values of different types, and TypeScript infers the type of each value from its key.
 
 import { type Codec, checkCodec, json } from "./codec.js";
 import { isSchema, type StandardSchema } from "./schema.js";
 
-/** What reads a value: a schema or a function for JSON, or a codec. */
+/** How to decode a value: a schema or parse function for JSON, or a codec. */
 // biome-ignore lint/suspicious/noExplicitAny: the formats of one table have different types
 type Format = StandardSchema<any> | ((value: unknown) => any) | Codec<any>;
 
-/** Formats by the names of their keys. A name that ends with `*` stands for all that begin like it. */
+/** Formats by key name. A name that ends with `*` matches every key that starts with the part before it. */
 export type Formats = Readonly<Record<string, Format>>;
 
-/** Schemas first: those of some libraries also have methods `encode` and `decode`. */
+/** The type that a format decodes. Schemas are tested first, because some also have `encode` and `decode`. */
 type ValueIn<F> =
   F extends StandardSchema<infer T>
     ? T
@@ -20,10 +21,10 @@ type ValueIn<F> =
         ? T
         : never;
 
-/** A value of any key. */
+/** The union of the value types of all keys. */
 export type AnyValue<F> = ValueIn<F[keyof F]>;
 
-/** The value of the key `Name`. */
+/** The value type of the key `Name`. */
 export type ValueAt<F, Name extends string> = string extends Name
   ? AnyValue<F>
   : Name extends keyof F
@@ -40,7 +41,10 @@ export interface KeyedCodec<F extends Formats> extends Codec<AnyValue<F>> {
   readonly formats: F;
 }
 
-/** Reads each value by the schema of its key, named without the prefix. The longest name that fits counts; without one it is unreadable. */
+/**
+ * Returns a codec that uses a separate format for each key. Keys are named without the prefix of the view or
+ * namespace. An exact name wins, then the longest matching pattern. A key that matches nothing is invalid.
+ */
 export function byKey<F extends Formats>(formats: F): KeyedCodec<F> {
   const codecs = Object.entries(formats)
     .map(([name, format]) => ({ name, codec: codecOf(format) }))

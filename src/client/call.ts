@@ -1,7 +1,8 @@
-// One call: what its caller has set, what follows from that, and its tries so far.
+// The state of one call across its attempts: the caller's options, the retry policy that follows from them
+// and from the method, and the failures so far. caller.ts runs the retry loop on this state.
 
 import { StatusCode } from "#proto";
-import type { Wish } from "./balancer.js";
+import type { PickCriteria } from "./balancer.js";
 import { duration } from "./check.js";
 import type { CallOptions } from "./config.js";
 import type { CallMetadata } from "./credentials.js";
@@ -9,7 +10,10 @@ import type { EtcdError } from "./errors.js";
 import type { CallFailure, CallSettings } from "./transport.js";
 import { shareSignal, timerMs } from "./within.js";
 
-/** Calls that change nothing, or whose repetition does no harm: a lease granted twice expires by itself. */
+/**
+ * Methods that are safe to retry: they change nothing, or a second execution is harmless. For example, a
+ * lease that was granted twice expires by itself.
+ */
 const REPEATABLE: ReadonlySet<string> = new Set([
   "/etcdserverpb.KV/Range",
   "/etcdserverpb.KV/RangeStream",
@@ -31,7 +35,7 @@ const REPEATABLE: ReadonlySet<string> = new Set([
   "/etcdserverpb.Auth/RoleList",
 ]);
 
-/** Calls that every member answers by itself. */
+/** Methods that a member can serve on its own, without a leader. */
 const LOCAL: ReadonlySet<string> = new Set([
   "/etcdserverpb.Maintenance/Defragment",
   "/etcdserverpb.Maintenance/Hash",
@@ -42,37 +46,40 @@ const LOCAL: ReadonlySet<string> = new Set([
   "/grpc.health.v1.Health/Check",
 ]);
 
-export interface Call extends Wish {
+export interface Call extends PickCriteria {
   readonly path: string;
   readonly metadata: CallOptions["metadata"];
   readonly signal: AbortSignal | undefined;
-  /** Until when all tries have to be over, by `performance.now()`. */
+  /** The deadline for all attempts together, on the clock of `performance.now()`. */
   readonly deadline: number | undefined;
-  /** Members without a leader are to refuse the call. */
+  /** Whether a member without a leader must reject the call. */
   readonly requireLeader: boolean;
-  /** A second execution does no harm. */
+  /** Whether the call is idempotent. */
   readonly isRepeatable: boolean;
-  /** The call may be repeated on another connection while this one has not answered. */
+  /** Whether the call may be retried on another connection while it is still in flight on this one. */
   readonly isMovable: boolean;
-  /** Failed tries. A refusal for want of a leader does not count, as waiting for a connection does not. */
+  /**
+   * The number of failed attempts. Rejections by a member without a leader do not count, just as waiting for
+   * a connection does not.
+   */
   attempt: number;
   tokenRefusals: number;
   leaderRefusals: number;
-  /** Why the last try failed. */
+  /** The error of the last failed attempt. */
   last: EtcdError | undefined;
 }
 
-/** @param isOneOfMany whether the client has several endpoints */
+/** @param hasSeveralEndpoints whether the call could be sent to another member */
 export function beginCall(
   path: string,
   options: CallOptions,
-  isOneOfMany: boolean,
+  hasSeveralEndpoints: boolean,
   defaultMs: number | undefined,
 ): Call {
   const { endpoint, metadata, signal, requireLeader, timeoutMs: ms = defaultMs, repeatable } = options;
   shareSignal(signal);
   const isLimited = ms !== undefined && duration(ms, "timeoutMs") !== Number.POSITIVE_INFINITY;
-  const isForAny = endpoint === undefined && isOneOfMany;
+  const isForAny = endpoint === undefined && hasSeveralEndpoints;
   const needsLeader = requireLeader === undefined && isForAny && !LOCAL.has(path);
   const isRepeatable = repeatable === true || REPEATABLE.has(path);
   return {

@@ -1,12 +1,14 @@
-// One call: picks a connection, sends, and decides after a failure whether to try again.
+// Sends calls and retries them. For each attempt it obtains a token if one is needed, picks a connection, and
+// after a failure decides whether another attempt is safe.
 //
-// Reads may be repeated whenever the failure is Unavailable. Writes must happen at most once, unless their caller says
-// otherwise (`repeatable`). They are repeated only when the request certainly did not reach a handler: the connection was lost
-// before the request was written, or the server says that it has not processed the request, as a learner does. Waiting for a
-// connection is not a try, so it is safe for both.
+// Reads are retried after any Unavailable error. Writes must be applied at most once, unless the caller marks
+// them `repeatable`. They are therefore retried only if the request certainly had no effect: the connection
+// was lost before it was written, or the server rejected it unprocessed, as a learner does. Waiting for a
+// connection is not an attempt, so it is safe for both.
 //
-// A member that is cut off from the others accepts calls, and lets them time out. So a call that may go to any member is marked as one for
-// members with a leader. The others refuse it before they have done anything, and it goes on to the next one.
+// A partitioned member accepts calls and lets them time out. To avoid that, a call that may go to any of
+// several members carries the metadata `hasleader`. A member without a leader rejects such a call before it
+// does anything, and the call moves on to the next member.
 
 import {
   type DescMessage,
@@ -28,7 +30,7 @@ import {
 } from "./config.js";
 import { type CallMetadata, Credentials, WITHOUT_TOKEN } from "./credentials.js";
 import { canceled, deadlineExceeded, EtcdError, errorOf, nameCall, statusText } from "./errors.js";
-import { isDeadline, isLeaderless } from "./fitness.js";
+import { isDeadline, isLeaderless } from "./failure-kinds.js";
 import { decodeToken, encodeLogin } from "./kv-messages.js";
 import type { Link } from "./link.js";
 import type { LinkStream } from "./link-stream.js";
@@ -40,13 +42,13 @@ import { trustOf } from "./tls.js";
 import { CallFailure, type CallSettings, type StreamObserver } from "./transport.js";
 import { onAbort, within } from "./within.js";
 
-/** Tries of one call that end with a refused token, or of a stream also at a learner. */
+/** How often a call is retried because its token was rejected. For a stream this includes redirections. */
 const TOKEN_REFUSALS_MAX = 5;
 
-/** Tries of one call that members without a leader refuse, while others seem to have one. */
+/** How often a call is retried because a member has no leader, while other members appear to have one. */
 const LEADER_REFUSALS_MAX = 100;
 
-/** Streams whose owners open them again, on any connection. */
+/** Streams that their owners reopen on another connection after a failure. */
 const RESUMED: ReadonlySet<string> = new Set([
   "/etcdserverpb.Watch/Watch",
   "/etcdserverpb.Lease/LeaseKeepAlive",
@@ -58,15 +60,16 @@ export type UnaryMethod<I extends DescMessage, O extends DescMessage> = DescMeth
   readonly output: O;
 };
 
-/** The path of a method in the HTTP/2 request. */
+/** Returns the HTTP/2 request path of a method. */
 export function pathOf(method: DescMethod): string {
   return `/${method.parent.typeName}/${method.name}`;
 }
 
 /**
- * Makes calls in bytes. `Client` adds the messages of etcd's services to it. A program that starts often and makes one call, such
- * as etcdctl, uses a caller alone: loading the schemas of all services takes it longer than the call.
- * @throws Error when an endpoint or a certificate cannot be read, or there is no endpoint
+ * Creates a `Caller`, which makes calls with encoded messages. `Client` adds etcd's services on top of it. A
+ * short-lived process such as etcdctl uses a caller directly, because loading the schemas of all services
+ * would take longer than its one call.
+ * @throws Error if there is no valid endpoint, or a certificate cannot be parsed
  */
 export function createCaller(config: ClientConfig | ClientConfigWithText): Caller {
   const resolved = resolveConfig(config, defaultConnector);
@@ -74,7 +77,10 @@ export function createCaller(config: ClientConfig | ClientConfigWithText): Calle
   return new Caller(resolved);
 }
 
-/** Closes the connections of callers that nothing refers to any more: of what a connection holds, only open calls may refer to their caller. */
+/**
+ * Closes the connections of a caller that was garbage-collected without `close`. For this to work, nothing
+ * that a connection references may reference the caller, except calls in flight.
+ */
 const ABANDONED = new FinalizationRegistry<Balancer>((balancer) => balancer.close());
 
 export class Caller {
@@ -88,10 +94,10 @@ export class Caller {
   }
 
   /**
-   * A unary call in the generated messages.
-   * @param request the fields of the message, or its encoding
-   * @param known its keys are the names of the options that the call has
-   * @param onSend called before each try
+   * Makes a unary call with the generated messages.
+   * @param request the fields of the message, or its encoded bytes
+   * @param known an object whose keys are the valid option names of the call
+   * @param onSend called before each attempt
    */
   async call<I extends DescMessage, O extends DescMessage>(
     method: UnaryMethod<I, O>,
@@ -107,7 +113,7 @@ export class Caller {
   }
 
   /**
-   * A unary call in bytes.
+   * Makes a unary call with encoded messages.
    * @throws EtcdError
    */
   async unary(
@@ -121,7 +127,7 @@ export class Caller {
     let link: Link | undefined;
     try {
       for (;;) {
-        if (call.last !== undefined) await this.pause(call, call.last);
+        if (call.last !== undefined) await this.backOff(call, call.last);
         const metadata = this.readyMetadata(call) ?? (await this.loggedIn(call));
         link = this.balancer.readyPick(call) ?? (await this.pick(call));
         onSend?.();
@@ -134,7 +140,7 @@ export class Caller {
           return response;
         } catch (error) {
           if (!(error instanceof CallFailure)) throw error;
-          this.goOnAfter(error, link.endpoint, call, metadata);
+          this.throwUnlessRetryable(error, link.endpoint, call, metadata);
         }
       }
     } catch (error) {
@@ -145,7 +151,7 @@ export class Caller {
     }
   }
 
-  /** Opens a stream on some connection. Streams are never repeated here: their owners resume them. */
+  /** Opens a stream. A stream that fails after it was opened is not retried here; its owner resumes it. */
   async stream(path: string, observer: StreamObserver, options: CallOptions = {}): Promise<LinkStream> {
     const call = this.begin(path, options);
     const isResumed = options.endpoint === undefined && RESUMED.has(path);
@@ -156,32 +162,32 @@ export class Caller {
         return await link.stream(path, settingsOf(metadata, call), observer, isResumed);
       } catch (error) {
         if (!(error instanceof CallFailure)) throw error;
-        // The connection was lost, or its endpoint has left the list, before the stream had begun: another one serves it.
+        // If the connection was lost or retired before the stream started, try another one.
         if (!error.notSent || error.code !== StatusCode.Unavailable) throw errorOf(error);
       }
     }
   }
 
-  /** A call with one request and a stream of responses. A slow reader makes the server wait. */
+  /** Makes a server-streaming call. A slow reader applies backpressure to the server. */
   async *serverStream(
     path: string,
     request: Uint8Array,
     options: CallOptions = {},
   ): AsyncGenerator<Uint8Array, void> {
-    for (let refusals = 0, isAnswered = false; ; refusals++) {
+    for (let refusals = 0, hasResponded = false; ; refusals++) {
       try {
         for await (const message of this.responses(path, request, options)) {
-          isAnswered = true;
+          hasResponded = true;
           yield message;
         }
         return;
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
-        // The connection names what the end of the call was for itself, not who ended it.
+        // The transport reports only that the stream ended, not that the application canceled it.
         if (options.signal?.aborted || this.balancer.isClosed) throw canceled(options.signal);
         const isRefused =
           this.credentials.isRefusal(error.text, options.metadata) || this.isForOthers(error.text, options);
-        if (isAnswered || !isRefused || refusals >= TOKEN_REFUSALS_MAX) throw error;
+        if (hasResponded || !isRefused || refusals >= TOKEN_REFUSALS_MAX) throw error;
       }
     }
   }
@@ -194,7 +200,7 @@ export class Caller {
       stream.send(request);
       stream.halfClose();
       for (;;) {
-        const message = await inbox.take();
+        const message = await inbox.next();
         if (message === undefined) return;
         yield message;
       }
@@ -203,7 +209,10 @@ export class Caller {
     }
   }
 
-  /** Whether a member has refused what another endpoint may do, because it is a learner or has no leader. */
+  /**
+   * Whether another endpoint may accept a call that was rejected by a learner or by a member without a
+   * leader.
+   */
   isForOthers(refusal: string, { endpoint }: Pick<CallOptions, "endpoint"> = {}): boolean {
     if (endpoint !== undefined) return false;
     if (refusal === ErrNoLeader.message) return this.balancer.isReady;
@@ -211,12 +220,12 @@ export class Caller {
   }
 
   close(): void {
-    // The registry would keep what the balancer refers to, such as an embedded server and its clients.
+    // The registry would retain everything that the balancer references, such as an embedded server.
     ABANDONED.unregister(this);
     this.balancer.close();
   }
 
-  /** Fetches the token that calls need, if they need one. Without this the first call does it. */
+  /** Fetches a token now, if calls need one. Otherwise the first call fetches it. */
   async logIn(options: CallOptions = {}): Promise<void> {
     if (this.credentials.isTokenWanted) await this.loggedIn(this.begin("", options));
   }
@@ -232,14 +241,19 @@ export class Caller {
     return beginCall(path, options, this.balancer.endpointCount > 1, defaultMs);
   }
 
-  /** Returns when another try may follow a failed one, and throws otherwise. */
-  private goOnAfter(failure: CallFailure, endpoint: string, call: Call, metadata: CallMetadata): void {
+  /** Records a failed attempt. Returns if the call may be retried, and throws its error otherwise. */
+  private throwUnlessRetryable(
+    failure: CallFailure,
+    endpoint: string,
+    call: Call,
+    metadata: CallMetadata,
+  ): void {
     const { attempt } = call;
-    // A call that its caller has cancelled has not failed.
+    // A cancellation by the application is not reported as a failed attempt.
     if (call.signal?.aborted !== true)
       this.report(call.path, endpoint, attempt, statusText(failure.code, failure.detail));
     this.throwIfOver(failure, endpoint, call);
-    // The call was not carried out. It waits for a member with a leader, as others wait for a connection.
+    // The call was not executed. It waits for a member with a leader, as other calls wait for a connection.
     if (call.needsLeader && isLeaderless(failure) && call.leaderRefusals++ < LEADER_REFUSALS_MAX) return;
     const error = errorOf(failure);
     call.last = error;
@@ -250,7 +264,7 @@ export class Caller {
     else if (!mayRepeat(failure, call) && !this.isForOthers(failure.detail, call)) throw error;
   }
 
-  /** The metadata of a call, unless a token must be fetched first. */
+  /** Returns the metadata of a call, or undefined if a token must be fetched first. */
   private readyMetadata({ metadata, requireLeader }: Call): CallMetadata | undefined {
     const { credentials } = this;
     if (metadata !== undefined) return requireLeader ? { hasleader: "true", ...metadata } : metadata;
@@ -283,8 +297,11 @@ export class Caller {
     }
   }
 
-  /** Pauses after each round over a majority of the endpoints. Within a round the next endpoint is tried at once. */
-  private async pause({ attempt, deadline, signal }: Call, last: EtcdError): Promise<void> {
+  /**
+   * Backs off each time that a majority of the endpoints has been tried. Between those points the next
+   * endpoint is tried immediately.
+   */
+  private async backOff({ attempt, deadline, signal }: Call, last: EtcdError): Promise<void> {
     const majority = Math.floor(this.balancer.endpointCount / 2) + 1;
     if (attempt % majority !== 0) return;
     const { backoffWaitMs, backoffJitter } = this.config;
@@ -295,7 +312,7 @@ export class Caller {
     if (deadline !== undefined && performance.now() >= deadline) throw deadlineExceeded(last);
   }
 
-  /** Throws when the caller has cancelled, its deadline has passed, or the client was closed: no other try follows. */
+  /** Throws if the call was canceled, its deadline has passed, or the client was closed. */
   private throwIfOver(failure: CallFailure, endpoint: string, { deadline, signal }: Call): void {
     if (signal?.aborted || this.balancer.isClosed) throw canceled(signal);
     if (deadline === undefined || !isDeadline(failure)) return;
@@ -307,7 +324,10 @@ export class Caller {
   }
 }
 
-/** Metadata of questions. A function of its own: all functions that are made in one scope keep what any of them refers to. */
+/**
+ * Returns the function that supplies the metadata of probes. It is created here because closures of one scope
+ * share their captured variables, so a closure in the constructor would keep the caller alive.
+ */
 function metadataOf(caller: WeakRef<Caller>): (requireLeader: boolean) => CallMetadata {
   return (requireLeader) => caller.deref()?.credentials.metadata(requireLeader) ?? WITHOUT_TOKEN;
 }
@@ -316,7 +336,10 @@ export abstract class ServiceClient {
   constructor(protected readonly caller: Caller) {}
 }
 
-/** One try of a write that may be repeated. It is cancelled once it has failed: a frozen member must not carry it out later, over newer writes. */
+/**
+ * Makes one attempt of a `repeatable` write, and cancels the attempt when it fails. Otherwise a frozen member
+ * could execute it later and overwrite newer writes.
+ */
 async function tryWrite(
   link: Link,
   path: string,

@@ -1,22 +1,22 @@
-// Checks of arguments at run time, for callers without TypeScript. A wrong argument throws a TypeError before anything is
-// sent. Its text names the argument, says what the argument must be, and what it was.
+// Runtime checks of arguments, for callers that do not use TypeScript. An invalid argument throws a TypeError
+// before anything is sent. The message names the argument, what was expected, and what was passed.
 
 import { utf8 } from "#base";
 import type { LeaseId } from "#proto";
 
-/** A key or value: text stands for its UTF-8 bytes. */
+/** A key or value. A string is encoded as UTF-8. */
 export type BytesLike = string | Uint8Array;
 
 const INT64_MAX = (1n << 63n) - 1n;
 
-/** The bytes of a key or value; `what` names it in the error. */
+/** Converts a key or value to bytes. `what` names the argument in the error. */
 export function bytesOf(value: BytesLike, what: string): Uint8Array {
   if (typeof value === "string") return utf8(value);
   if (value instanceof Uint8Array) return value;
   throw mustBe(what, "a string or a Uint8Array", value);
 }
 
-/** An option that is a number; 0 if it is absent. */
+/** Checks an optional integer, and returns 0 if it is absent. */
 export function numberOption(value: number | undefined, what: string): number {
   return value === undefined ? 0 : wholeNumber(value, what);
 }
@@ -26,7 +26,7 @@ export function wholeNumber(value: number, what: string): number {
   throw mustBe(what, "a whole number", value);
 }
 
-/** A TTL of a lock, a leadership or a registration. */
+/** Checks the TTL of a lock, a leadership or a registration. */
 export function secondsOf(value: number, what: string): number {
   if (Number.isSafeInteger(value) && value > 0) return value;
   throw mustBe(what, "a whole number of seconds, more than 0", value);
@@ -41,13 +41,13 @@ export function leaseIdOf(value: LeaseId): LeaseId {
   throw mustBe("the lease", "the id that `lease.grant` returned, a bigint", value);
 }
 
-/** A member id, as `cluster.list` returns it. */
+/** Checks a member id, as returned by `cluster.list`. */
 export function memberIdOf(value: bigint): bigint {
   if (typeof value === "bigint" && value >= 0n && value < 1n << 64n) return value;
   throw mustBe("the member id", "the `id` that `cluster.list` returned, a bigint", value);
 }
 
-/** The entry of `table` that `name` selects. */
+/** Returns the entry of `table` with this name, or throws an error that lists the valid names. */
 export function choice<T>(table: Readonly<Record<string, T>>, name: string, what: string): T {
   if (Object.hasOwn(table, name)) return table[name];
   const names = Object.keys(table).map((key) => JSON.stringify(key));
@@ -59,13 +59,13 @@ export function textOf(value: string, what: string): string {
   throw mustBe(what, "a string", value);
 }
 
-/** A time in milliseconds; Infinity counts. */
+/** Checks a duration in milliseconds. Infinity is allowed. */
 export function duration(value: number, what: string): number {
   if (typeof value === "number" && !Number.isNaN(value)) return value;
   throw mustBe(what, "a number of milliseconds", value);
 }
 
-/** A time in milliseconds, more than 0; Infinity counts. */
+/** Checks a positive duration in milliseconds. Infinity is allowed. */
 export function milliseconds(value: number, what: string): number {
   if (typeof value === "number" && value > 0) return value;
   throw mustBe(what, "a number of milliseconds, more than 0", value);

@@ -1,4 +1,6 @@
-// The client of a cluster: the calls of etcd's services (base-client.ts), and the recipes made of them.
+// `Client` is the class that applications use. It inherits the calls of etcd's gRPC services from
+// base-client.ts, and adds the recipes that are built on them: locks, leader election, service registration,
+// work queues, live views, namespaces and optimistic transactions. The recipes themselves are in recipes/.
 
 import { BaseClient } from "./base-client.js";
 import type { Formats, KeyedCodec } from "./by-key.js";
@@ -28,7 +30,7 @@ import { work } from "./recipes/work/worker.js";
 
 /** Options of `client.view`. */
 export interface ViewOptions<T> extends FollowOptions {
-  /** How values are read, such as `json(parse)`. Default: as text. */
+  /** How values are decoded, for example `json(schema)`. Default: as UTF-8 strings. */
   codec?: Codec<T> | undefined;
 }
 
@@ -38,19 +40,20 @@ type Waiting = LockOptions & { readonly wait?: true | undefined };
 const VIEW_OPTIONS: OptionNames<ViewOptions<unknown>> = { codec: true, signal: true, onRetry: true };
 
 /**
- * A client of an etcd cluster. It connects with the first call. An idle client does not keep the process running; open watches
- * and leases that are kept alive do, until they or the client are closed.
+ * A client of an etcd cluster. It connects on the first call. An idle client does not keep the process alive.
+ * Open watches and lease keep-alives do, until they or the client are closed.
  */
 export class Client extends BaseClient {
   /**
-   * Runs `work` while this program holds the lock `name`, and returns what `work` returns. Waits for the lock in line with all others,
-   * in this program and elsewhere, also through outages. `options.signal` ends the waiting only. With `wait: false` the call returns undefined
-   * if another has the lock.
+   * Acquires the distributed lock `name`, runs `work`, releases the lock, and returns the result of `work`.
+   * Callers get the lock in order of arrival, and keep waiting through outages. `options.signal` cancels only
+   * the wait. With `wait: false` the call returns undefined if the lock is taken.
    *
-   * `lock.signal` is aborted when the lock is lost: pass it on to what `work` does. A lock that was lost before the end of `work` makes
-   * the call fail, because another program may have worked at the same time.
+   * `lock.signal` is aborted when the lock is lost, so pass it to everything that `work` does. If the lock
+   * was lost before `work` finished, the call rejects, because another holder may have been running at the
+   * same time.
    *
-   * Without `work`: returns the lock, for `await using`.
+   * Without `work`, the call returns the lock itself, for use with `await using`.
    */
   lock<T>(name: BytesLike, work: (lock: Lock) => T | Promise<T>): Promise<T>;
   lock<T>(name: BytesLike, options: Waiting, work: (lock: Lock) => T | Promise<T>): Promise<T>;
@@ -71,11 +74,13 @@ export class Client extends BaseClient {
   }
 
   /**
-   * Runs `work` whenever this program is the leader of `name`. One of all programs that call this leads at any time.
+   * Campaigns in the election `name`, and runs `work` whenever this caller is the leader. At most one caller
+   * is the leader at any time.
    *
-   * `leadership.signal` is aborted when the leadership is lost or `options.signal` is aborted: `work` must end then. After a loss this
-   * program stands for election again. Resolves when `work` ends while it leads, and when `options.signal` is aborted.
-   * @param value what the others see of the leader, such as the name of this machine
+   * `leadership.signal` is aborted when the leadership is lost or `options.signal` is aborted, and `work`
+   * must then return. After a loss the caller campaigns again. The promise resolves when `work` returns while
+   * the caller is still the leader, or when `options.signal` is aborted.
+   * @param value what observers of the election see, for example this machine's host name
    */
   lead(
     name: BytesLike,
@@ -87,18 +92,20 @@ export class Client extends BaseClient {
   }
 
   /**
-   * Writes a key that is there for as long as this program lives: it vanishes at most `ttl` seconds after the program has stopped, and
-   * is written again after an outage. Resolves when it is there for the first time. Ends with `close` of what is returned, or when
-   * `options.signal` is aborted.
+   * Writes a key that exists for as long as this process runs, as needed for service discovery. The key
+   * expires `ttl` seconds after the last renewal of its lease, and is written again after an outage. The
+   * promise resolves after the first write. To delete the key, close the registration or abort
+   * `options.signal`.
    */
   register(key: BytesLike, value: BytesLike, options: HoldOptions = {}): Promise<Registration> {
     return Registration.create(this, key, value, options);
   }
 
   /**
-   * Runs the jobs of a queue, each at least once, until `options.signal` is aborted or the client is closed. Any number of programs may work on
-   * one queue. A job that fails runs again after a pause; one whose worker has died or is cut off runs elsewhere after `ttl` seconds.
-   * @param queue the prefix of its keys, such as "jobs/"
+   * Runs the jobs of a queue, each at least once, until `options.signal` is aborted or the client is closed.
+   * Any number of workers can share a queue. A job that fails is retried with backoff. If its worker crashes
+   * or is partitioned, the job runs on another worker after `ttl` seconds.
+   * @param queue the key prefix of the queue, such as "jobs/"
    */
   work<T>(queue: string, handler: JobHandler<T>): Promise<void>;
   work<T>(queue: string, options: WorkOptions<T>, handler: JobHandler<T>): Promise<void>;
@@ -129,12 +136,18 @@ export class Client extends BaseClient {
     return countJobs(this, queue, options);
   }
 
-  /** The jobs of a queue that were given up, the oldest first. They stay until they are removed or added again. */
+  /**
+   * Lists the jobs that have failed permanently, oldest first. They are kept until they are removed or
+   * retried.
+   */
   failedJobs<T>(queue: string, options: FailedJobsOptions<T> = {}): AsyncGenerator<FailedJob<T>, void> {
     return failedJobs(this, queue, options);
   }
 
-  /** All keys that start with `prefix`, as a Map that is kept up to date, from the first state on. With `byKey`, each value has its key's type. */
+  /**
+   * Returns a read-only Map of all keys that start with `prefix`, which a watch keeps up to date. The promise
+   * resolves once the current state is loaded. With a `byKey` codec, each value has the type for its key.
+   */
   view(prefix: string, options?: FollowOptions & { codec?: undefined }): Promise<View<string>>;
   view<P extends string, F extends Formats>(
     prefix: P,
@@ -150,12 +163,15 @@ export class Client extends BaseClient {
       .view(prefix, { signal, onRetry });
   }
 
-  /** The keys that start with `prefix`, by their names without it. Values are text; `as` gives them another type. */
+  /**
+   * Returns an accessor for the keys under `prefix`, which names them without the prefix. Values are strings;
+   * use `as` for another type.
+   */
   namespace(prefix: BytesLike): Namespace {
     return new Namespace(this, prefix, text);
   }
 
-  /** As `Namespace.stm`, for all keys, with values as text. */
+  /** Like `Namespace.stm`, for the whole keyspace and with string values. */
   stm<R>(
     work: (transaction: Transaction<string>) => R | Promise<R>,
     options: TransactionOptions = {},
@@ -164,10 +180,14 @@ export class Client extends BaseClient {
   }
 }
 
-/** A session, which knows its whole client. The recipes need only the base of both. */
+/**
+ * A lease that is kept alive in the background, for use with `Mutex` and `Election`. Their keys are attached
+ * to the lease, so they are deleted when the session is closed or expires.
+ */
 export class Session extends BaseSession {
   declare readonly client: Client;
 
+  /** Grants a lease, or uses `options.lease`, and starts keeping it alive. */
   static override async create(client: Client, options: SessionOptions = {}): Promise<Session> {
     return new Session(client, await leaseFor(client, options), options.metadata);
   }

@@ -1,4 +1,5 @@
-// Members of the cluster: list, add, remove, update, promote.
+// `client.cluster`: the calls of etcd's Cluster service, which list the members and change the membership by
+// adding, removing, updating and promoting them.
 
 import { create } from "@bufbuild/protobuf";
 import { type ResponseHeader, rpcpb } from "#proto";
@@ -9,7 +10,7 @@ import { headerOf } from "./messages.js";
 
 export interface Member {
   id: bigint;
-  /** Empty until the member has started once. */
+  /** Empty until the member has started for the first time. */
   name: string;
   peerUrls: string[];
   clientUrls: string[];
@@ -26,18 +27,20 @@ const ADD_OPTIONS = { learner: true, ...CALL_OPTIONS };
 
 const METHOD = rpcpb.Cluster.method;
 
+/** Lists and changes the cluster's members. It is available as `client.cluster`. */
 export class ClusterClient extends ServiceClient {
-  /** All members. Linearizable unless `serializable` is set. */
+  /** Lists all members. The read is linearizable unless `serializable` is set. */
   async list(options: { serializable?: boolean | undefined } & CallOptions = {}): Promise<MembersResponse> {
     const isSerializable = options.serializable === true;
     const request = { linearizable: !isSerializable };
-    const terms = isSerializable ? { requireLeader: false, ...options } : options;
-    return membersOf(await this.caller.call(METHOD.memberList, request, terms, LIST_OPTIONS));
+    const callOptions = isSerializable ? { requireLeader: false, ...options } : options;
+    return membersOf(await this.caller.call(METHOD.memberList, request, callOptions, LIST_OPTIONS));
   }
 
   /**
-   * Adds a member that will serve the other members at `peerUrls`. Start it with `--initial-cluster-state existing` afterwards.
-   * @param options `learner`: the member has no vote until it is promoted
+   * Adds a member that the other members will reach at `peerUrls`. Afterwards, start it with
+   * `--initial-cluster-state existing`.
+   * @param options with `learner`, the member does not vote until it is promoted
    */
   async add(
     peerUrls: readonly string[],
@@ -49,7 +52,7 @@ export class ClusterClient extends ServiceClient {
     return { ...membersOf(response), member: memberOf(member) };
   }
 
-  /** Adds a member without a vote, as `add` with `learner`. */
+  /** Adds a non-voting member. It is the same as `add` with `learner`. */
   addAsLearner(
     peerUrls: readonly string[],
     options: CallOptions = {},
@@ -69,8 +72,8 @@ export class ClusterClient extends ServiceClient {
   }
 
   /**
-   * Gives a learner a vote.
-   * @throws EtcdError with row ErrLearnerNotReady while its log is too far behind the leader's
+   * Promotes a learner to a voting member.
+   * @throws EtcdError with row ErrLearnerNotReady if its log is too far behind the leader's
    */
   async promote(id: bigint, options: CallOptions = {}): Promise<MembersResponse> {
     return membersOf(await this.caller.call(METHOD.memberPromote, { ID: memberIdOf(id) }, options));

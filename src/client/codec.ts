@@ -1,4 +1,5 @@
-// Codecs convert an application's values to bytes and back.
+// Codecs convert an application's values to the bytes that etcd stores, and back. Namespaces, views and work
+// queues accept one. This file defines the interface and the built-in codecs `text`, `bytes` and `json`.
 
 import { utf8Text } from "#base";
 import { type BytesLike, checkFunction, mustBe } from "./check.js";
@@ -12,15 +13,18 @@ export interface Codec<T> {
    * that parameter like a key, because library functions such as `Buffer.from` give it another meaning.
    */
   readonly usesKey?: boolean | undefined;
-  /** @param key the key without the prefix for which the codec was given; see `usesKey` */
+  /** @param key the key, relative to the prefix that the codec was given for; see `usesKey` */
   encode(value: T, key?: string): BytesLike;
-  /** Throws when the bytes are no such value. */
+  /** Throws if the bytes are not a valid value. */
   decode(bytes: Uint8Array, key?: string): T;
 }
 
-/** @throws TypeError for `codec: json` without its call, which would find every value unreadable */
+/**
+ * Catches mistakes such as `codec: json` instead of `codec: json()`, which would make every value invalid.
+ * @throws TypeError if the argument is not a codec
+ */
 export function checkCodec(codec: Codec<unknown>): void {
-  // A schema may have methods of these names, or throw when it is asked for them.
+  // Schemas are tested first, because some have methods with these names and others throw on access to them.
   if (isSchema(codec) || typeof codec?.encode !== "function" || typeof codec.decode !== "function")
     throw mustBe("the codec", "one such as json(schema), text or bytes", codec);
 }
@@ -33,7 +37,7 @@ export function decodeValue<T>(codec: Codec<T>, bytes: Uint8Array, key: string |
   return (codec.usesKey ?? declaresKey(codec.decode)) ? codec.decode(bytes, key) : codec.decode(bytes);
 }
 
-/** The same codec for keys that have other names where it is used. */
+/** Wraps a codec so that each key passes through `nameOf` first, for use under a different prefix. */
 export function renamed<T>(codec: Codec<T>, nameOf: (key: string) => string): Codec<T> {
   const name = (key: string | undefined): string | undefined => (key === undefined ? key : nameOf(key));
   return {
@@ -43,13 +47,15 @@ export function renamed<T>(codec: Codec<T>, nameOf: (key: string) => string): Co
   };
 }
 
-/** Values as text. */
+/** Stores strings as UTF-8. */
 export const text: Codec<string> = { encode: (value) => value, decode: (bytes) => utf8Text(bytes) };
 
-/** Values as they are. */
+/** Stores bytes unchanged. */
 export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (value) => value };
 
-/** What `json` makes of a function that returns a promise: no codec, so the compiler refuses its use. */
+/**
+ * The result type of `json` for an async parse function. It is not a codec, so using it is a compile error.
+ */
 export type NotSynchronous<P> = 0 extends 1 & P
   ? Codec<P>
   : [P] extends [never]
@@ -57,9 +63,10 @@ export type NotSynchronous<P> = 0 extends 1 & P
     : { readonly mustBeSynchronous: P };
 
 /**
- * Values as JSON.
- * @param schema or function checks what was read and returns it with its type, or throws. Any schema of zod, valibot, arktype and other
- *   libraries with the interface Standard Schema will do, if it needs no promise. Without it any JSON is taken for a `T`.
+ * Stores values as JSON.
+ * @param schema validates each decoded value and determines its type. It is either a function that returns
+ *   the value or throws, or a synchronous Standard Schema, such as one from zod, valibot or arktype. Without
+ *   it, any JSON value is assumed to be a `T`.
  */
 export function json<T>(schema: StandardSchema<T>): Codec<T>;
 export function json<P extends PromiseLike<unknown>>(parse: (value: unknown) => P): NotSynchronous<P>;
@@ -72,7 +79,7 @@ export function json<T>(
   return {
     encode: (value) => {
       const written = JSON.stringify(value);
-      if (written === undefined) throw mustBe("the value", "what JSON can hold", value);
+      if (written === undefined) throw mustBe("the value", "serializable as JSON", value);
       return written;
     },
     decode: (value) => parse(JSON.parse(utf8Text(value))) as T,

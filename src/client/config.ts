@@ -1,5 +1,6 @@
-// Options of a client and of a call. Where etcd's own client library has a default, ours is the same: 100 tries of a read,
-// 25 ms between rounds over the endpoints with 10 % jitter, requests up to 2 MiB, responses up to 2 GiB.
+// The options of a client and of a single call, with their defaults and validation. Where etcd's Go client
+// has a default, ours is the same: 100 attempts per read, a backoff of 25 ms with 10 % jitter, requests of up
+// to 2 MiB and responses of up to 2 GiB.
 
 import { splitAddresses } from "#base";
 import { checkFunction, milliseconds, mustBe } from "./check.js";
@@ -7,116 +8,131 @@ import { checkOptions, type OptionNames } from "./options.js";
 import type { Connector, TlsOptions } from "./transport.js";
 import { timerMs } from "./within.js";
 
-/** Clients on Go's gRPC ping no more often, whatever their flags say, and etcd cuts connections that do. */
+/**
+ * Go's gRPC never pings more often than this, whatever the flags say. etcd disconnects clients that ping too
+ * often.
+ */
 const FLAG_KEEPALIVE_MS_MIN = 10_000;
 
-/** `keepaliveMs` for the value of a flag of etcd's commands. */
+/** Converts the value of a keepalive flag of etcd's commands to `keepaliveMs`. */
 export function keepaliveOfFlag(ms: number): number {
   return ms > 0 ? Math.max(ms, FLAG_KEEPALIVE_MS_MIN) : 0;
 }
 
-/** What Go's gRPC gives an attempt to connect that has no limit of its own. */
+/** The connect timeout that Go's gRPC applies when none is configured. */
 const CONNECT_MS = 20_000;
 
-/** `dialTimeoutMs` for the value of a flag of etcd's commands, where 0 sets no limit. */
+/** Converts the value of a dial timeout flag of etcd's commands, where 0 means none, to `dialTimeoutMs`. */
 export function dialTimeoutOfFlag(ms: number): number {
   return ms > 0 ? ms : CONNECT_MS;
 }
 
+/** The options of `new Client`. */
 export interface ClientConfig {
-  /** `host:port` or URLs; at least one. Calls go round-robin over the endpoints that are connected. */
+  /** One or more `host:port` addresses or URLs. Calls go round-robin over the connected endpoints. */
   endpoints: readonly string[];
-  /** Certificates for https endpoints. If this is set, endpoints without a scheme use TLS too. */
+  /** TLS settings for https endpoints. If this is set, endpoints without a scheme also use TLS. */
   tls?: TlsOptions | undefined;
-  /** Logs in as this user. The client fetches a token, and a new one when the server no longer accepts it. */
+  /** The user to log in as. The client fetches a token, and refreshes it when the server rejects it. */
   username?: string | undefined;
   /** The password of `username`. */
   password?: string | undefined;
-  /** A token for every call, for example a JWT; used instead of `username` and `password`. */
+  /** A token to send with every call, for example a JWT. It replaces `username` and `password`. */
   token?: string | undefined;
   /**
-   * Returns the credentials, for those that change while the program runs: read from a file or from a vault. The client asks before
-   * its first call, and again whenever the cluster no longer accepts what it has. Used instead of the three above.
+   * Returns the current credentials, for those that are rotated at runtime, for example in a file or a vault.
+   * The client calls it before its first request, and again whenever the cluster rejects the token. It
+   * replaces `username`, `password` and `token`.
    */
   credentials?: (() => GivenCredentials | Promise<GivenCredentials>) | undefined;
-  /** Time for one attempt to connect. Default 2 s. */
+  /** The timeout of one connection attempt. Default: 2 s. */
   dialTimeoutMs?: number | undefined;
   /**
-   * Time that a call without a deadline waits while no endpoint can be reached. After it the call fails with an error that
-   * names the endpoints and the causes. Default 5 s; Infinity waits for ever.
+   * How long a call without a deadline waits while no endpoint is reachable. It then fails with an error that
+   * lists the endpoints and the causes. Default: 5 s. Infinity waits forever.
    */
   unreachableAfterMs?: number | undefined;
-  /** Deadline of unary calls that set none themselves. Default: none. */
+  /** The timeout of unary calls that do not set their own. Default: none. */
   callTimeoutMs?: number | undefined;
   /**
-   * Sends a ping on a connection with open calls that has been silent for this long. Without pings, calls to the only member
-   * would wait for ever when it has frozen or lost its network. Default 30 s; 0: no pings. Servers refuse pings more often than
-   * every 5 s.
+   * Sends a keepalive ping after a connection with calls in flight has been silent for this long. Without
+   * pings, calls to a single endpoint would hang forever if it froze or lost its network. Default: 30 s; 0
+   * disables pings. By default, servers reject pings that are less than 5 s apart.
    */
   keepaliveMs?: number | undefined;
-  /** Closes a connection if a ping is not answered within this time. Default 6 s. */
+  /** Closes a connection if a ping is not acknowledged within this time. Default: 6 s. */
   keepaliveTimeoutMs?: number | undefined;
   /**
-   * Leaves a member that has answered nothing for this long while another one answers: watches and leases go on there, and reads are
-   * repeated there. Writes wait, because they may have happened. Default 2 s; 0: never.
+   * Fails over from a member that has not responded for this long, provided that another member is healthy.
+   * Watches and lease keep-alives move to that member, and reads are retried there. Writes keep waiting,
+   * because they may already have been applied. Default: 2 s; 0 disables this.
    */
   silentAfterMs?: number | undefined;
-  /** Takes the endpoints from the cluster's member list this often. Default: never; `sync` does it once. */
+  /** Refreshes the endpoints from the member list at this interval, as `sync` does once. Default: never. */
   autoSyncMs?: number | undefined;
-  /** Largest number of tries of one call. Default 100. */
+  /** The maximum number of attempts per call. Default: 100. */
   maxUnaryRetries?: number | undefined;
-  /** Pause after each round over a majority of the endpoints. Default 25 ms. */
+  /** The backoff each time that a call has tried a majority of the endpoints. Default: 25 ms. */
   backoffWaitMs?: number | undefined;
-  /** Share by which the pause varies, 0 to 1. Default 0.1. */
+  /** The fraction by which the backoff varies at random, from 0 to 1. Default: 0.1. */
   backoffJitter?: number | undefined;
-  /** Bytes of the largest request. Default 2 MiB. */
+  /** The maximum size of a request, in bytes. Default: 2 MiB. */
   maxSendBytes?: number | undefined;
-  /** Bytes of the largest response. Default 2^31 - 1. */
+  /** The maximum size of a response, in bytes. Default: 2^31 - 1. */
   maxReceiveBytes?: number | undefined;
-  /** Called for every failed try, including those that are followed by another try. */
+  /** Called for every failed attempt, including those that are retried. */
   onAttemptFailed?: ((attempt: FailedAttempt) => void) | undefined;
-  /** Opens connections. Default: this package's own HTTP/2. */
+  /** The transport that opens connections. Default: this package's own HTTP/2 implementation. */
   connector?: Connector | undefined;
 }
 
-/** The options with the endpoints in one text, such as that of a variable: with commas, or one a line. */
+/**
+ * The client options with all endpoints in one string, separated by commas or newlines, as they come from an
+ * environment variable.
+ */
 export interface ClientConfigWithText extends Omit<ClientConfig, "endpoints"> {
   endpoints: string;
 }
 
-/** What `credentials` returns: a user with a password, or a token. */
+/** The result of the `credentials` option: a user name and password, or a token. */
 export type GivenCredentials =
   | { readonly username: string; readonly password: string }
   | { readonly token: string };
 
-/** One try of a call that failed. */
+/** One failed attempt of a call. */
 export interface FailedAttempt {
   readonly method: string;
-  /** Endpoint tried, or "" when no endpoint could be reached. */
+  /** The endpoint that was tried, or "" if none was reachable. */
   readonly endpoint: string;
-  /** 0 for the first try. */
+  /** 0 for the first attempt. */
   readonly attempt: number;
-  /** `rpc error: code = X desc = Y` */
+  /** The gRPC status, formatted as `rpc error: code = X desc = Y`. */
   readonly status: string;
 }
 
-/** The options of every call. */
+/** The options that every call accepts. */
 export interface CallOptions {
-  /** Deadline, from now. Default: the client's `callTimeoutMs`. */
+  /** The timeout of the call, including all retries. Default: the client's `callTimeoutMs`. */
   timeoutMs?: number | undefined;
-  /** Cancels the call when it is aborted. */
+  /** Aborting this signal cancels the call. */
   signal?: AbortSignal | undefined;
-  /** Fails at once, instead of waiting, while the server knows no leader. */
+  /** Fails immediately, instead of waiting, if the member has no leader. */
   requireLeader?: boolean | undefined;
-  /** Sends the call to this endpoint only. Default: any. */
+  /** Sends the call to this endpoint only. Default: any endpoint. */
   endpoint?: string | undefined;
-  /** Repeats a write when a lost connection hides whether it happened: if a second execution does no harm. Reads are always repeated. */
+  /**
+   * Marks a write as idempotent, so that the client retries it even if a lost connection leaves its outcome
+   * unknown. Reads are always retried.
+   */
   repeatable?: boolean | undefined;
-  /** gRPC metadata in place of the client's own, for calls on behalf of others. Without a `token` in it the call is anonymous. */
+  /**
+   * gRPC metadata that replaces the client's own, for calls on behalf of another user. Without a `token`
+   * entry, the call carries no token.
+   */
   metadata?: Readonly<Record<string, string>> | undefined;
 }
 
-/** Names of the options of every call. */
+/** The names of the options that every call accepts. */
 export const CALL_OPTIONS: OptionNames<CallOptions> = {
   timeoutMs: true,
   signal: true,
@@ -126,7 +142,7 @@ export const CALL_OPTIONS: OptionNames<CallOptions> = {
   metadata: true,
 };
 
-/** The options of a client with their defaults; undefined: none. */
+/** Every client option with its default. Undefined means that there is none. */
 const DEFAULTS: { readonly [Name in keyof Required<ClientConfig>]: ClientConfig[Name] } = {
   endpoints: [],
   tls: undefined,
@@ -194,7 +210,10 @@ export function resolveConfig(
   };
 }
 
-/** One endpoint each, whatever the texts hold: a variable's content may be a whole list. @throws when they are no texts, or none is left */
+/**
+ * Returns one string per endpoint. Any input string may itself be a list, as in an environment variable.
+ * @throws if an endpoint is not a string, or if there is none
+ */
 export function listedEndpoints(endpoints: string | readonly string[]): string[] {
   const texts: readonly unknown[] = [endpoints].flat();
   if (!texts.every((text) => typeof text === "string"))

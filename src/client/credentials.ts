@@ -1,7 +1,7 @@
-// The metadata of every call, with the token that a user name and a password were exchanged for. The first call fetches the
-// token. When the server refuses it (expired, or users and roles have changed since), the next call fetches another. Calls
-// that need a token at the same time share one login, because a login costs the server a bcrypt hash. Credentials that change
-// are asked for again before every login.
+// Manages the client's auth token, and builds the gRPC metadata that carries it. The first call logs in to
+// get a token. When the server rejects it, because it has expired or users and roles have changed, the next
+// attempt logs in again. Concurrent calls share one login, because each login costs the server a bcrypt hash.
+// The `credentials` callback, if there is one, is called before every login.
 
 import {
   ErrAuthNotEnabled,
@@ -17,12 +17,12 @@ import { EtcdError } from "./errors.js";
 
 export type CallMetadata = Readonly<Record<string, string>>;
 
-/** Servers count clients by this. */
+/** Servers count client requests by this version in their metrics. */
 const API_VERSION = "3.7";
-/** Metadata of a login: without a token. */
+/** The metadata of a login request, which carries no token. */
 export const WITHOUT_TOKEN: CallMetadata = { "client-api-version": API_VERSION };
 
-/** Returns the token for a user name and a password. */
+/** Exchanges a user name and a password for a token. */
 export type Login = (username: string, password: string) => Promise<string>;
 
 export class Credentials {
@@ -47,7 +47,7 @@ export class Credentials {
     return requireLeader ? this.leader : this.plain;
   }
 
-  /** Logs in. A cluster without authentication needs no token, which is no error. */
+  /** Logs in. If authentication is disabled in the cluster, this succeeds without a token. */
   fetchToken(): Promise<void> {
     this.fetching ??= this.fetch().finally(() => {
       this.fetching = undefined;
@@ -56,24 +56,27 @@ export class Credentials {
   }
 
   /**
-   * Reads the server's text for a failed call. Returns true when another try may succeed: with a new token, or, for users
-   * known by their certificate, with the new state of users and roles.
-   * @param metadata of the call; absent: that of the latest token
+   * Whether an error is an authentication failure that a retry may fix, either with a new token or, for a
+   * user identified by certificate, with the new auth revision. If a new token is needed, the next attempt
+   * logs in.
+   * @param detail the server's error message
+   * @param metadata what the failed call was sent with; by default, the metadata of the latest token
    */
   isRefusal(detail: string, metadata?: CallMetadata): boolean {
     if (detail === ErrAuthOldRevision.message && this.config.token === undefined && !this.canLogIn)
       return true;
     if (!this.canLogIn) return false;
-    // Authentication was off at the last login and is on now: without a token the server takes the user of the certificate.
+    // Authentication may have been enabled since the last login. Without a token, the server then uses the
+    // client certificate's user, who may lack the permission.
     const wasOff = detail === ErrPermissionDenied.message && this.plain["token"] === undefined;
     if (!wasOff && !REFUSALS.has(detail)) return false;
-    // Another call may have fetched a new token meanwhile.
+    // Another call may already have fetched a new token.
     if (metadata === undefined || metadata === this.plain || metadata === this.leader)
       this.isTokenWanted = true;
     return true;
   }
 
-  /** The next login uses the new password, if `username` is the client's own user. */
+  /** Makes later logins use the new password, if `username` is the client's own user. */
   passwordChanged(username: string, password: string): void {
     if (username === this.config.username) this.password = password;
   }
@@ -91,7 +94,7 @@ export class Credentials {
     this.isTokenWanted = false;
   }
 
-  /** @throws EtcdError like every failed call, so that what outlasts outages asks again */
+  /** @throws EtcdError Unavailable if the callback fails, so that recipes retry as they do in an outage */
   private async given(): Promise<GivenCredentials> {
     const { credentials, username = "" } = this.config;
     if (credentials === undefined) return { username, password: this.password };
@@ -105,7 +108,7 @@ export class Credentials {
     }
   }
 
-  /** Undefined while authentication is off. */
+  /** Returns undefined if authentication is disabled. */
   private async tokenOf(username: string, password: string): Promise<string | undefined> {
     try {
       return await this.login(username, password);

@@ -1,4 +1,6 @@
-// Why a connection could not be made: the text that etcd's own client logs (`detail`), and plain words for the caller's error (`reason`).
+// Explains why a connection attempt failed. Each socket or TLS error becomes two messages: `detail` is what
+// etcd's Go client would log, for compatibility, and `reason` states the cause and the fix for the error that
+// the application sees.
 
 import { errorText } from "#base";
 import { StatusCode } from "#proto";
@@ -6,7 +8,7 @@ import { explainTlsError, RpcStatusError, TLS_EXPECTED, type TlsFault } from "#r
 import { describeTarget } from "./endpoint.js";
 import { CallFailure, type Target } from "./transport.js";
 
-/** What the caller can change, by kind of failure. */
+/** The suggested fix for each kind of TLS failure. */
 const REMEDIES: Readonly<Record<NonNullable<TlsFault["kind"]>, string>> = {
   "unknown authority": "give its CA certificate as `tls.ca`",
   "wrong name": "`tls.serverName` sets the expected name",
@@ -14,22 +16,22 @@ const REMEDIES: Readonly<Record<NonNullable<TlsFault["kind"]>, string>> = {
   "certificate required": "give `tls.cert` and `tls.key`",
 };
 
-/** What a socket of node:net or node:tls reports with an error. */
+/** The fields that node:net and node:tls add to their errors. */
 interface SocketError extends Error {
   readonly code?: string;
-  /** One per address of the host, if it has several. */
+  /** One error per address, if the host has several. */
   readonly errors?: readonly SocketError[];
 }
 
 interface Cause {
-  /** In the words of Go's dialler or TLS library. */
+  /** The message that Go's dialer or TLS library would give. */
   readonly go: string;
   readonly reason: string;
-  /** The client has to be changed. */
+  /** Whether the failure persists until the client's configuration is changed. */
   readonly isLasting?: boolean;
 }
 
-/** @param hasIdentity whether the client has shown a certificate */
+/** @param hasIdentity whether the client presented a certificate */
 export function dialFailure(error: unknown, target: Target, hasIdentity: boolean): CallFailure {
   if (!(error instanceof RpcStatusError)) {
     const text = errorText(error);
@@ -46,7 +48,7 @@ export function dialFailure(error: unknown, target: Target, hasIdentity: boolean
   return new CallFailure(StatusCode.Unavailable, detail, true, cause.reason, cause.isLasting);
 }
 
-/** Why an address cannot be reached, in Go's words and in plain ones, by the code of the system's error. */
+/** Go's message and our explanation for each system error code that means an unreachable address. */
 const UNREACHED: Readonly<Record<string, readonly [go: string, reason: string]>> = {
   ECONNREFUSED: ["connect: connection refused", "connection refused; nothing listens there"],
   ENOENT: ["connect: no such file or directory", "there is no such socket file"],
@@ -54,7 +56,7 @@ const UNREACHED: Readonly<Record<string, readonly [go: string, reason: string]>>
   EAI_AGAIN: ["lookup: no such host", "the host name is not known"],
   EHOSTUNREACH: ["connect: no route to host", "there is no route to the host"],
   ENETUNREACH: ["connect: no route to host", "there is no route to the host"],
-  ETIMEDOUT: ["i/o timeout", "the host did not answer"],
+  ETIMEDOUT: ["i/o timeout", "the host did not respond"],
 };
 
 function dialCause(error: SocketError | undefined, target: Target): Cause | undefined {
@@ -64,13 +66,13 @@ function dialCause(error: SocketError | undefined, target: Target): Cause | unde
   return { go: `Error while dialing: dial ${network} ${describeTarget(target)}: ${go}`, reason };
 }
 
-/** Several addresses of one host fail together, with an error for each. */
+/** If a host has several addresses, Node reports an error for each. The first one is used. */
 function codeOf(error: SocketError | undefined): string {
   if (error?.errors !== undefined) return codeOf(error.errors[0]);
   return error?.code ?? "";
 }
 
-/** Client and server do not agree on TLS or on a certificate. */
+/** Recognizes a failed TLS negotiation or a rejected certificate. */
 function tlsCause(error: SocketError | undefined, hasIdentity: boolean): Cause | undefined {
   const fault = explainTlsError(error?.errors?.[0] ?? error);
   if (fault === undefined) return undefined;
@@ -83,7 +85,10 @@ function tlsCause(error: SocketError | undefined, hasIdentity: boolean): Cause |
   };
 }
 
-/** The server has said why it does not take the connection. Which certificates it accepts may change without the client. */
+/**
+ * Recognizes a server that stated why it rejects the connection. A rejected certificate is not a permanent
+ * failure, because the server's trusted CAs can change.
+ */
 function refusal({ status }: RpcStatusError): Cause | undefined {
   const text = /INADEQUATE_SECURITY: ([^"]+)/.exec(status.message)?.[1];
   if (text === undefined) return undefined;
@@ -91,7 +96,7 @@ function refusal({ status }: RpcStatusError): Cause | undefined {
   return { go, reason: `refused by the server: ${text}`, isLasting: text === TLS_EXPECTED };
 }
 
-/** The server accepted the connection and then closed it, or did nothing. */
+/** Recognizes a timeout, or a server that closed the connection without an explanation. */
 function silentCause({ status }: RpcStatusError, target: Target): Cause | undefined {
   if (/timed out/.test(status.message)) {
     return {

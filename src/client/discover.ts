@@ -1,5 +1,6 @@
-// Finds the members of a cluster through DNS SRV records: `_etcd-client-ssl._tcp.DOMAIN` for members with TLS and
-// `_etcd-client._tcp.DOMAIN` for the others. A service name tells several clusters of one domain apart.
+// Discovers the client endpoints of a cluster from DNS SRV records: `_etcd-client-ssl._tcp.DOMAIN` for
+// members with TLS, and `_etcd-client._tcp.DOMAIN` for those without. An optional service name distinguishes
+// several clusters in one domain.
 
 import { resolveSrv } from "node:dns/promises";
 import { errorCode } from "#base";
@@ -12,21 +13,26 @@ export interface DiscoveredEndpoint {
   readonly scheme: "http" | "https";
   readonly host: string;
   readonly port: number;
-  /** The lowest priority comes first; within it, endpoints are used in proportion to their weight. */
+  /**
+   * Lower priorities are preferred. Within one priority, endpoints are used in proportion to their weight.
+   */
   readonly priority: number;
   readonly weight: number;
 }
 
 export interface DiscoverOptions {
-  /** Part of the record's name: `_etcd-client-NAME._tcp.DOMAIN`. */
+  /** Selects the records `_etcd-client-NAME._tcp.DOMAIN`. */
   serviceName?: string | undefined;
   /** Replaces the DNS lookup, for tests. */
   lookup?: typeof resolveSrv | undefined;
-  /** Replaces the text of resolv.conf(5), for tests. */
+  /** Replaces the contents of resolv.conf(5), for tests. */
   resolverConfig?: string | undefined;
 }
 
-/** @throws Error when there are neither records with TLS nor records without */
+/**
+ * Returns the endpoints in the SRV records of `domain`, those with TLS first.
+ * @throws Error if there are no records of either kind
+ */
 export async function discoverEndpoints(
   domain: string,
   { serviceName = "", lookup = resolveSrv, resolverConfig: config = resolverConfig() }: DiscoverOptions = {},
@@ -47,7 +53,7 @@ export async function discoverEndpoints(
   throw new Error(`dns lookup errors: no etcd endpoints for ${domain}: ${reason}`);
 }
 
-/** The records of the first name that has any. */
+/** Returns the records of the first name that has any. */
 async function firstRecords([name, ...others]: readonly string[], lookup: typeof resolveSrv) {
   try {
     return await lookup(name);
@@ -57,7 +63,10 @@ async function firstRecords([name, ...others]: readonly string[], lookup: typeof
   }
 }
 
-/** The endpoints that prove with their certificate that they belong to `domain`. SRV records themselves prove nothing. */
+/**
+ * Returns the TLS endpoints whose certificate is valid for `domain`. SRV records are not authenticated, so
+ * they alone do not prove that an endpoint belongs to the domain.
+ */
 export async function verifiedEndpoints(
   endpoints: readonly DiscoveredEndpoint[],
   domain: string,
@@ -68,7 +77,7 @@ export async function verifiedEndpoints(
   return secure.filter((_, i) => proven[i]);
 }
 
-/** Time for a TLS handshake. */
+/** The timeout of a TLS handshake. */
 const HANDSHAKE_MS = 5000;
 
 function provesDomain({ host, port }: DiscoveredEndpoint, domain: string, ca: Pem | undefined) {

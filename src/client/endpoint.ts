@@ -1,12 +1,13 @@
-// Endpoints as texts: `host:port`, a URL (http, https, unix, unixs), or `unix:path`.
+// Parses an endpoint string into the address to connect to. An endpoint is `host:port`, a URL with the scheme
+// http, https, unix or unixs, or `unix:path`.
 
 import { bracketed, splitUrl } from "#base";
 import type { Target } from "./transport.js";
 
 /**
- * The address that `endpoint` names.
+ * Parses an endpoint.
  * @param tls whether an endpoint without a scheme uses TLS
- * @throws Error when there is no port, or the text cannot be read
+ * @throws Error if the endpoint is malformed or has no port
  */
 export function parseEndpoint(endpoint: string, tls = false): Target {
   const text = endpoint.trim();
@@ -20,7 +21,7 @@ export function parseEndpoint(endpoint: string, tls = false): Target {
   return { kind: "tcp", host: host === "" ? "localhost" : host, port: Number(port), tls: isSecure };
 }
 
-/** The address as connection errors name it. */
+/** Formats an address for connection errors. */
 export function describeTarget(target: Target): string {
   if (target.kind === "unix") return target.path;
   return `${bracketed(target.host)}:${target.port}`;

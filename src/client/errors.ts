@@ -1,7 +1,8 @@
-// Errors as callers see them. If the server's text is in etcd's error table, the error is that row, whatever the status code
-// says: a few rows travel with another code than their own. Every other error keeps gRPC's form, `rpc error: code = X desc =
-// Y`. Deadlines and cancellations that come from the caller have texts of their own. What caused an error is in its message
-// too, because a log often shows nothing else.
+// The errors that the client throws. If the server's message is in etcd's error table (proto/errors.ts), the
+// error refers to that row regardless of the status code, because a few errors are sent with a code that
+// differs from their row's. Other server errors keep gRPC's format, `rpc error: code = X desc = Y`. The
+// caller's own deadlines and cancellations have Go's messages. The cause of an error is appended to its
+// message, because logs often show nothing else.
 
 import { errorText } from "#base";
 import {
@@ -18,39 +19,41 @@ import {
 import { keyIn } from "./request-key.js";
 import type { CallFailure } from "./transport.js";
 
-/** Failures that may pass by themselves. */
-const PASSING: ReadonlySet<StatusCode> = new Set([
+/** The status codes of transient failures. */
+const TRANSIENT: ReadonlySet<StatusCode> = new Set([
   StatusCode.Unavailable,
   StatusCode.DeadlineExceeded,
   StatusCode.ResourceExhausted,
   StatusCode.Aborted,
 ]);
 
-/** A message beyond a limit has the code of a server that has too much to do. It stays too large. */
+/** An oversized message has the same status code as an overloaded server, but retrying it cannot help. */
 const TOO_LARGE = /\bmessage (?:after decompression )?larger than max\b/;
 
 const ROWS: ReadonlyMap<string, RpcError> = new Map(RPC_ERRORS.map((row) => [row.message, row]));
 
-/** A call or a watch that failed. */
+/** The error of a failed call or watch. */
 export class EtcdError extends Error {
   override readonly name: string = "EtcdError";
-  /** The row of etcd's error table with the server's text. Compare by identity: `error.row === ErrCompacted`. */
+  /** The matching row of etcd's error table, if any. Compare it by identity: `error.row === ErrCompacted`. */
   readonly row: RpcError | undefined;
-  /** The message in etcd's words, without the cause. */
+  /** The message as etcd words it, without the appended cause. */
   readonly text: string;
-  /** The method of the call that failed, as `/etcdserverpb.KV/Put`. Absent when no single call has failed. */
+  /**
+   * The method of the failed call, such as `/etcdserverpb.KV/Put`. Absent if the error is not from one call.
+   */
   declare readonly method?: string;
-  /** The endpoint that the call was sent to; absent when there was none. */
+  /** The endpoint that the call was sent to, if any. */
   declare readonly endpoint?: string;
-  /** The key of the call, as text; of a transaction the first one. */
+  /** The key of the call, as a string. For a transaction, it is the key of the first operation. */
   declare readonly key?: string;
 
   constructor(
-    /** gRPC status code: the row's if there is a row, otherwise as received. */
+    /** The gRPC status code: that of `row` if there is one, and otherwise the one received. */
     readonly code: StatusCode,
     message: string,
     row?: RpcError,
-    /** The status as it arrived: `rpc error: code = X desc = Y`. */
+    /** The status as received, formatted as `rpc error: code = X desc = Y`. */
     readonly status = statusText(code, message),
     cause?: unknown,
   ) {
@@ -59,9 +62,12 @@ export class EtcdError extends Error {
     this.text = message;
   }
 
-  /** Whether the same call may succeed later: no member was reached, had a leader, or had time. A write may have happened nevertheless. */
+  /**
+   * Whether the same call may succeed later, because the cluster was unreachable, had no leader, was
+   * overloaded or timed out. A write may have been applied despite the error.
+   */
   get retryable(): boolean {
-    if (!PASSING.has(this.code)) return this.row === ErrRequestTooManyRequests;
+    if (!TRANSIENT.has(this.code)) return this.row === ErrRequestTooManyRequests;
     return this.row !== ErrNoSpace && !TOO_LARGE.test(this.text);
   }
 }
@@ -73,18 +79,21 @@ export function isTooLarge(error: unknown): boolean {
 }
 
 function withCause(message: string, cause: unknown): string {
-  // That is the reason of a signal that was aborted without one.
+  // This is the default reason of an aborted signal, which adds no information.
   if (cause === undefined || errorText(cause) === "This operation was aborted") return message;
   return `${message}: ${errorText(cause).replace(/^etcdclient: /, "")}`;
 }
 
-/** No endpoint could be reached, or none could serve. */
+/** No endpoint was reachable, or none was able to serve the call. */
 export class UnreachableError extends EtcdError {
   constructor(
     text: string,
-    /** Waiting does not help: an endpoint or a certificate of the client is wrong. */
+    /** Whether the client's endpoints or certificates are wrong, so that waiting cannot help. */
     private readonly isLasting: boolean,
-    /** The client has been connected before, or an endpoint is only slow: this is an outage, no wrong endpoint. */
+    /**
+     * Whether this looks like an outage rather than a wrong endpoint: the client has been connected before,
+     * or an endpoint is merely slow.
+     */
     readonly isOutage: boolean,
   ) {
     super(StatusCode.Unavailable, text);
@@ -95,7 +104,10 @@ export class UnreachableError extends EtcdError {
   }
 }
 
-/** A call whose `signal` was aborted. As with `fetch`, its name is that of the reason for signals of `AbortSignal.timeout`. */
+/**
+ * The error of a call whose `signal` was aborted. As with `fetch`, it is named "TimeoutError" for a signal
+ * from `AbortSignal.timeout`, and "AbortError" otherwise.
+ */
 class AbortedError extends EtcdError {
   override readonly name: string;
 
@@ -106,16 +118,19 @@ class AbortedError extends EtcdError {
   }
 }
 
-/** A watch that the server ended. */
+/** The error of a watch that the server canceled. */
 export class WatchCanceledError extends EtcdError {
   override readonly name = "WatchCanceledError";
-  /** Header of the server's last response; undefined when the server refused to create the watch. */
+  /** The header of the server's last response. Undefined if the server rejected the creation of the watch. */
   readonly header: ResponseHeader | undefined;
 
   constructor(
     code: StatusCode,
     message: string,
-    /** Revision to go on from when the history was compacted, or the cluster has older data than before (row ErrFutureRev); otherwise 0. */
+    /**
+     * The revision to resume from if the history was compacted, or if the cluster went back to older data
+     * (row ErrFutureRev). Otherwise 0.
+     */
     readonly compactRevision: number,
     row?: RpcError,
     header?: ResponseHeader,
@@ -125,7 +140,7 @@ export class WatchCanceledError extends EtcdError {
   }
 }
 
-/** gRPC's usual text for a status. */
+/** Formats a status as Go's gRPC does. */
 export function statusText(code: StatusCode, detail: string): string {
   return `rpc error: code = ${STATUS_NAMES[code]} desc = ${detail}`;
 }
@@ -145,14 +160,14 @@ export function errorOfRow(row: RpcError): EtcdError {
   return new EtcdError(row.code, row.message, row);
 }
 
-/** The caller's own deadline passed. `cause` says what the call was waiting for, if that is known. */
+/** The error for the caller's own deadline. `cause` is what the call was waiting for, if known. */
 export function deadlineExceeded(cause?: Error): EtcdError {
   return new EtcdError(StatusCode.DeadlineExceeded, "context deadline exceeded", undefined, undefined, cause);
 }
 
 /**
- * The caller's own signal was aborted, for the reason that it has, or the client was closed.
- * @param waitedFor why the call had not succeeded until then, if that is known
+ * The error for a call whose signal was aborted or, if it was not, whose client was closed.
+ * @param waitedFor why the call had not succeeded yet, if known
  */
 export function canceled(signal?: AbortSignal, waitedFor?: string): EtcdError {
   if (signal?.aborted) return new AbortedError(signal, waitedFor);
@@ -160,7 +175,9 @@ export function canceled(signal?: AbortSignal, waitedFor?: string): EtcdError {
   return new EtcdError(StatusCode.Canceled, "context canceled", undefined, undefined, cause);
 }
 
-/** Says in `error` which call has failed. The text stays etcd's: programs compare it. */
+/**
+ * Adds the method, endpoint and key to `error`. The message stays etcd's, because applications compare it.
+ */
 export function nameCall(
   error: EtcdError,
   method: string,

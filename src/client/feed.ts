@@ -1,38 +1,43 @@
-// One sequence for any number of readers. Each gets what comes after its subscription.
+// Broadcasts items to any number of async iterators, each of which gets the items pushed after it subscribed.
+// It carries the changes of a view and the connection status. The backlog of a slow reader is coalesced, so
+// that it does not grow without bound.
 
 import { Queue } from "./queue.js";
 
-/** Unread items of one reader before they are made fewer. */
+/** The backlog at which a reader's items are coalesced. */
 const UNREAD_MAX = 10_000;
 
 export class Feed<T> {
   private readonly readers = new Set<Queue<T>>();
   private isEnded = false;
 
-  /** @param shorten makes the list of a reader shorter that has left too much unread */
+  /** @param shorten coalesces the backlog of a reader that has fallen too far behind */
   constructor(private readonly shorten: (unread: T[]) => T[]) {}
 
   push(item: T): void {
     for (const reader of this.readers) reader.push(item);
   }
 
-  /** Ends every loop without an error. */
+  /** Ends every reader's iteration without an error. */
   end(): void {
     this.isEnded = true;
     for (const reader of this.readers) reader.end();
     this.readers.clear();
   }
 
-  /** What comes from now on, also before the first call of `next`. @param first items to begin with */
+  /**
+   * Buffers all items from now on, even before the first call of `next`.
+   * @param first items to yield before those
+   */
   subscribe(first: readonly T[] = []): AsyncIterableIterator<T> {
     const queue = new Queue<T>(UNREAD_MAX, this.shorten);
     for (const item of first) queue.push(item);
     if (this.isEnded) queue.end();
     else this.readers.add(queue);
-    // Calls of `next` that wait at the same time get their items in turn, as from a generator.
+    // Concurrent calls of `next` get their items in order, as they would from a generator.
     let last: Promise<unknown> = Promise.resolve();
-    const take = async (): Promise<IteratorResult<T, undefined>> => {
-      const value = await queue.take();
+    const read = async (): Promise<IteratorResult<T, undefined>> => {
+      const value = await queue.next();
       return value === undefined ? { done: true, value: undefined } : { done: false, value };
     };
     const stop = async (): Promise<IteratorReturnResult<undefined>> => {
@@ -42,7 +47,7 @@ export class Feed<T> {
     };
     return {
       next: () => {
-        const item = last.then(take);
+        const item = last.then(read);
         last = item;
         return item;
       },

@@ -1,4 +1,6 @@
-// client: the client library of etcd (public). Balances calls over endpoints, resumes watches, keeps leases alive.
+// The public API of the client library, published as `etcd-ts` and `etcd-ts/client`. The client balances
+// calls over the endpoints, retries what is safe to retry, resumes watches and keeps leases alive. Start
+// reading at client.ts.
 
 export { utf8Text } from "#base";
 export { KeyValue, StatusCode } from "#proto";
@@ -24,7 +26,7 @@ export type { KeepAliveResponse, LeaseKeepAlive } from "./lease-keeper.js";
 export * from "./maintenance.js";
 export type { WatchEvent } from "./messages.js";
 export type { ObservedCall } from "./observed-call.js";
-// These moved to "etcd-ts/parts". Programs that import them from here go on working.
+// These exports moved to "etcd-ts/parts". They remain here for applications that already import them.
 export * from "./parts.js";
 export type { DeleteOptions, GetOptions, PutOptions, RangeOptions, SortOptions } from "./range.js";
 export type { Change } from "./recipes/change.js";

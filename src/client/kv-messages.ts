@@ -1,5 +1,6 @@
-// The client's half of the hand-written codecs: encodes requests, decodes responses. The server's half is in #proto. Byte
-// fields of decoded messages are views into the response, which belongs to the caller.
+// Hand-written protobuf codecs for the client's most frequent calls: they encode KV requests and decode KV
+// responses without loading the generated schemas. The server's side is in #proto. The byte fields of a
+// decoded message are views into the response buffer, which the caller owns.
 
 import { EMPTY_BYTES, utf8, utf8Text, WireReader, WireWriter } from "#base";
 import {
@@ -18,29 +19,31 @@ import {
 import type { TxnOp } from "./txn.js";
 
 export interface GetResponse {
-  /** `revision` is the latest of the store, not that of the data read. */
+  /** Its `revision` is the store's current revision, even if the read asked for an older one. */
   header: ResponseHeader;
   kvs: KeyValue[];
-  /** True when `limit` left keys out. */
+  /** Whether `limit` truncated the result. */
   more: boolean;
-  /** Number of keys in the range; limit and filters do not change it. */
+  /** The number of keys in the range, regardless of the limit and filters. */
   count: number;
 }
 
 export interface PutResponse {
-  /** `revision` is the revision of the put. */
+  /** Its `revision` is the revision that the put created. */
   header: ResponseHeader;
   prevKv: KeyValue | undefined;
 }
 
 export interface DeleteResponse {
   header: ResponseHeader;
-  /** Number of keys deleted. */
+  /** The number of keys deleted. */
   deleted: number;
   prevKvs: KeyValue[];
 }
 
-/** The response to one operation of a transaction; `type` says which. Its header has only the revision. */
+/**
+ * The response to one operation of a transaction, tagged by `type`. Its header contains only the revision.
+ */
 export type OpResponse =
   | ({ type: "get" } & GetResponse)
   | ({ type: "put" } & PutResponse)
@@ -49,7 +52,7 @@ export type OpResponse =
 
 export interface TxnResponse {
   header: ResponseHeader;
-  /** True when all conditions held. */
+  /** Whether all conditions were true. */
   succeeded: boolean;
   /** One response for each operation of the branch that ran, in order. */
   responses: OpResponse[];
@@ -165,8 +168,8 @@ export function decodeTxnResponse(buf: Uint8Array, start = 0, end = buf.length):
     if (tag === 0x0a) response.header = r.message(decodeHeader);
     else if (tag === 0x10) response.succeeded = r.bool();
     else if (tag === 0x1a) {
-      const answer = r.message(decodeOpResponse);
-      if (answer !== undefined) response.responses.push(answer);
+      const opResponse = r.message(decodeOpResponse);
+      if (opResponse !== undefined) response.responses.push(opResponse);
     } else r.skip(tag);
   }
   return response;
@@ -174,18 +177,18 @@ export function decodeTxnResponse(buf: Uint8Array, start = 0, end = buf.length):
 
 function decodeOpResponse(buf: Uint8Array, start: number, end: number): OpResponse | undefined {
   const r = new WireReader(buf, start, end);
-  let answer: OpResponse | undefined;
+  let response: OpResponse | undefined;
   for (let tag = r.tag(); tag > 0; tag = r.tag()) {
-    if (tag === 0x0a) answer = { type: "get", ...r.message(decodeGetResponse) };
-    else if (tag === 0x12) answer = { type: "put", ...r.message(decodePutResponse) };
-    else if (tag === 0x1a) answer = { type: "delete", ...r.message(decodeDeleteResponse) };
-    else if (tag === 0x22) answer = { type: "txn", ...r.message(decodeTxnResponse) };
+    if (tag === 0x0a) response = { type: "get", ...r.message(decodeGetResponse) };
+    else if (tag === 0x12) response = { type: "put", ...r.message(decodePutResponse) };
+    else if (tag === 0x1a) response = { type: "delete", ...r.message(decodeDeleteResponse) };
+    else if (tag === 0x22) response = { type: "txn", ...r.message(decodeTxnResponse) };
     else r.skip(tag);
   }
-  return answer;
+  return response;
 }
 
-/** The content of one field of a message; empty if it is not there. @param wanted its tag */
+/** Returns the bytes of the length-delimited field with the tag `wanted`, or no bytes if it is absent. */
 export function fieldOf(message: Uint8Array, wanted: number): Uint8Array {
   const r = new WireReader(message);
   let content: Uint8Array = EMPTY_BYTES;
@@ -196,12 +199,15 @@ export function fieldOf(message: Uint8Array, wanted: number): Uint8Array {
   return content;
 }
 
-/** The only field of a RangeStreamResponse. */
+/** Extracts the RangeResponse, which is the only field of a RangeStreamResponse. */
 export function rangeResponseIn(message: Uint8Array): Uint8Array {
   return fieldOf(message, 0x0a);
 }
 
-/** An AuthenticateRequest. By hand too: to load the schemas of all services would take a short program longer than all the rest. */
+/**
+ * Encodes an AuthenticateRequest. It is hand-written so that a short-lived process can log in without loading
+ * the schemas of all services.
+ */
 export function encodeLogin(name: string, password: string): Uint8Array {
   const out = new WireWriter(64);
   out.bytesField(0x0a, utf8(name));

@@ -1,4 +1,5 @@
-// Keys and values: get, put, delete, transactions, compaction.
+// `client.kv`: the calls of etcd's KV service, which get, put and delete keys, run transactions and compact
+// the history. range.ts and txn.ts build the requests, and kv-messages.ts encodes them.
 
 import { RangeRequest, rpcpb, type TxnRequest } from "#proto";
 import { ServiceClient } from "./caller.js";
@@ -6,7 +7,7 @@ import { type BytesLike, wholeNumber } from "./check.js";
 import { CALL_OPTIONS, type CallOptions } from "./config.js";
 import type { DeleteResponse, GetResponse, PutResponse, TxnResponse } from "./kv-messages.js";
 import * as codec from "./kv-messages.js";
-import { type Answer, headerOf } from "./messages.js";
+import { headerOf, type WithHeader } from "./messages.js";
 import { checkOptions } from "./options.js";
 import {
   type DeleteOptions,
@@ -18,7 +19,9 @@ import {
 } from "./range.js";
 import { type Txn, txnRequest } from "./txn.js";
 
-/** Operations of a transaction. The arguments are those of the KvClient methods with the same names. */
+/**
+ * Builds the operations of a transaction. The arguments are those of the `KvClient` methods of the same name.
+ */
 export const op = {
   get: rangeRequest,
   put: putRequest,
@@ -28,41 +31,52 @@ export const op = {
 
 const COMPACT_OPTIONS = { physical: true, ...CALL_OPTIONS };
 
-/** Part of a range read with `rangeStream`. */
+/** One chunk of a range that is read with `rangeStream`. */
 export interface GetChunk {
   kvs: GetResponse["kvs"];
-  /** Set in the last chunk only: header, `more` and `count` of the whole range. */
+  /** The header, `more` and `count` of the whole range. It is set only in the last chunk. */
   last: Pick<GetResponse, "header" | "more" | "count"> | undefined;
 }
 
+/** Reads and writes keys. It is available as `client.kv`. */
 export class KvClient extends ServiceClient {
   /**
-   * Reads one key or a range. Linearizable unless `serializable` is set.
-   * @throws EtcdError with row ErrCompacted or ErrFutureRev when the revision cannot be read
+   * Reads one key or a range. The read is linearizable unless `serializable` is set.
+   * @throws EtcdError with row ErrCompacted or ErrFutureRev if the requested revision is not available
    */
   async get(key: BytesLike, options: GetOptions & CallOptions = {}): Promise<GetResponse> {
     const request = codec.encodeRange(rangeRequest(key, options));
-    const response = await this.caller.unary("/etcdserverpb.KV/Range", request, termsOf(options));
+    const response = await this.caller.unary("/etcdserverpb.KV/Range", request, callOptionsOf(options));
     return codec.decodeGetResponse(response);
   }
 
-  /** Reads a range of any size in chunks, all of one revision, in the order of the keys. Needs a server from 3.7 on, and no revision filters. */
+  /**
+   * Streams a range of any size in chunks, in key order and at a single revision. It requires etcd 3.7 or
+   * later, and does not support revision filters.
+   */
   async *rangeStream(key: BytesLike, options: GetOptions & CallOptions = {}): AsyncGenerator<GetChunk, void> {
     const request = codec.encodeRange(rangeRequest(key, options));
-    const responses = this.caller.serverStream("/etcdserverpb.KV/RangeStream", request, termsOf(options));
+    const responses = this.caller.serverStream(
+      "/etcdserverpb.KV/RangeStream",
+      request,
+      callOptionsOf(options),
+    );
     for await (const bytes of responses) {
       const { kvs, header, more, count } = codec.decodeGetResponse(codec.rangeResponseIn(bytes));
       yield { kvs, last: header.clusterId === 0n ? undefined : { header, more, count } };
     }
   }
 
-  /** Writes one key. After an Unavailable error the key may have been written: the client does not repeat such a put. */
+  /**
+   * Writes one key. After an Unavailable error the key may or may not have been written, so the client does
+   * not retry the put unless `repeatable` is set.
+   */
   async put(key: BytesLike, value: BytesLike, options: PutOptions & CallOptions = {}): Promise<PutResponse> {
     const request = codec.encodePut(putRequest(key, value, options));
     return codec.decodePutResponse(await this.caller.unary("/etcdserverpb.KV/Put", request, options));
   }
 
-  /** Deletes one key or a range. A key that does not exist is no error: see `deleted`. */
+  /** Deletes one key or a range. A missing key is not an error; check `deleted` in the response. */
   async delete(key: BytesLike, options: DeleteOptions & CallOptions = {}): Promise<DeleteResponse> {
     const request = codec.encodeDelete(deleteRequest(key, options));
     return codec.decodeDeleteResponse(
@@ -70,20 +84,23 @@ export class KvClient extends ServiceClient {
     );
   }
 
-  /** Runs a transaction. All its changes have one revision; if an operation fails, nothing is changed. */
+  /** Runs a transaction. All its changes share one revision. If an operation fails, nothing is changed. */
   async txn(txn: Txn, options: CallOptions = {}): Promise<TxnResponse> {
     checkOptions(options, CALL_OPTIONS, "txn");
     const request = txnRequest(txn);
-    const terms = isSerializable(request) ? termsOf({ ...options, serializable: true }) : options;
-    const response = await this.caller.unary("/etcdserverpb.KV/Txn", codec.encodeTxn(request), terms);
+    const callOptions = isSerializable(request) ? callOptionsOf({ ...options, serializable: true }) : options;
+    const response = await this.caller.unary("/etcdserverpb.KV/Txn", codec.encodeTxn(request), callOptions);
     return codec.decodeTxnResponse(response);
   }
 
   /**
-   * Deletes the history before `revision`.
-   * @param options `physical`: waits until the history has been removed from the backend
+   * Discards the history before `revision`.
+   * @param options with `physical`, the call waits until the history has been removed from the backend
    */
-  async compact(revision: number, options: { physical?: boolean | undefined } & CallOptions = {}): Answer {
+  async compact(
+    revision: number,
+    options: { physical?: boolean | undefined } & CallOptions = {},
+  ): WithHeader {
     const request = {
       revision: BigInt(wholeNumber(revision, "the revision")),
       physical: options.physical ?? false,
@@ -93,12 +110,14 @@ export class KvClient extends ServiceClient {
   }
 }
 
-/** A member without a leader answers serializable reads too. */
-function termsOf(options: GetOptions & CallOptions): CallOptions {
+/** Lets serializable reads go to a member without a leader, which can still serve them. */
+function callOptionsOf(options: GetOptions & CallOptions): CallOptions {
   return options.serializable === true ? { requireLeader: false, ...options } : options;
 }
 
-/** Whether a member answers the transaction from what it knows: there are only serializable reads in it. */
+/**
+ * Whether the transaction consists only of serializable reads, which a member serves from its local state.
+ */
 function isSerializable({ success, failure }: TxnRequest): boolean {
   const isLocal = (each: unknown): boolean => each instanceof RangeRequest && each.serializable;
   return success.length + failure.length > 0 && success.every(isLocal) && failure.every(isLocal);

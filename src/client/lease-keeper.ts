@@ -1,9 +1,10 @@
-// Keeps leases alive over one stream for all of them. A lease is renewed when a third of its TTL has passed. When the stream breaks, or
-// has been silent for another third, it is opened again on any endpoint, and every lease is renewed at once.
+// Keeps all of a client's leases alive over one LeaseKeepAlive stream. A lease is renewed when a third of its
+// TTL has passed. If the stream breaks, or stays silent for another third, it is reopened on any endpoint and
+// every lease is renewed immediately.
 //
-// A lease that could not be renewed within its TTL is lost, because the server may have ended it by then. The server counts from the
-// moment at which it has read a request. The time counts from sending here, so that a client never believes in a lease for longer than
-// the server.
+// A lease that could not be renewed within its TTL counts as lost, because the server may have expired it.
+// The server counts the TTL from when it receives a renewal, and the client counts from when it sent it. The
+// client therefore never considers a lease valid for longer than the server does.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { ErrLeaseNotFound, type LeaseId, messageBytes, type ResponseHeader, rpcpb, StatusCode } from "#proto";
@@ -16,31 +17,34 @@ import { Queue } from "./queue.js";
 import type { CallFailure, StreamObserver } from "./transport.js";
 import { onAbort } from "./within.js";
 
-/** Pause between two looks at all leases. A lease is given up at the last look within its TTL. */
+/** The interval at which all leases are checked. A lease is reported lost at the last tick within its TTL. */
 const TICK_MS = 250;
-/** Stands for the TTL while it is not known, because the lease was granted elsewhere. */
+/** The TTL assumed until the first renewal, for a lease that was granted through another client. */
 const UNKNOWN_TTL_MS = 5000;
-/** Leases granted lately whose end is remembered until they are kept alive. */
+/** How many recently granted leases have their expiry remembered, in case they are kept alive later. */
 const GRANTED_MAX = 1000;
-/** Unread answers of one lease; one more drops the oldest. */
-const ANSWERS_MAX = 16;
+/** How many unread responses a keep-alive buffers. Beyond that, the oldest is dropped. */
+const RESPONSES_MAX = 16;
 const PATH = pathOf(rpcpb.Lease.method.leaseKeepAlive);
 
 export interface KeepAliveResponse {
   header: ResponseHeader;
   id: LeaseId;
-  /** Seconds that the lease has from now. */
+  /** The lease's TTL after this renewal, in seconds. */
   ttl: number;
 }
 
-/** A lease that is kept alive. Iterate it to see the renewals; leaving the loop ends them. `ended` says whether it was closed or lost. */
+/**
+ * A lease that is being kept alive. Iterate over it to observe the renewals; leaving the loop stops them.
+ * `ended` reports whether it was closed or lost.
+ */
 export class LeaseKeepAlive implements AsyncIterable<KeepAliveResponse>, AsyncDisposable {
   /**
-   * Resolves when the renewals have ended: with undefined after `close`, otherwise with the reason why the lease was lost.
-   * ErrLeaseNotFound as `row` means that the lease expired or was revoked.
+   * Resolves when the renewals have stopped: with undefined after `close`, and otherwise with the reason why
+   * the lease was lost. The row ErrLeaseNotFound means that the lease expired or was revoked.
    */
   readonly ended: Promise<EtcdError | undefined>;
-  private readonly answers = new Queue<KeepAliveResponse>(ANSWERS_MAX);
+  private readonly responses = new Queue<KeepAliveResponse>(RESPONSES_MAX);
   private settle: (reason: EtcdError | undefined) => void = () => {};
 
   constructor(
@@ -53,12 +57,14 @@ export class LeaseKeepAlive implements AsyncIterable<KeepAliveResponse>, AsyncDi
     });
   }
 
-  /** Milliseconds until the lease counts as lost, unless it is renewed before. 0 when the renewals have ended. */
+  /**
+   * Milliseconds until the lease counts as lost unless it is renewed. It is 0 once the renewals have stopped.
+   */
   get remainingMs(): number {
     return Math.max(0, this.deadline() - performance.now());
   }
 
-  /** Stops renewing. The lease lives until its TTL has passed. */
+  /** Stops renewing the lease without revoking it. The lease expires when its TTL has passed. */
   close(): void {
     this.finish(undefined);
   }
@@ -67,13 +73,13 @@ export class LeaseKeepAlive implements AsyncIterable<KeepAliveResponse>, AsyncDi
     this.close();
   }
 
-  deliver(answer: KeepAliveResponse): void {
-    if (!this.answers.isEnded) this.answers.push(answer);
+  deliver(response: KeepAliveResponse): void {
+    if (!this.responses.isEnded) this.responses.push(response);
   }
 
   finish(reason: EtcdError | undefined): void {
-    if (this.answers.isEnded) return;
-    this.answers.end();
+    if (this.responses.isEnded) return;
+    this.responses.end();
     this.settle(reason);
     this.onClose(this);
   }
@@ -81,9 +87,9 @@ export class LeaseKeepAlive implements AsyncIterable<KeepAliveResponse>, AsyncDi
   async *[Symbol.asyncIterator](): AsyncGenerator<KeepAliveResponse, void> {
     try {
       for (;;) {
-        const answer = await this.answers.take();
-        if (answer === undefined) return;
-        yield answer;
+        const response = await this.responses.next();
+        if (response === undefined) return;
+        yield response;
       }
     } finally {
       this.close();
@@ -91,7 +97,7 @@ export class LeaseKeepAlive implements AsyncIterable<KeepAliveResponse>, AsyncDi
   }
 }
 
-/** One lease and the handles of all callers that keep it alive. */
+/** One lease, with the handles of all callers that keep it alive. */
 interface KeptLease {
   readonly id: LeaseId;
   readonly handles: Set<LeaseKeepAlive>;
@@ -99,18 +105,18 @@ interface KeptLease {
   /** When the lease counts as lost. */
   deadline: number;
   nextSend: number;
-  /** When the renewal was sent that has no answer yet. */
+  /** When the renewal in flight was sent. Undefined if there is none. */
   sentAt: number | undefined;
 }
 
 export class LeaseKeeper implements StreamObserver {
   private readonly kept = new Map<LeaseId, KeptLease>();
-  /** What is known of leases that are not kept alive. */
+  /** The TTL and expiry of recent leases that are not being kept alive. */
   private readonly granted = new Map<LeaseId, Pick<KeptLease, "ttlMs" | "deadline">>();
   private stream: LinkStream | undefined;
-  /** When the last answer arrived. */
+  /** When the last response arrived. */
   private heardAt = 0;
-  /** Aborted when the stream that is being opened is no longer wanted: waiting for a server keeps the process running. */
+  /** Cancels a stream that is still being opened, because waiting for a server keeps the process alive. */
   private opening: AbortController | undefined;
   private retryAt = 0;
   private timer: NodeJS.Timeout | undefined;
@@ -120,7 +126,7 @@ export class LeaseKeeper implements StreamObserver {
 
   constructor(private readonly caller: Caller) {}
 
-  /** A lease of `ttl` seconds was asked for at `sentAt`. */
+  /** Records that a lease of `ttl` seconds was granted for a request sent at `sentAt`. */
   onGranted(id: LeaseId, ttl: number, sentAt: number): void {
     this.remember(id, { ttlMs: ttl * 1000, deadline: sentAt + ttl * 1000 });
   }
@@ -137,7 +143,7 @@ export class LeaseKeeper implements StreamObserver {
     if (lease !== undefined) lease.handles.add(handle);
     else {
       const known = this.granted.get(id);
-      // Near its end, or after it, only the server can tell whether the lease is still there.
+      // Close to the recorded expiry, or after it, only the server knows whether the lease still exists.
       const { ttlMs, deadline } =
         known !== undefined && known.deadline - TICK_MS > now
           ? known
@@ -178,8 +184,8 @@ export class LeaseKeeper implements StreamObserver {
     lease.ttlMs = ttl * 1000;
     lease.deadline = sentAt + lease.ttlMs;
     lease.nextSend = sentAt + lease.ttlMs / 3;
-    const answer = { header: headerOf(response.header), id: response.ID, ttl };
-    for (const handle of lease.handles) handle.deliver(answer);
+    const renewal = { header: headerOf(response.header), id: response.ID, ttl };
+    for (const handle of lease.handles) handle.deliver(renewal);
   }
 
   onEnd(failure: CallFailure | undefined): void {
@@ -190,7 +196,10 @@ export class LeaseKeeper implements StreamObserver {
     this.disconnect();
   }
 
-  /** A server ends the stream at a lease that may not be renewed. It may be the first one without an answer: the next stream begins with others. */
+  /**
+   * The server closes the stream at a lease that the user may not renew. That is probably the first lease
+   * without a response, so it moves to the end and cannot block the others on the next stream.
+   */
   private postponeUnanswered(): void {
     for (const [id, lease] of this.kept) {
       if (lease.sentAt === undefined) continue;
@@ -222,7 +231,7 @@ export class LeaseKeeper implements StreamObserver {
       if (now + TICK_MS > lease.deadline) finish(lease, notRenewed(lease.id, this.lastError));
     if (this.kept.size === 0) return;
     if (this.isOverdue(now)) {
-      this.stream?.distrust();
+      this.stream?.markUnresponsive();
       this.disconnect();
     }
     if (this.stream === undefined) {
@@ -236,7 +245,7 @@ export class LeaseKeeper implements StreamObserver {
     }
   }
 
-  /** Whether a renewal has waited for a third of its TTL on a stream that is silent. */
+  /** Whether a renewal has been in flight for a third of its TTL without any response on the stream. */
   private isOverdue(now: number): boolean {
     for (const { sentAt, ttlMs } of this.kept.values())
       if (sentAt !== undefined && now - sentAt >= ttlMs / 3 && this.heardAt < sentAt) return true;
@@ -253,7 +262,7 @@ export class LeaseKeeper implements StreamObserver {
       this.stream = stream;
       this.tick();
     } catch (error) {
-      // The next tick tries again. Leases whose TTL passes meanwhile are lost and report this error.
+      // A later tick retries. Leases that expire in the meantime report this error as the cause.
       if (!(error instanceof EtcdError)) throw error;
       if (signal.aborted) return;
       this.lastError = error;
@@ -296,11 +305,15 @@ function encode(id: LeaseId): Uint8Array {
   return messageBytes(rpcpb.LeaseKeepAliveRequestSchema, { ID: id });
 }
 
-/** One renewal on a stream of its own. */
-export async function keepAliveOnce(caller: Caller, id: LeaseId, options: CallOptions) {
+/** Renews a lease once, on a separate stream. */
+export async function keepAliveOnce(
+  caller: Caller,
+  id: LeaseId,
+  options: CallOptions,
+): Promise<KeepAliveResponse> {
   const request = encode(id);
-  for await (const answer of caller.serverStream(PATH, request, options)) {
-    const response = fromBinary(rpcpb.LeaseKeepAliveResponseSchema, answer);
+  for await (const message of caller.serverStream(PATH, request, options)) {
+    const response = fromBinary(rpcpb.LeaseKeepAliveResponseSchema, message);
     if (response.TTL <= 0n) throw errorOfRow(ErrLeaseNotFound);
     return { header: headerOf(response.header), id: response.ID, ttl: Number(response.TTL) };
   }

@@ -1,4 +1,5 @@
-// Leases: grant, revoke, time to live, keep alive.
+// `client.lease`: the calls of etcd's Lease service. A lease has a TTL, and the keys attached to it are
+// deleted when it expires or is revoked. Background renewal is implemented in lease-keeper.ts.
 
 import { type LeaseId, NO_LEASE, type ResponseHeader, rpcpb, StatusCode } from "#proto";
 import { ServiceClient } from "./caller.js";
@@ -6,23 +7,23 @@ import { leaseIdOf, wholeNumber } from "./check.js";
 import { CALL_OPTIONS, type CallOptions } from "./config.js";
 import { EtcdError } from "./errors.js";
 import { type KeepAliveResponse, keepAliveOnce, type LeaseKeepAlive, LeaseKeeper } from "./lease-keeper.js";
-import { type Answer, headerOf } from "./messages.js";
+import { headerOf, type WithHeader } from "./messages.js";
 
 export interface LeaseGrantResponse {
   header: ResponseHeader;
   id: LeaseId;
-  /** Seconds granted: the server raises a TTL below its minimum. */
+  /** The granted TTL in seconds. The server raises a TTL that is below its minimum. */
   ttl: number;
 }
 
 export interface LeaseTimeToLiveResponse {
   header: ResponseHeader;
   id: LeaseId;
-  /** Seconds left, rounded down; -1 when there is no such lease. */
+  /** The remaining seconds, rounded down, or -1 if the lease does not exist. */
   ttl: number;
-  /** Seconds granted; 0 when there is no such lease. */
+  /** The granted TTL in seconds, or 0 if the lease does not exist. */
   grantedTtl: number;
-  /** Attached keys, unsorted; only with `keys`. */
+  /** The attached keys, unsorted. They are returned only with the option `keys`. */
   keys: Uint8Array[];
 }
 
@@ -30,12 +31,13 @@ const METHOD = rpcpb.Lease.method;
 const GRANT_OPTIONS = { id: true, ...CALL_OPTIONS };
 const TIME_TO_LIVE_OPTIONS = { keys: true, ...CALL_OPTIONS };
 
+/** Grants, renews and revokes leases. It is available as `client.lease`. */
 export class LeaseClient extends ServiceClient {
   private readonly keeper = new LeaseKeeper(this.caller);
 
   /**
-   * Creates a lease of `ttl` seconds.
-   * @param options `id`: the lease's id; absent or 0n: the server chooses
+   * Creates a lease with a TTL of `ttl` seconds.
+   * @param options `id` sets the lease's id; if it is absent or 0n, the server chooses one
    * @throws EtcdError with row ErrLeaseExist, ErrLeaseTTLTooLarge or ErrNoSpace
    */
   async grant(
@@ -57,13 +59,13 @@ export class LeaseClient extends ServiceClient {
     return granted;
   }
 
-  /** Ends a lease. The server deletes its keys in one revision. */
-  async revoke(id: LeaseId, options: CallOptions = {}): Answer {
+  /** Revokes a lease. The server deletes all its keys in one revision. */
+  async revoke(id: LeaseId, options: CallOptions = {}): WithHeader {
     const { header } = await this.caller.call(METHOD.leaseRevoke, { ID: leaseIdOf(id) }, options);
     return { header: headerOf(header) };
   }
 
-  /** The time that a lease has left. An unknown lease is no error: see `ttl`. */
+  /** Returns the remaining TTL of a lease. An unknown lease is not an error; its `ttl` is -1. */
   async timeToLive(
     id: LeaseId,
     options: { keys?: boolean | undefined } & CallOptions = {},
@@ -79,16 +81,16 @@ export class LeaseClient extends ServiceClient {
     };
   }
 
-  /** Ids of all leases, the next to expire first. */
-  async leases(options: CallOptions = {}): Answer<{ leases: LeaseId[] }> {
+  /** Lists the ids of all leases, in order of expiry. */
+  async leases(options: CallOptions = {}): WithHeader<{ leases: LeaseId[] }> {
     const { header, leases } = await this.caller.call(METHOD.leaseLeases, {}, options);
     return { header: headerOf(header), leases: leases.map(({ ID }) => ID) };
   }
 
   /**
-   * Renews a lease three times per TTL, until `close()` or until `signal` is aborted. The renewals go on whether or not the
-   * returned object is iterated. They end when the lease expires, is revoked, or cannot be renewed in time; `ended` then says
-   * why.
+   * Renews a lease three times per TTL, until `close()` is called or `signal` is aborted. The renewals
+   * continue whether or not the returned object is iterated. They also stop if the lease expires, is revoked,
+   * or cannot be renewed in time, and `ended` then reports the reason.
    */
   keepAlive(id: LeaseId, options: { signal?: AbortSignal | undefined } = {}): LeaseKeepAlive {
     return this.keeper.keep(leaseIdOf(id), options.signal);
@@ -96,12 +98,13 @@ export class LeaseClient extends ServiceClient {
 
   /**
    * Renews a lease once.
-   * @throws EtcdError with row ErrLeaseNotFound when there is no such lease
+   * @throws EtcdError with row ErrLeaseNotFound if the lease does not exist
    */
   async keepAliveOnce(id: LeaseId, options: CallOptions = {}): Promise<KeepAliveResponse> {
     return keepAliveOnce(this.caller, leaseIdOf(id), options);
   }
 
+  /** Stops all renewals. `client.close` calls this. */
   close(): void {
     this.keeper.close();
   }

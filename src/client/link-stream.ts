@@ -1,13 +1,15 @@
-// A stream on a link. Its owner opens it again on another one when it fails, if it is `movable`.
+// Wraps a gRPC stream so that its link (link.ts) sees the messages and failures, from which it judges the
+// member's health. On failover the link fails every `movable` stream, and the stream's owner reopens it on
+// another link.
 
 import type { CallFailure, ClientStream, StreamObserver } from "./transport.js";
 
-/** The link that carries it. */
+/** The link that carries the stream. */
 interface Carrier {
-  onAnswer(): void;
+  onResponse(): void;
   onFailure(failure: CallFailure): void;
   onStreamEnd(stream: LinkStream): void;
-  distrust(): void;
+  markUnresponsive(): void;
 }
 
 export class LinkStream implements ClientStream, StreamObserver {
@@ -21,7 +23,7 @@ export class LinkStream implements ClientStream, StreamObserver {
   ) {}
 
   onMessage(message: Uint8Array): void {
-    this.link.onAnswer();
+    this.link.onResponse();
     this.observer.onMessage(message);
   }
 
@@ -57,10 +59,13 @@ export class LinkStream implements ClientStream, StreamObserver {
     this.observer.onEnd(failure);
   }
 
-  /** An answer is overdue, as only the owner of the stream can know: ends the stream, and new calls avoid its member. */
-  distrust(): void {
+  /**
+   * Cancels the stream and makes new calls avoid its member. The stream's owner calls this when a response is
+   * overdue, which only the owner can know.
+   */
+  markUnresponsive(): void {
     this.cancel();
-    this.link.distrust();
+    this.link.markUnresponsive();
   }
 
   private end(): void {

@@ -1,26 +1,30 @@
-// The connection to one endpoint, and what it is good for. All that a call needs to know is `state`:
+// The connection to one endpoint, with the health checks of the member behind it. The balancer routes calls
+// by `state`:
 //
-//   dialing    not connected yet
-//   ready      calls go here in turn
-//   unable     the member answers and cannot serve: it is cut off from the others, or they have no leader
-//   silent     the member answers nothing, while another one serves
-//   draining   takes no new calls; what was sent may have happened, so its answers are waited for
-//   closed
+//   dialing    The connection is not established yet.
+//   ready      The member is healthy, and gets its share of the calls.
+//   unable     The member responds but cannot serve, for example because it is partitioned or has no leader.
+//   silent     The member has stopped responding.
+//   draining   The link accepts no new calls, and waits for the responses to those in flight.
+//   closed     The connection is gone.
 //
-// A call that finds the link in a state without a connection was certainly not sent, so it may go elsewhere, a write too.
+// A call that finds the link without a connection was certainly not sent, so even a write may go elsewhere.
 //
-// A frozen member, or one whose packets are lost, keeps its connections open. Keepalive pings notice that after half a minute, because
-// servers refuse frequent pings. So a question asks sooner: after half of `silentAfterMs` without an answer while something is open, and
-// at once when a call has timed out. When it stays without an answer for the other half, or the answer is that there is no leader, and
-// another member can serve, then what can move moves there: streams end and are opened again, reads are repeated. Writes stay, because
-// they may have happened. Time is counted in looks of one timer, not by a clock: a client that was suspended itself has looked once only,
-// and does not blame its members.
+// The connections of a frozen or unreachable member stay open. Keepalive pings need half a minute to detect
+// that, because servers reject frequent pings. So the link sends its own probe: after half of `silentAfterMs`
+// without a response while a call or stream is open, and immediately when a call times out. If the probe gets
+// no response during the other half, or shows that the member has no leader, the link is stuck. As soon as
+// another member passes a probe, a stuck link fails over: its streams are reopened and its reads are retried
+// elsewhere. Writes that are not `repeatable` stay, because they may already have been applied.
+//
+// Time is counted in ticks of the balancer's timer, not read from a clock. If the client process itself was
+// suspended, only one tick has passed, so it does not mistake its own pause for a silent member.
 
 import { errorText } from "#base";
 import { StatusCode } from "#proto";
 import type { ResolvedConfig } from "./config.js";
 import type { CallMetadata } from "./credentials.js";
-import { cannotServe, isForUsers, isLeaderNew, isTimeout } from "./fitness.js";
+import { cannotServe, isLeaderNew, isTimeout, requiresUser } from "./failure-kinds.js";
 import { LinkStream } from "./link-stream.js";
 import {
   CallFailure,
@@ -30,49 +34,53 @@ import {
   type Target,
 } from "./transport.js";
 
-/** Looks per `silentAfterMs`. */
-export const LOOKS = 8;
+/** The number of health timer ticks per `silentAfterMs`. */
+export const TICKS_PER_TIMEOUT = 8;
 
-/** Answered by a process that runs; with the metadata `hasleader` only if it has a leader. */
-const IS_THERE = { path: "/grpc.health.v1.Health/Check", request: new Uint8Array(0) };
-/** A linearizable list of the members: answered by a member that reaches a majority, as soon as it does. A client without a user, such as a
- *  proxy, does not get it from a cluster that has users. */
-const CAN_SERVE = { path: "/etcdserverpb.Cluster/MemberList", request: Uint8Array.of(0x08, 1) };
-/** Members give up earlier, so only a question that got lost ends by this. */
-const QUESTION_MS = 15_000;
+/**
+ * Any running member responds to this probe. With the metadata `hasleader`, it fails if there is no leader.
+ */
+const LIVENESS_PROBE = { path: "/grpc.health.v1.Health/Check", request: new Uint8Array(0) };
+/**
+ * This probe is a linearizable member list, so it succeeds as soon as the member can reach a quorum. With
+ * authentication enabled it is denied to a client without a user, such as a proxy.
+ */
+const QUORUM_PROBE = { path: "/etcdserverpb.Cluster/MemberList", request: Uint8Array.of(0x08, 1) };
+/** Members time out a request sooner than this, so the limit applies only to a probe that was lost. */
+const PROBE_TIMEOUT_MS = 15_000;
 
 export type LinkState = "dialing" | "ready" | "unable" | "silent" | "draining" | "closed";
 
 export interface LinkOwner {
-  /** Metadata of questions. */
+  /** Returns the gRPC metadata for probes. */
   metadata(requireLeader: boolean): CallMetadata;
-  /** `state` has changed; `cause` is the reason, unless the link is ready. */
+  /** `state` has changed. Unless the link is ready, `cause` gives the reason. */
   onChange(link: Link): void;
-  /** Something was opened: looks are needed. */
+  /** A call, stream or probe has started, so the health timer must run. */
   onBusy(): void;
-  /** The member does not serve. It is left if another one does. */
+  /** The member is not serving. The owner should probe the other members, in order to fail over to one. */
   onStuck(link: Link): void;
-  /** The member has just shown that it can serve. */
-  onFit(link: Link): void;
+  /** The member has just passed a probe. */
+  onHealthy(link: Link): void;
 }
 
 export class Link {
   state: LinkState = "dialing";
-  /** Why calls should go elsewhere; undefined while the link is ready. */
+  /** Why calls should go elsewhere. Undefined while the link is ready. */
   cause: CallFailure | undefined;
-  /** When the connection was made, by `performance.now()`; undefined before. */
+  /** When the connection was established, on the clock of `performance.now()`. */
   connectedAt: number | undefined;
   private connection: Connection | undefined;
   private readonly givenUp = new AbortController();
   private readonly calls = new Set<OpenCall>();
   private readonly streams = new Set<LinkStream>();
-  /** Looks in a row that found no answer. */
-  private quietLooks = 0;
-  /** A question has no answer yet. */
-  private isAsked = false;
-  private mayList = true;
+  /** The number of consecutive ticks without a response. */
+  private quietTicks = 0;
+  /** Whether a probe is in flight. */
+  private isProbing = false;
+  private mayListMembers = true;
 
-  /** Begins to connect. */
+  /** Starts connecting. */
   constructor(
     readonly endpoint: string,
     target: Target,
@@ -85,8 +93,14 @@ export class Link {
     const onLost = (): void => this.drain(unavailable("the connection was lost"));
     connector
       .connect(target, {
-        ...{ timeoutMs, tls, keepaliveMs, keepaliveTimeoutMs, maxSendBytes, maxReceiveBytes },
-        ...{ signal, onLost },
+        timeoutMs,
+        tls,
+        keepaliveMs,
+        keepaliveTimeoutMs,
+        maxSendBytes,
+        maxReceiveBytes,
+        signal,
+        onLost,
       })
       .then(
         (connection) => this.onConnected(connection),
@@ -97,17 +111,17 @@ export class Link {
       );
   }
 
-  /** True while an answer is due, or a stream may bring something. */
+  /** Whether a probe, a call or a stream is open. */
   get isBusy(): boolean {
-    return this.isAsked || this.calls.size > 0 || this.streams.size > 0;
+    return this.isProbing || this.calls.size > 0 || this.streams.size > 0;
   }
 
-  /** True while new calls go elsewhere, if they can. */
+  /** Whether new calls should prefer other links. */
   get isAvoided(): boolean {
     return this.state === "unable" || this.state === "silent";
   }
 
-  /** @param movable the call may be repeated on another connection */
+  /** @param movable whether the call may be retried on another connection while it is in flight */
   unary(path: string, request: Uint8Array, settings: CallSettings, movable: boolean): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const { connection } = this;
@@ -118,7 +132,7 @@ export class Link {
       connection.unary(path, request, settings).then(
         (response) => {
           this.end(call);
-          this.onAnswer();
+          this.onResponse();
           resolve(response);
         },
         (failure: unknown) => {
@@ -130,8 +144,13 @@ export class Link {
     });
   }
 
-  /** @param movable the owner of the stream opens it again on another connection when it fails */
-  async stream(path: string, settings: CallSettings, observer: StreamObserver, movable: boolean) {
+  /** @param movable whether the stream's owner reopens it on another connection when it fails */
+  async stream(
+    path: string,
+    settings: CallSettings,
+    observer: StreamObserver,
+    movable: boolean,
+  ): Promise<LinkStream> {
     if (this.connection === undefined) throw this.notSent();
     const stream = new LinkStream(this, observer, movable);
     stream.inner = await this.connection.stream(path, settings, stream);
@@ -140,7 +159,7 @@ export class Link {
     return stream;
   }
 
-  /** Takes no more calls, moves what can move, and closes when the rest has ended. */
+  /** Stops accepting calls, fails the movable calls and streams, and closes once the others have finished. */
   retire(): void {
     const failure = unavailable(`${this.endpoint} is no longer an endpoint`);
     if (this.connection === undefined) return this.close(failure);
@@ -148,7 +167,7 @@ export class Link {
     this.drain(failure);
   }
 
-  /** Ends the connection, or the attempt to connect; running calls fail. */
+  /** Closes the connection or aborts the connection attempt. Calls in flight fail. */
   close(cause: CallFailure): void {
     if (this.state === "closed") return;
     this.givenUp.abort();
@@ -158,16 +177,19 @@ export class Link {
     connection?.close();
   }
 
-  /** A message has arrived on a call or a stream. What was asked, only its answer tells. */
-  onAnswer(): void {
-    if (!this.isAsked) this.quietLooks = 0;
+  /**
+   * A message has arrived on a call or stream. While a probe is in flight this does not count as a sign of
+   * health, because a member that cannot serve may still send messages. Only the probe's result decides.
+   */
+  onResponse(): void {
+    if (!this.isProbing) this.quietTicks = 0;
   }
 
-  /** A call or a stream has failed: what that says about the member. */
+  /** Updates the member's health from the failure of a call or stream. */
   onFailure(failure: CallFailure): void {
     if (cannotServe(failure)) this.avoid("unable", failure);
-    else if (isTimeout(failure)) this.ask();
-    else if (failure.code !== StatusCode.Unavailable) this.onAnswer();
+    else if (isTimeout(failure)) this.probe();
+    else if (failure.code !== StatusCode.Unavailable) this.onResponse();
   }
 
   onStreamEnd(stream: LinkStream): void {
@@ -175,65 +197,72 @@ export class Link {
     this.checkIdle();
   }
 
-  /** An answer on the link is overdue. */
-  distrust(): void {
-    this.avoid("silent", this.noAnswer());
+  /** Makes new calls avoid the member, because a response is overdue. */
+  markUnresponsive(): void {
+    this.avoid("silent", this.noResponse());
   }
 
-  /** @param isWatchful whether a member that answers nothing is to be found */
-  look(isWatchful: boolean): void {
-    if (this.isAvoided) this.ask();
-    else if (!isWatchful || !this.isBusy) this.quietLooks = 0;
-    else if (++this.quietLooks === LOOKS / 2) this.ask();
+  /**
+   * Runs one step of the health check.
+   * @param detectsSilence whether a member that stops responding should be detected
+   */
+  tick(detectsSilence: boolean): void {
+    if (this.isAvoided) this.probe();
+    else if (!detectsSilence || !this.isBusy) this.quietTicks = 0;
+    else if (++this.quietTicks === TICKS_PER_TIMEOUT / 2) this.probe();
     if (this.isStuck) this.owner.onStuck(this);
   }
 
-  /** Asks the member whether it can serve, unless it has not answered the last question. */
-  ask(): void {
+  /** Sends a probe, unless one is already in flight. */
+  probe(): void {
     const { connection, state } = this;
-    if (connection === undefined || this.isAsked) return;
-    this.isAsked = true;
+    if (connection === undefined || this.isProbing) return;
+    this.isProbing = true;
     const isReady = state === "ready";
-    const isSimple = !this.mayList || (isReady && this.calls.size === 0);
-    const { path, request } = isSimple ? IS_THERE : CAN_SERVE;
-    const metadata = this.owner.metadata(isReady || isSimple);
-    const answered = (failure?: unknown): void => {
-      // Of an earlier state: the question of this one has no answer yet.
+    const isLivenessProbe = !this.mayListMembers || (isReady && this.calls.size === 0);
+    const { path, request } = isLivenessProbe ? LIVENESS_PROBE : QUORUM_PROBE;
+    const metadata = this.owner.metadata(isReady || isLivenessProbe);
+    const onResult = (failure?: unknown): void => {
+      // Ignore the result of a probe from an earlier state. The current state has its own probe.
       if (this.state !== state) return;
-      this.isAsked = false;
-      if (!(failure instanceof CallFailure)) this.onFit();
-      else if (!isSimple && isForUsers(failure)) {
-        this.mayList = false;
-        this.ask();
+      this.isProbing = false;
+      if (!(failure instanceof CallFailure)) this.onHealthy();
+      else if (!isLivenessProbe && requiresUser(failure)) {
+        this.mayListMembers = false;
+        this.probe();
       } else if (cannotServe(failure) || isTimeout(failure)) this.avoid("unable", failure);
-      // A lost connection is no answer, nor is that of a proxy whose member is gone. The next question may have one.
-      else if (failure.code !== StatusCode.Unavailable || isLeaderNew(failure)) this.onFit();
+      // Unavailable, from a lost connection or a proxy without a backend, decides nothing. A later probe may.
+      else if (failure.code !== StatusCode.Unavailable || isLeaderNew(failure)) this.onHealthy();
     };
-    connection.unary(path, request, { metadata, timeoutMs: QUESTION_MS }).then(() => answered(), answered);
+    connection
+      .unary(path, request, { metadata, timeoutMs: PROBE_TIMEOUT_MS })
+      .then(() => onResult(), onResult);
   }
 
-  /** Another member can serve: moves there what can move, unless this one can too. */
-  leave(): void {
+  /**
+   * Called when another member is healthy. If this link is stuck, its movable calls and streams move away.
+   */
+  failOver(): void {
     if (!this.isStuck) return;
-    this.avoid("silent", this.noAnswer());
+    this.avoid("silent", this.noResponse());
     this.moveAll(unavailable(`${this.endpoint} does not serve`));
   }
 
   private get isStuck(): boolean {
-    return this.isAvoided || (this.state === "ready" && this.quietLooks >= LOOKS);
+    return this.isAvoided || (this.state === "ready" && this.quietTicks >= TICKS_PER_TIMEOUT);
   }
 
-  /** New calls avoid the connection until its member has shown that it can serve. */
+  /** Makes new calls avoid the link until its member passes a probe. */
   private avoid(state: "unable" | "silent", cause: CallFailure): void {
     if (this.state !== "ready") return;
     this.become(state, cause);
-    // Another question than before, which is answered only when the member can serve.
-    this.isAsked = false;
-    this.ask();
+    // Replace any probe in flight with one that waits until the member can serve again.
+    this.isProbing = false;
+    this.probe();
     this.owner.onBusy();
   }
 
-  private noAnswer(): CallFailure {
+  private noResponse(): CallFailure {
     return unavailable(`${this.endpoint} does not answer`);
   }
 
@@ -244,10 +273,10 @@ export class Link {
     this.become("ready", undefined);
   }
 
-  private onFit(): void {
-    this.quietLooks = 0;
+  private onHealthy(): void {
+    this.quietTicks = 0;
     if (this.isAvoided) this.become("ready", undefined);
-    this.owner.onFit(this);
+    this.owner.onHealthy(this);
   }
 
   private drain(cause: CallFailure): void {

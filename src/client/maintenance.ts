@@ -1,31 +1,32 @@
-// Maintenance: status, hashes, snapshots, alarms, defragmentation, leadership, downgrades. Most calls concern one member.
-// Choose it with `endpoint`, or use a client with one endpoint; otherwise any member answers.
+// `client.maintenance`: the calls of etcd's Maintenance service, for status, hashes, snapshots, alarms,
+// defragmentation, leadership transfer and downgrades. Most of them apply to a single member. Select it with
+// the option `endpoint`, or use a client with one endpoint; otherwise any member may respond.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { type ResponseHeader, rpcpb } from "#proto";
 import { pathOf, ServiceClient } from "./caller.js";
 import { choice, memberIdOf, textOf, wholeNumber } from "./check.js";
 import type { CallOptions } from "./config.js";
-import { type Answer, headerOf } from "./messages.js";
+import { headerOf, type WithHeader } from "./messages.js";
 
 export interface StatusResponse {
   header: ResponseHeader;
-  /** Version of the member's etcd. */
+  /** The member's etcd version. */
   version: string;
   storageVersion: string;
-  /** Bytes of the backend file. */
+  /** The size of the backend file, in bytes. */
   dbSize: number;
-  /** Bytes of the backend file that hold data. */
+  /** The bytes of the backend file that are in use. */
   dbSizeInUse: number;
-  /** Bytes that the backend file may have; negative: no limit. */
+  /** The quota of the backend file, in bytes. A negative value means no limit. */
   dbSizeQuota: number;
-  /** Member id of the leader that this member follows; 0n: none. */
+  /** The member id of the leader that this member follows, or 0n if it has none. */
   leader: bigint;
   raftIndex: number;
   raftTerm: number;
   raftAppliedIndex: number;
   isLearner: boolean;
-  /** Alarms and other problems, as texts. */
+  /** Descriptions of active alarms and other problems. */
   errors: string[];
   downgrade: { enabled: boolean; targetVersion: string };
 }
@@ -37,12 +38,15 @@ export interface Alarm {
   alarm: AlarmType;
 }
 
-/** Part of a database image. All parts together are the image and, behind it, the 32 bytes of its SHA-256. */
+/**
+ * One chunk of a snapshot. Concatenated, the chunks are the database followed by its 32-byte SHA-256
+ * checksum.
+ */
 export interface SnapshotChunk {
   blob: Uint8Array;
-  /** Bytes of the image that follow, without the checksum. */
+  /** The bytes of the snapshot that follow this chunk, not counting the checksum. */
   remainingBytes: number;
-  /** Storage version; empty if the server does not send it (before 3.6). */
+  /** The storage version. Servers before 3.6 leave it empty. */
   version: string;
 }
 
@@ -54,7 +58,9 @@ const DOWNGRADE_ACTIONS = {
   cancel: rpcpb.DowngradeRequest_DowngradeAction.CANCEL,
 } as const;
 
+/** Inspects and maintains members. It is available as `client.maintenance`. */
 export class MaintenanceClient extends ServiceClient {
+  /** Returns one member's version, database size, Raft state and alarms. */
   async status(options: CallOptions = {}): Promise<StatusResponse> {
     const r = await this.caller.call(METHOD.status, {}, options);
     return {
@@ -77,17 +83,20 @@ export class MaintenanceClient extends ServiceClient {
     };
   }
 
-  /** Checksum of the member's whole backend. */
-  async hash(options: CallOptions = {}): Answer<{ hash: number }> {
+  /** Returns a checksum of the member's whole backend. */
+  async hash(options: CallOptions = {}): WithHeader<{ hash: number }> {
     const { header, hash } = await this.caller.call(METHOD.hash, {}, options);
     return { header: headerOf(header), hash };
   }
 
-  /** Checksum of the keys up to `revision` (0: all). Equal on all members that were compacted at the same revision. */
+  /**
+   * Returns a checksum of the key history up to `revision`, where 0 means the current one. It is equal on all
+   * members that were compacted at the same revision.
+   */
   async hashKV(
     revision = 0,
     options: CallOptions = {},
-  ): Answer<{ hash: number; compactRevision: number; hashRevision: number }> {
+  ): WithHeader<{ hash: number; compactRevision: number; hashRevision: number }> {
     const request = { revision: BigInt(wholeNumber(revision, "the revision")) };
     const response = await this.caller.call(METHOD.hashKV, request, options);
     return {
@@ -98,7 +107,7 @@ export class MaintenanceClient extends ServiceClient {
     };
   }
 
-  /** Streams an image of the member's database. A slow reader makes the member wait. */
+  /** Streams a snapshot of the member's database. A slow reader applies backpressure to the member. */
   async *snapshot(options: CallOptions = {}): AsyncGenerator<SnapshotChunk, void> {
     const request = new Uint8Array(0);
     for await (const message of this.caller.serverStream(pathOf(METHOD.snapshot), request, options)) {
@@ -107,18 +116,21 @@ export class MaintenanceClient extends ServiceClient {
     }
   }
 
-  /** Returns unused space of the member's backend file to the file system. The member answers no other call meanwhile. */
+  /**
+   * Returns the free space in the member's backend file to the file system. Other requests to the member may
+   * be blocked until it finishes.
+   */
   async defragment(options: CallOptions = {}): Promise<void> {
     await this.caller.call(METHOD.defragment, {}, options);
   }
 
-  /** Alarms that are active. */
-  async alarms(options: CallOptions = {}): Answer<{ alarms: Alarm[] }> {
+  /** Lists the active alarms. */
+  async alarms(options: CallOptions = {}): WithHeader<{ alarms: Alarm[] }> {
     return this.alarm({ action: rpcpb.AlarmRequest_AlarmAction.GET }, options);
   }
 
-  /** Clears one alarm, or all of them when none is given. Returns the cleared alarms. */
-  async disarm(alarm?: Alarm, options: CallOptions = {}): Answer<{ alarms: Alarm[] }> {
+  /** Disarms one alarm, or all alarms if none is given. Returns the alarms that were disarmed. */
+  async disarm(alarm?: Alarm, options: CallOptions = {}): WithHeader<{ alarms: Alarm[] }> {
     const action = rpcpb.AlarmRequest_AlarmAction.DEACTIVATE;
     if (alarm !== undefined) {
       return this.alarm({ action, memberID: alarm.memberId, alarm: rpcpb.AlarmType[alarm.alarm] }, options);
@@ -130,7 +142,8 @@ export class MaintenanceClient extends ServiceClient {
   }
 
   /**
-   * Makes the voter `targetId` the leader. Only the current leader accepts this call: choose it with `endpoint`.
+   * Transfers the leadership to the voting member `targetId`. Only the current leader accepts this call, so
+   * select it with `endpoint`.
    * @throws EtcdError with row ErrNotLeader from any other member
    */
   async moveLeader(targetId: bigint, options: CallOptions = {}): Promise<void> {
@@ -138,15 +151,16 @@ export class MaintenanceClient extends ServiceClient {
   }
 
   /**
-   * Prepares the cluster for members of an earlier version, or checks or ends the preparation. Returns the cluster version.
-   * @param action "validate": checks whether the cluster can go to `version`; "enable": begins; "cancel": ends
-   * @param version the earlier version, such as "3.6"; none for "cancel"
+   * Controls a downgrade of the cluster to an earlier version. Returns the cluster version.
+   * @param action "validate" checks that the downgrade is possible, "enable" starts it, and "cancel" cancels
+   *   it
+   * @param version the target version, such as "3.6"; omit it for "cancel"
    */
   async downgrade(
     action: "validate" | "enable" | "cancel",
     version = "",
     options: CallOptions = {},
-  ): Answer<{ version: string }> {
+  ): WithHeader<{ version: string }> {
     const request = {
       action: choice(DOWNGRADE_ACTIONS, action, "the action"),
       version: textOf(version, "the version"),
@@ -158,7 +172,7 @@ export class MaintenanceClient extends ServiceClient {
   private async alarm(
     request: { action: rpcpb.AlarmRequest_AlarmAction; memberID?: bigint; alarm?: rpcpb.AlarmType },
     options: CallOptions,
-  ): Answer<{ alarms: Alarm[] }> {
+  ): WithHeader<{ alarms: Alarm[] }> {
     const response = await this.caller.call(METHOD.alarm, request, options);
     const alarms = response.alarms.map((one) => ({
       memberId: one.memberID,

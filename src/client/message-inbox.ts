@@ -1,10 +1,11 @@
-// The messages of a stream, for a reader that takes them one by one. A full inbox pauses the stream.
+// Buffers the messages of a server stream for a reader that awaits them one at a time. A full buffer pauses
+// the stream, so a slow reader applies backpressure to the server through HTTP/2 flow control.
 
 import { errorOf } from "./errors.js";
 import { Queue } from "./queue.js";
 import type { CallFailure, ClientStream, StreamObserver } from "./transport.js";
 
-/** Unread messages that pause the stream. */
+/** The number of unread messages at which the stream is paused. */
 const INBOX_MAX = 16;
 
 export class MessageInbox implements StreamObserver {
@@ -32,9 +33,9 @@ export class MessageInbox implements StreamObserver {
     this.messages.end(failure === undefined ? undefined : errorOf(failure));
   }
 
-  /** The next message, or undefined at the end. Throws the failure of the stream as an EtcdError. */
-  async take(): Promise<Uint8Array | undefined> {
-    const message = await this.messages.take();
+  /** Returns the next message, or undefined at the end. If the stream failed, it throws an EtcdError. */
+  async next(): Promise<Uint8Array | undefined> {
+    const message = await this.messages.next();
     if (this.paused && this.messages.length === 0) {
       this.paused = false;
       this.stream?.resume();

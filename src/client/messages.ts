@@ -1,8 +1,10 @@
-// From generated messages to the client's plain values: revisions, indexes and sizes become numbers, ids stay bigint.
+// Converts generated protobuf messages to the plain values that the client returns. Revisions, indexes and
+// sizes become numbers. Ids stay bigints, because they use all 64 bits.
 
 import { KeyValue, mvccpb, ResponseHeader, type rpcpb } from "#proto";
 
-export type Answer<T = object> = Promise<{ header: ResponseHeader } & T>;
+/** The promise of a response that has a header and the fields of `T`. */
+export type WithHeader<T = object> = Promise<{ header: ResponseHeader } & T>;
 
 export function headerOf(header: rpcpb.ResponseHeader | undefined): ResponseHeader {
   const out = new ResponseHeader();
@@ -25,12 +27,12 @@ export function keyValueOf(kv: mvccpb.KeyValue): KeyValue {
   return out;
 }
 
-/** One change of one key. */
+/** One change to one key. */
 export interface WatchEvent {
   type: "put" | "delete";
-  /** After a deletion: key and modRevision only. */
+  /** For a deletion, only `key` and `modRevision` are set. */
   kv: KeyValue;
-  /** With `prevKv`: the previous key and value, if they existed and have not been compacted. */
+  /** With the option `prevKv`, the previous key and value, if they existed and have not been compacted. */
   prevKv: KeyValue | undefined;
 }
 

@@ -1,26 +1,33 @@
-// Calls as other parts of a program can see them, through node:diagnostics_channel. A call costs one test more when nothing subscribes.
+// Publishes the start and end of every unary call on node:diagnostics_channel, so that applications can add
+// tracing and metrics (see examples/tracing.ts). Without subscribers, a call pays only for one check.
 
 import { channel } from "node:diagnostics_channel";
 import type { CallMetadata } from "./credentials.js";
 
-/** What the subscribers of a call get: the same object on both channels, so they can keep what they know of it. */
+/**
+ * The message on the channels `etcd-ts:call:start` and `etcd-ts:call`. Both get the same object for one call,
+ * so subscribers can use it as a key for their own state.
+ */
 export interface ObservedCall {
-  /** `/etcdserverpb.KV/Put` */
+  /** The method, such as `/etcdserverpb.KV/Put`. */
   readonly method: string;
-  /** gRPC metadata that the call gets in addition to its own. Subscribers of `etcd-ts:call:start` may add some, such as `traceparent`. */
+  /**
+   * Extra gRPC metadata for the call. Subscribers of `etcd-ts:call:start` may add entries such as
+   * `traceparent`.
+   */
   readonly metadata: Record<string, string>;
-  /** The endpoint that has answered; undefined before, and when none was reached. */
+  /** The endpoint of the last attempt. Undefined until the call ends, and if there was none. */
   endpoint: string | undefined;
-  /** Milliseconds from the start to the end, with all tries; 0 before. */
+  /** The duration of the call in milliseconds, including retries. It is 0 until the call ends. */
   ms: number;
-  /** Why the call has failed; undefined when it succeeded. */
+  /** The error of a failed call. Undefined if the call succeeded. */
   error: unknown;
 }
 
 const started = channel("etcd-ts:call:start");
 const ended = channel("etcd-ts:call");
 
-/** Tells of a call that begins, if a subscriber wants to know. */
+/** Publishes the start of a call. Returns undefined if there are no subscribers. */
 export function observe(method: string): Observation | undefined {
   return started.hasSubscribers || ended.hasSubscribers ? new Observation(method) : undefined;
 }
@@ -34,7 +41,7 @@ class Observation {
     started.publish(this.call);
   }
 
-  /** The metadata with what subscribers have added. */
+  /** Returns `metadata` together with the entries that subscribers have added. */
   extend(metadata: CallMetadata): CallMetadata {
     return { ...metadata, ...this.call.metadata };
   }

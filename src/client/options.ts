@@ -6,10 +6,10 @@ import { editDistance } from "#base";
 import { mustBe } from "./check.js";
 import { warnOnce } from "./warn-once.js";
 
-/** The names of all options of `T`. The compiler refuses a list that lacks one. */
+/** The names of all options of `T`. Leaving one out is a compile error. */
 export type OptionNames<T> = { readonly [Name in keyof Required<T>]: true };
 
-/** What other clients of etcd call the same thing. */
+/** The names that other etcd clients use for our options. */
 const ALSO_KNOWN_AS: readonly (readonly [name: string, here: string])[] = [
   ["if", "compare"],
   ["when", "compare"],
@@ -27,9 +27,9 @@ const ALSO_KNOWN_AS: readonly (readonly [name: string, here: string])[] = [
 ];
 
 /**
- * @param known its keys are the names of the options
- * @param what the function or object that `options` are for
- * @throws TypeError for a misspelt option; its message names the one that was meant
+ * @param known an object whose keys are the valid option names
+ * @param what the function or object that takes the options, for the message
+ * @throws TypeError for a misspelt option; the message suggests the intended one
  */
 export function checkOptions(options: object, known: object, what: string): void {
   if (typeof options !== "object" || options === null)
@@ -54,7 +54,7 @@ function meantBy(name: string, known: readonly string[]): string | undefined {
   return other === undefined ? known.find((option) => isMisspelt(name, option)) : other[1];
 }
 
-/** Whether two names differ in case, hyphens, and at most two characters after the first. */
+/** Whether two names start alike and differ by at most two typos, ignoring case, hyphens and underscores. */
 function isMisspelt(name: string, option: string): boolean {
   const [written, wanted] = [name, option].map((text) => text.toLowerCase().replaceAll(/[-_]/g, ""));
   const typosMax = written.length > 5 ? 2 : written.length > 3 ? 1 : 0;

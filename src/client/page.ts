@@ -1,4 +1,5 @@
-// Pages that members serve over HTTP beside gRPC, such as /metrics.
+// Fetches the plain HTTP pages that a member serves on its client port, such as /metrics, with the client's
+// TLS options. The result also has the member's clock and certificate expiry, which `etcdctl doctor` checks.
 
 import { get as getPlain, type IncomingMessage } from "node:http";
 import { get as getSecure } from "node:https";
@@ -10,14 +11,16 @@ import type { TlsOptions } from "./transport.js";
 
 export interface Page {
   readonly text: string;
-  /** The member's clock, in whole seconds, as milliseconds since 1970; 0: not told. */
+  /**
+   * The member's clock as Unix time in milliseconds, accurate to one second. It is 0 without a Date header.
+   */
   readonly clockMs: number;
-  /** When the member's certificate ends, in milliseconds since 1970; undefined without TLS. */
+  /** When the member's certificate expires, as Unix time in milliseconds. Undefined without TLS. */
   readonly certificateEndsMs: number | undefined;
 }
 
 /**
- * Rejects with the system's error, or if the member does not respond with the page.
+ * Rejects on a network error, on a timeout, or if the status is not 200.
  * @param timeoutMs limits the whole request, including the TLS handshake and the body; 0 means no limit
  */
 export function fetchPage(

@@ -1,4 +1,5 @@
-// etcd-ts/parts: what the client is made of, for programs that build something else on it, such as a proxy or a transport of their own.
+// The entry point `etcd-ts/parts`. It exports the client's low-level building blocks, such as the caller, the
+// message codecs and the transport interfaces, for authors of proxies and custom transports.
 
 export { type Caller, createCaller, pathOf, type UnaryMethod } from "./caller.js";
 export { dialTimeoutOfFlag, keepaliveOfFlag } from "./config.js";

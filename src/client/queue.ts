@@ -1,4 +1,6 @@
-// A queue between callbacks that add items and one reader that awaits them. It ends with an end or with a failure.
+// An async queue that connects callbacks, which push items, to one reader, which awaits them. Watches, lease
+// keep-alives and server streams use it to become async iterators. The producer ends it normally or with an
+// error.
 
 import { Ring } from "#base";
 
@@ -9,8 +11,9 @@ export class Queue<T> {
   private failure: Error | undefined;
 
   /**
-   * @param unreadMax largest number of unread items. Default: no limit, for callers that pause their source when `length` grows
-   * @param shorten makes the unread items fewer when there are more. Default: drops the oldest
+   * @param unreadMax the maximum number of unread items. By default there is no limit, for producers that
+   *   pause their source when `length` grows.
+   * @param shorten reduces the unread items when the limit is reached. By default the oldest is dropped.
    */
   constructor(
     private unreadMax = Number.POSITIVE_INFINITY,
@@ -35,11 +38,14 @@ export class Queue<T> {
     const unread: T[] = [];
     while (this.items.length > 0) unread.push(this.items.shift() as T);
     for (const item of this.shorten(unread)) this.items.push(item);
-    // What could not be made shorter is not looked at again for every further item.
+    // If the backlog could not be reduced, raise the limit so that it is not scanned again on every push.
     this.unreadMax = Math.max(this.unreadMax, 2 * this.items.length);
   }
 
-  /** Items in the queue can still be taken. After them `take` throws `failure` once, if given, then reports the end. */
+  /**
+   * Ends the queue. Buffered items can still be read. After them, `next` throws `failure` once, if there is
+   * one, and then reports the end.
+   */
   end(failure?: Error): void {
     if (this.isEnded) return;
     this.isEnded = true;
@@ -47,8 +53,8 @@ export class Queue<T> {
     this.wake?.();
   }
 
-  /** The next item, or undefined at the end. Only one call at a time may wait. */
-  async take(): Promise<T | undefined> {
+  /** Returns the next item, or undefined at the end. Only one call may wait at a time. */
+  async next(): Promise<T | undefined> {
     while (this.items.length === 0) {
       const failure = this.failure;
       this.failure = undefined;

@@ -1,6 +1,8 @@
-// Keys, ranges, and the options that become requests. A range is [key, end). The end of a prefix is the prefix with its
-// last byte that is not 0xff raised by one, and everything behind that byte cut off. An end of one zero byte means "all
-// keys from `key` on". Key and end of one zero byte each mean all keys.
+// Builds get, put and delete requests from the keys and options that applications pass.
+//
+// A range is the half-open interval [key, end). The end of a prefix is found by incrementing its last byte
+// that is not 0xff and dropping the bytes after it. An end of a single zero byte means all keys from `key`
+// on. If the key is a single zero byte too, the range covers the whole keyspace.
 
 import { copyBytes, EMPTY_BYTES } from "#base";
 import {
@@ -16,46 +18,46 @@ import { type BytesLike, bytesOf, choice, leaseIdOf, numberOption } from "./chec
 import { CALL_OPTIONS, type CallOptions } from "./config.js";
 import { checkOptions, type OptionNames } from "./options.js";
 
-/** `end` of a range that has no end; also the key of a range that starts at the very first key. */
+/** A single zero byte. As an end, it makes a range unbounded. As a key, it is the first possible key. */
 export const OPEN_END: Uint8Array = Uint8Array.of(0);
 
-/** Selects more keys than the one given. Set one of these at most. */
+/** Options that turn a key into a range. Set at most one of them. */
 export interface RangeOptions {
-  /** All keys that start with the key; an empty key means all keys. */
+  /** Selects all keys that start with the key. An empty key selects all keys. */
   prefix?: boolean | undefined;
-  /** All keys not before the key; an empty key means all keys. */
+  /** Selects all keys that are greater than or equal to the key. An empty key selects all keys. */
   fromKey?: boolean | undefined;
-  /** All keys from the key up to, and not including, this one. */
+  /** Selects all keys from the key up to, but not including, this one. */
   rangeEnd?: BytesLike | undefined;
 }
 
 export interface SortOptions {
   /** Default: "key". */
   by?: keyof typeof SORT_TARGETS | undefined;
-  /** Default: "none", which sorts keys, and anything else that `by` names, in ascending order. */
+  /** Default: "none", which returns the keys in ascending order of `by`. */
   order?: keyof typeof SORT_ORDERS | undefined;
 }
 
 export interface GetOptions extends RangeOptions {
-  /** Largest number of keys returned; 0 or absent: all. */
+  /** The maximum number of keys to return. 0 or absent means no limit. */
   limit?: number | undefined;
-  /** Reads the state at this revision; absent: the latest. */
+  /** Reads the keys as they were at this revision. Default: the current revision. */
   revision?: number | undefined;
-  /** Order of the keys returned. Default: by key. */
+  /** The order of the returned keys. Default: ascending by key. */
   sort?: SortOptions | undefined;
-  /** Reads the state of one member without asking the others. Faster, and possibly out of date. */
+  /** Reads one member's local state without confirming it with a quorum. This is faster, but may be stale. */
   serializable?: boolean | undefined;
-  /** Leaves out the values. */
+  /** Omits the values. */
   keysOnly?: boolean | undefined;
-  /** Returns only how many keys there are, as `count`. */
+  /** Returns only the number of keys, in `count`. */
   countOnly?: boolean | undefined;
-  /** Leaves out keys that were changed last before this revision. */
+  /** Omits keys that were last modified before this revision. */
   minModRevision?: number | undefined;
-  /** Leaves out keys that were changed after this revision. */
+  /** Omits keys that were last modified after this revision. */
   maxModRevision?: number | undefined;
-  /** Leaves out keys that were created before this revision. */
+  /** Omits keys that were created before this revision. */
   minCreateRevision?: number | undefined;
-  /** Leaves out keys that were created after this revision. */
+  /** Omits keys that were created after this revision. */
   maxCreateRevision?: number | undefined;
 }
 
@@ -64,9 +66,9 @@ export interface PutOptions {
   lease?: LeaseId | undefined;
   /** Returns the previous value. */
   prevKv?: boolean | undefined;
-  /** Keeps the value and changes only the lease. The value given must be empty. */
+  /** Keeps the current value and changes only the lease. The value argument must be empty. */
   ignoreValue?: boolean | undefined;
-  /** Keeps the lease. */
+  /** Keeps the key's current lease. */
   ignoreLease?: boolean | undefined;
 }
 
@@ -77,7 +79,7 @@ export interface DeleteOptions extends RangeOptions {
 
 export const RANGE_OPTIONS: OptionNames<RangeOptions> = { prefix: true, fromKey: true, rangeEnd: true };
 
-// Operations of a transaction take the same options as calls, so that one object serves both.
+// Operations in a transaction also accept the call options, so that one options object works for both.
 
 const GET_OPTIONS: OptionNames<GetOptions & CallOptions> = {
   ...RANGE_OPTIONS,
@@ -120,7 +122,7 @@ const SORT_TARGETS = {
 
 const SORT_ORDERS = { none: SortOrder.None, ascend: SortOrder.Ascend, descend: SortOrder.Descend } as const;
 
-/** The end of the range of all keys that start with `prefix`. */
+/** Returns the exclusive end of the range of all keys that start with `prefix`. */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {
     if (prefix[i] === 0xff) continue;
@@ -131,7 +133,9 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   return OPEN_END;
 }
 
-/** First key and end of the range that `key` and `options` describe; an empty end means the one key. */
+/**
+ * Returns the first key and the end of the range that the arguments select. An empty end means a single key.
+ */
 export function rangeOf(key: BytesLike, options: RangeOptions): { key: Uint8Array; end: Uint8Array } {
   const start = bytesOf(key, "the key");
   if (options.prefix === true) {
@@ -142,7 +146,7 @@ export function rangeOf(key: BytesLike, options: RangeOptions): { key: Uint8Arra
   return { key: start, end: rangeEnd === undefined ? EMPTY_BYTES : bytesOf(rangeEnd, "rangeEnd") };
 }
 
-/** The request of a `get`; also an operation of a transaction. */
+/** Builds the request of a `get`, which is also usable as an operation in a transaction. */
 export function rangeRequest(key: BytesLike, options: GetOptions = {}): RangeRequest {
   checkOptions(options, GET_OPTIONS, "get");
   const range = rangeOf(key, options);
@@ -166,12 +170,13 @@ function sortBy(request: RangeRequest, sort: SortOptions): void {
   checkOptions(sort, SORT_OPTIONS, "sort");
   const target = choice(SORT_TARGETS, sort.by ?? "key", "sort.by");
   const order = choice(SORT_ORDERS, sort.order ?? "none", "sort.order");
-  // Keys arrive in ascending order anyway. Asked to sort them, the server would read the whole range before it applies the limit.
+  // Keys are in ascending order anyway. An explicit sort would make the server read the whole range before it
+  // applies the limit.
   request.sortOrder = target === SortTarget.Key && order === SortOrder.Ascend ? SortOrder.None : order;
   request.sortTarget = target;
 }
 
-/** The request of a `put`; also an operation of a transaction. */
+/** Builds the request of a `put`, which is also usable as an operation in a transaction. */
 export function putRequest(key: BytesLike, value: BytesLike, options: PutOptions = {}): PutRequest {
   checkOptions(options, PUT_OPTIONS, "put");
   const request = new PutRequest();
@@ -184,7 +189,7 @@ export function putRequest(key: BytesLike, value: BytesLike, options: PutOptions
   return request;
 }
 
-/** The request of a `delete`; also an operation of a transaction. */
+/** Builds the request of a `delete`, which is also usable as an operation in a transaction. */
 export function deleteRequest(key: BytesLike, options: DeleteOptions = {}): DeleteRangeRequest {
   checkOptions(options, DELETE_OPTIONS, "delete");
   const range = rangeOf(key, options);

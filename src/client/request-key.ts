@@ -1,8 +1,12 @@
-// Which key a request is about, for errors. Read by hand: to load the schemas of all services would take a short program too long.
+// Extracts the key from an encoded KV request, so that an error can report it as `EtcdError.key`. It reads
+// the protobuf wire format directly, because loading the schemas would slow down a short-lived process.
 
 import { utf8Text, WireReader } from "#base";
 
-/** Numbers of the fields that lead to a key, by method. A transaction has operations in two fields, and each kind in one of its own. */
+/**
+ * For each method, the path to the key. Each step lists the field numbers that may come next. In a
+ * transaction, these are the success or failure branch, then a get, put or delete, then its key.
+ */
 const PATHS: Readonly<Record<string, readonly (readonly number[])[]>> = {
   "/etcdserverpb.KV/Range": [[1]],
   "/etcdserverpb.KV/RangeStream": [[1]],
@@ -11,7 +15,7 @@ const PATHS: Readonly<Record<string, readonly (readonly number[])[]>> = {
   "/etcdserverpb.KV/Txn": [[2, 3], [1, 2, 3], [1]],
 };
 
-/** The key as text; undefined if the method has none. */
+/** Returns the key as a string, or undefined if the request has none. */
 export function keyIn(method: string, request: Uint8Array): string | undefined {
   let content: Uint8Array | undefined = request;
   const path = PATHS[method];
@@ -20,7 +24,7 @@ export function keyIn(method: string, request: Uint8Array): string | undefined {
   return content && utf8Text(content);
 }
 
-/** The content of the first field with one of these numbers. All are length-delimited. */
+/** Returns the bytes of the first length-delimited field that has one of these numbers. */
 function firstOf(message: Uint8Array, fields: readonly number[]): Uint8Array | undefined {
   const r = new WireReader(message);
   for (let tag = r.tag(); tag > 0; tag = r.tag()) {

@@ -1,4 +1,5 @@
-// The default connector, on the rpc module. An idle connection must not keep the process alive, so it works in the background.
+// The default transport: it implements the interfaces of transport.ts with the gRPC client of the rpc module.
+// Its sockets and timers run in the background, so that an idle connection does not keep the process alive.
 
 import type { Socket } from "node:net";
 import { copyBytes } from "#base";
@@ -25,7 +26,7 @@ import {
   type Target,
 } from "./transport.js";
 
-/** @param openSocket opens the socket instead of node:net and node:tls, for a transport inside one process */
+/** @param openSocket replaces node:net and node:tls, for an in-process transport */
 export function rpcConnector(openSocket?: () => Socket): Connector {
   return { connect: (target, settings) => connect(target, settings, openSocket) };
 }

@@ -1,6 +1,8 @@
-// The schemas of zod, valibot, arktype and many more have the same interface in their property `~standard` (https://standardschema.dev).
+// Validates values with any library that implements Standard Schema (https://standardschema.dev), such as
+// zod, valibot or arktype. They share one interface in the property `~standard`, so the client depends on
+// none of them.
 
-/** What a schema says of a value. */
+/** The result of a validation. */
 type Verdict<T> = { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
 
 interface Issue {
@@ -8,7 +10,7 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** A schema whose values are `T`. */
+/** A schema that produces values of type `T`. */
 export interface StandardSchema<T = unknown> {
   readonly "~standard": {
     readonly version: 1;
@@ -18,28 +20,31 @@ export interface StandardSchema<T = unknown> {
   };
 }
 
-/** arktype's schemas are functions. */
+/** Functions are accepted too, because arktype's schemas are functions. */
 export function isSchema(value: unknown): value is StandardSchema {
   const mayBe = typeof value === "object" || typeof value === "function";
   return mayBe && value !== null && "~standard" in value;
 }
 
-/** @throws Error that names each place with its fault @throws TypeError for a schema that has to wait for something */
+/**
+ * @throws Error that lists each invalid field with its problem
+ * @throws TypeError if the schema is asynchronous
+ */
 export function parseBy<T>(schema: StandardSchema<T>, value: unknown): T {
   const verdict = atOnce(schema["~standard"].validate(value));
   if (verdict.issues === undefined) return verdict.value;
   throw new Error(verdict.issues.map(issueText).join("; "));
 }
 
-/** @throws TypeError for a promise: a value is read at once, as from a Map */
+/** @throws TypeError if the value is a promise, because views and codecs decode synchronously */
 export function atOnce<T>(value: T | PromiseLike<T>): T {
   if (typeof (value as PromiseLike<T> | undefined)?.then !== "function") return value as T;
-  // The refusal is the error. What becomes of the promise does not matter.
+  // The TypeError below is what gets reported. Keep the promise from causing an unhandled rejection.
   (value as PromiseLike<T>).then(undefined, () => {});
-  throw new TypeError("it is read by an asynchronous function; only a synchronous one will do");
+  throw new TypeError("its schema or codec is asynchronous, but it must be synchronous");
 }
 
 function issueText({ message, path = [] }: Issue): string {
-  const place = path.map((step) => String(typeof step === "object" ? step.key : step)).join(".");
-  return place === "" ? message : `${place}: ${message}`;
+  const field = path.map((step) => String(typeof step === "object" ? step.key : step)).join(".");
+  return field === "" ? message : `${field}: ${message}`;
 }

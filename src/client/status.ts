@@ -1,12 +1,13 @@
-// Which endpoints can be reached, for programs that show it or log it.
+// Tracks whether each endpoint is connected, and publishes the changes through `client.status()`, for
+// applications that display or log them.
 
 import { Feed } from "./feed.js";
 
-/** That an endpoint can be reached, or no more. */
+/** Reports that an endpoint has become usable or unusable. */
 export interface ConnectionStatus {
   readonly type: "connected" | "disconnected";
   readonly endpoint: string;
-  /** Why it cannot be reached; undefined when it is connected. */
+  /** Why the endpoint is unusable. Undefined if it is connected. */
   readonly cause: Error | undefined;
 }
 
@@ -16,7 +17,7 @@ export class StatusBoard {
     ...new Map(unread.map((status) => [status.endpoint, status])).values(),
   ]);
 
-  /** Reports only what is new. */
+  /** Publishes the status only if it differs from the previous one. */
   set(endpoint: string, type: ConnectionStatus["type"], reason: string | undefined): void {
     const known = this.latest.get(endpoint);
     if (known?.type === type && known.cause?.message === reason) return;

@@ -1,4 +1,5 @@
-// A cluster without a network, for tests: every failure of a connection, a call or a stream can be arranged.
+// A fake transport for the client's unit tests. It simulates a cluster without a network, so that a test can
+// inject any failure into a connection, a call or a stream.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { rpcpb, StatusCode } from "#proto";
@@ -35,7 +36,7 @@ export class FakeStream implements ClientStream {
     this.metadata = metadata;
   }
 
-  /** The requests of a watch stream. */
+  /** The sent messages, decoded as watch requests. */
   get sent(): rpcpb.WatchRequest[] {
     return this.messages.map((message) => fromBinary(rpcpb.WatchRequestSchema, message));
   }
@@ -67,7 +68,9 @@ export class FakeStream implements ClientStream {
   }
 }
 
-/** Endpoints are ports; those in `down` refuse connections, and those in `frozen` answer no call. */
+/**
+ * Endpoints are identified by port. Those in `down` refuse connections, and those in `frozen` never respond.
+ */
 export class FakeCluster implements Connector {
   readonly down = new Set<number>();
   readonly frozen = new Set<number>();

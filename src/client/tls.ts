@@ -1,4 +1,5 @@
-// The client's TLS options as node:tls takes them.
+// Converts the client's TLS options to the options of node:tls. It validates the certificates, caches the
+// parsed secure context until they change, and checks the server's name as etcd's Go client does.
 
 import { isIP } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
@@ -6,28 +7,34 @@ import { errorText, pemFault } from "#base";
 import { authoritiesIn, type DialOptions, serverNameFault, trustOptions } from "#rpc";
 import type { Pem, Target, TlsOptions } from "./transport.js";
 
-/** Which servers are trusted, and what they are shown. */
+/** The trusted CAs and the client's own certificate. */
 type Trust = Pick<DialOptions, "secureContext" | "authorities">;
 
 interface Known {
   readonly trust: Trust;
-  /** What it was made from. */
+  /** The PEM contents that `trust` was built from, to detect rotated certificates. */
   readonly texts: string;
   readonly hasIdentity: boolean;
 }
 
-/** The last context of each options object, which holds the parsed certificates. */
+/**
+ * The latest secure context for each options object, so that certificates are not parsed for every
+ * connection.
+ */
 const TRUST = new WeakMap<TlsOptions, Known>();
 const NO_OPTIONS: TlsOptions = {};
 
-/** Options of a connection to `target`. The certificate must be valid for `serverName`, or for a name of the target. */
+/**
+ * Returns the TLS options for a connection to `target`. The server's certificate must be valid for
+ * `serverName` if that is set, and otherwise for a name of the target.
+ */
 export function connectionOptions(target: Target, options: TlsOptions = NO_OPTIONS): DialOptions {
   const names = options.serverName === undefined ? namesOf(target) : [options.serverName];
   const [name] = names;
   return {
     ...trustOf(options),
     rejectUnauthorized: options.insecureSkipVerify !== true,
-    // Node would compare the certificate with the name sent in the handshake, which cannot be an IP address.
+    // Node would check the certificate against the SNI name, which cannot be an IP address.
     checkServerIdentity: (_host, certificate) => {
       const faults = names.map((one) => serverNameFault(one, certificate));
       return faults.includes(undefined) ? undefined : faults[0];
@@ -36,18 +43,20 @@ export function connectionOptions(target: Target, options: TlsOptions = NO_OPTIO
   };
 }
 
-/** A unix socket is on this host. For etcd's own client it has the name of its file, up to a colon. */
+/**
+ * A Unix socket is accepted as "localhost" or, as in etcd's Go client, under its file name up to any colon.
+ */
 function namesOf(target: Target): string[] {
   if (target.kind === "tcp") return [target.host];
-  // Programs for earlier releases may give a target without a path.
+  // Applications written for earlier releases may pass a target without a path.
   return ["localhost", (target.path ?? "").replace(/.*\//s, "").replace(/:.*/s, "")];
 }
 
-/** @throws Error when a certificate or key cannot be read, or the two do not belong together */
+/** @throws Error if a certificate or key cannot be parsed, or the two do not match */
 export function trustOf(options: TlsOptions): Trust {
   const { passphrase, minVersion, maxVersion, ciphers } = options;
   const given = options.certificates?.();
-  // It has none of the three names, and would pass for no certificates.
+  // A promise has none of the three properties, so it would be mistaken for an absence of certificates.
   if (given instanceof Promise)
     throw new TypeError("tls: `certificates` must return { ca, cert, key }, not a promise");
   const { ca, cert, key } = given ?? options;
@@ -78,12 +87,12 @@ export function trustOf(options: TlsOptions): Trust {
   return trust;
 }
 
-/** Whether connections with these options, of which there has been one, have shown servers a certificate. */
+/** Whether the latest connection with these options had a client certificate to present. */
 export function hasIdentity(options: TlsOptions = NO_OPTIONS): boolean {
   return TRUST.get(options)?.hasIdentity === true;
 }
 
-/** Node ignores authorities that are no PEM, such as the name of a file. */
+/** Node silently ignores a CA that is not PEM, such as a file name, so it is rejected here. */
 function checkPem(name: string, pem: Pem | undefined): void {
   for (const one of pem === undefined ? [] : [pem].flat()) {
     const fault = pemFault(Buffer.from(one));

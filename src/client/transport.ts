@@ -1,57 +1,63 @@
-// What the client needs of a gRPC connection: opening it, a unary call, a stream. The rpc module provides it
-// (rpc-transport.ts); tests, proxies and a member's own services provide others. Messages are bytes here. Which service
-// they belong to is decided by the callers.
+// The interfaces between the client and its gRPC transport: opening a connection, making a unary call, and
+// opening a stream. Messages are opaque bytes at this level. rpc-transport.ts is the default implementation,
+// and tests and embedded members supply others.
 //
-// A `Connection` is one established transport to one endpoint. `Connector.connect` resolves only when the transport is
-// established, so a failure before that cannot have reached a server. This is what makes repeating writes safe (caller.ts).
+// A `Connection` is an established transport to one endpoint. `Connector.connect` resolves only once it is
+// established, so a request that fails before then cannot have reached a server. caller.ts relies on this to
+// retry writes safely.
 
 import type { StatusCode } from "#proto";
 
-/** Where an endpoint is, and whether it speaks TLS. */
+/** The address of an endpoint, and whether it uses TLS. */
 export type Target =
   | { readonly kind: "tcp"; readonly host: string; readonly port: number; readonly tls: boolean }
   | { readonly kind: "unix"; readonly path: string; readonly tls: boolean };
 
-/** One or more PEM texts. */
+/** The contents of one or more PEM files. */
 export type Pem = string | Uint8Array | readonly (string | Uint8Array)[];
 
-/** Certificates and rules for TLS connections. Certificates and keys are PEM texts, not file names. */
+/** The TLS settings of a client. Certificates and keys are given as PEM contents, not as file names. */
 export interface TlsOptions {
-  /** Authorities that may have signed the server's certificate. Default: those of the system. */
+  /** The CA certificates that the server's certificate is verified against. Default: the system's CAs. */
   ca?: Pem | undefined;
-  /** The client's certificate, for servers that ask for one; `key` belongs to it. */
+  /** The client certificate, for servers that require mTLS. It must be given together with `key`. */
   cert?: Pem | undefined;
   /** The private key of `cert`. */
   key?: Pem | undefined;
-  /** Returns the three above, for certificates that are renewed meanwhile. Asked for every connection, which fails without a usable answer. */
+  /**
+   * Returns `ca`, `cert` and `key`, for certificates that are rotated at runtime. It is called for every new
+   * connection, and the connection attempt fails if the result is unusable.
+   */
   certificates?: (() => Pick<TlsOptions, "ca" | "cert" | "key">) | undefined;
-  /** Decrypts `key`. */
+  /** The passphrase of an encrypted `key`. */
   passphrase?: string | undefined;
-  /** Name or IP address that the server's certificate must be valid for. Default: the host of the endpoint. */
+  /** The name or IP address that the server's certificate must be valid for. Default: the endpoint's host. */
   serverName?: string | undefined;
-  /** Accepts any certificate. Any machine between client and server can then read and change the traffic. */
+  /** Accepts any server certificate. Anyone on the network path can then read and modify the traffic. */
   insecureSkipVerify?: boolean | undefined;
-  /** Default: Node's, TLS 1.2. */
+  /** The lowest TLS version. Default: Node's, which is TLS 1.2. */
   minVersion?: "TLSv1.2" | "TLSv1.3" | undefined;
-  /** Default: Node's, TLS 1.3. */
+  /** The highest TLS version. Default: Node's, which is TLS 1.3. */
   maxVersion?: "TLSv1.2" | "TLSv1.3" | undefined;
-  /** OpenSSL names of the cipher suites allowed, separated by colons. */
+  /** The OpenSSL names of the allowed cipher suites, separated by colons. */
   ciphers?: string | undefined;
 }
 
-/** How a call, or an attempt to connect, failed. */
+/** The failure of one call attempt or connection attempt, as a transport reports it. */
 export class CallFailure extends Error {
   override readonly name = "CallFailure";
 
   constructor(
     readonly code: StatusCode,
-    /** The text of the server or of the transport, unchanged. */
+    /** The unmodified message of the server or the transport. */
     readonly detail: string,
-    /** True when the request certainly never reached a server's handler. */
+    /** True if the request certainly never reached a handler on a server. */
     readonly notSent = false,
-    /** Why a connection could not be made, in plain words: "connection refused". Default: `detail`. */
+    /**
+     * A readable explanation of a failed connection attempt, such as "connection refused". Default: `detail`.
+     */
     readonly reason = detail,
-    /** True when waiting does not help: an endpoint or a certificate of the client is wrong. */
+    /** True if the client's endpoint or certificates are wrong, so that waiting cannot help. */
     readonly isLasting = false,
   ) {
     super(detail);
@@ -60,25 +66,25 @@ export class CallFailure extends Error {
 
 export interface CallSettings {
   readonly metadata: Readonly<Record<string, string>>;
-  /** Time left until the deadline; absent: none. */
+  /** The time left until the deadline, if there is one. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Receives the messages of a stream and its end. After `onEnd` nothing follows. */
+/** Receives the messages of a stream, and then its end. Nothing is called after `onEnd`. */
 export interface StreamObserver {
-  /** `message` belongs to the observer. */
+  /** The observer owns `message` and may keep it. */
   onMessage(message: Uint8Array): void;
-  /** `failure` is undefined when the server ended the stream with OK. */
+  /** `failure` is undefined if the server closed the stream with the status OK. */
   onEnd(failure: CallFailure | undefined): void;
 }
 
 /** The sending half of a stream. */
 export interface ClientStream {
   send(message: Uint8Array): void;
-  /** Ends the requests; responses may follow. */
+  /** Signals that no more requests follow. Responses may still arrive. */
   halfClose(): void;
-  /** Cancels the stream; `onEnd` is not called. */
+  /** Cancels the stream without calling `onEnd`. */
   cancel(): void;
   /** Stops reading messages, so that flow control makes the server wait. */
   pause(): void;
@@ -88,28 +94,33 @@ export interface ClientStream {
 export interface Connection {
   /** Rejects with a `CallFailure`. */
   unary(path: string, request: Uint8Array, settings: CallSettings): Promise<Uint8Array>;
-  /** Rejects with a `CallFailure` when the stream cannot be opened; the observer is not called then. */
+  /**
+   * Rejects with a `CallFailure` if the stream cannot be opened, in which case the observer is never called.
+   */
   stream(path: string, settings: CallSettings, observer: StreamObserver): Promise<ClientStream>;
-  /** Ends the connection; running calls fail. */
+  /** Closes the connection. Calls in flight fail. */
   close(): void;
 }
 
 export interface ConnectSettings {
   readonly timeoutMs: number;
   readonly tls?: TlsOptions | undefined;
-  /** Sends a ping after this much silence; 0 or absent: no pings. */
+  /** Sends a keepalive ping after this much silence. 0 or absent disables pings. */
   readonly keepaliveMs?: number | undefined;
   readonly keepaliveTimeoutMs?: number | undefined;
   readonly maxSendBytes: number;
   readonly maxReceiveBytes: number;
-  /** Aborted when the connection is no longer wanted before it is established. */
+  /** Aborting this signal cancels a connection attempt that is still in progress. */
   readonly signal?: AbortSignal | undefined;
-  /** Called once when an established connection is lost, for any reason but `close()`. */
+  /** Called once when an established connection is lost for any reason other than `close()`. */
   onLost(): void;
 }
 
 /** Opens connections. */
 export interface Connector {
-  /** Resolves with an established connection, or rejects with a `CallFailure` (Unavailable) that names the cause. */
+  /**
+   * Resolves with an established connection, or rejects with a `CallFailure` (Unavailable) that gives the
+   * cause.
+   */
   connect(target: Target, settings: ConnectSettings): Promise<Connection>;
 }

@@ -1,4 +1,5 @@
-// Transactions: conditions, the operations to run when all of them hold, and the operations to run otherwise.
+// Builds and validates transaction requests. A transaction has a list of conditions, the operations to run if
+// all of them are true, and the operations to run otherwise.
 
 import {
   Compare,
@@ -18,11 +19,11 @@ export type CompareOperator = keyof typeof RESULTS;
 
 /** A transaction as plain data. */
 export interface Txn {
-  /** Conditions, joined by "and"; an empty list always holds. Build them with `compare`. */
+  /** The conditions, which must all be true. An empty list is always true. Build them with `compare`. */
   compare?: readonly Compare[] | undefined;
-  /** Operations to run when all conditions hold. Build them with `op`. */
+  /** The operations to run if all conditions are true. Build them with `op`. */
   success?: readonly TxnOp[] | undefined;
-  /** Operations to run otherwise. */
+  /** The operations to run otherwise. */
   failure?: readonly TxnOp[] | undefined;
 }
 
@@ -37,7 +38,7 @@ const RESULTS = {
   "<": CompareResult.Less,
 } as const;
 
-/** @param read checks what is compared with */
+/** @param read validates and converts the value to compare with */
 function comparing<Field extends "version" | "createRevision" | "modRevision" | "value" | "lease", Value>(
   field: Field,
   target: number,
@@ -51,7 +52,7 @@ function comparing<Field extends "version" | "createRevision" | "modRevision" | 
     compare.rangeEnd = end;
     compare.result = choice(RESULTS, operator, "the operator of a comparison");
     compare.target = target;
-    // The field numbers of the wire's target_union follow the targets.
+    // In the protobuf message, the field numbers of `target_union` are in the same order as the targets.
     compare.unionField = target + 4;
     compare[field] = read(value);
     return compare;
@@ -61,8 +62,8 @@ function comparing<Field extends "version" | "createRevision" | "modRevision" | 
 const revisionOf = (revision: number): number => wholeNumber(revision, "the revision");
 
 /**
- * Conditions of a transaction. With a range, every key in it must meet the condition. For a key that does not exist,
- * version, revisions and lease are 0, and a comparison of its value is false with every operator.
+ * Builds the conditions of a transaction. With a range, every key in it must meet the condition. For a
+ * missing key, the version, revisions and lease are 0, and a value comparison is false with every operator.
  */
 export const compare = {
   version: comparing("version", CompareTarget.Version, (version: number) =>
@@ -79,7 +80,7 @@ function listOf<T>(value: readonly T[] | undefined, what: string): readonly T[] 
   throw mustBe(what, "a list", value);
 }
 
-/** The request of a transaction; also an operation of another one. */
+/** Builds the request of a transaction, which is also usable as an operation in another transaction. */
 export function txnRequest(txn: Txn): TxnRequest {
   checkOptions(txn, TXN, "a transaction");
   const request = new TxnRequest();

@@ -1,17 +1,22 @@
-// One gRPC stream that carries many watches, and how they resume when it breaks.
+// Multiplexes many watches over one gRPC stream, and resumes them when the stream breaks.
 //
-// Creation: the server answers creations in the order of the requests, so an answer belongs to the first watch that waits for
-// one. Ids cannot tell, because a refused creation is answered with id -1.
-// Resuming: each watch keeps the revision after the last one that it has delivered. When the stream breaks with a status that
-// may pass (Unavailable, Internal, a refused token, a learner), the stream is opened again, on any endpoint, and every watch is created
-// again from its revision with the same filters. Fragments of an incomplete response are dropped, because the resumed watch
-// receives them again. Any other status ends all watches with an error. So does an unreachable cluster, but only for watches
-// that the server has not created yet: the others wait for as long as it takes.
-// Older data: a cluster that was restored from a backup, or lost its data, begins again at an older revision. A watch would wait in
-// silence until the cluster gets to where it was, so it ends instead, as after a compaction.
-// Slow readers: a watch with too many unread responses pauses the stream until they are read, if it is alone there. Among others, whose
-// events would wait too, it ends at the server instead, and is created again from its revision. A reader may itself wait for another
-// watch of the client: for that of a lock, for example.
+// Creation. The server responds to create requests in order, so each response belongs to the oldest pending
+// request. Watch ids cannot be used for matching, because a rejected request gets the id -1.
+//
+// Resuming. Each watch records the first revision that it has not delivered. After a transient failure
+// (Unavailable, Internal, a rejected token, or a learner), the stream is reopened on any endpoint and every
+// watch is recreated from that revision. The fragments of an incomplete response are dropped, because they
+// will arrive again. Any other status fails all watches. If the cluster is unreachable, only the watches that
+// were never established fail, and the others wait indefinitely.
+//
+// Restored clusters. A cluster that was restored from a backup, or has lost its data, restarts at an older
+// revision. A watch would silently miss all events until the cluster reached its revision again, so it is
+// canceled instead, as after a compaction.
+//
+// Slow readers. A watch with too many unread responses pauses the stream if it is the only watch on it.
+// Otherwise pausing would block the other watches, and could deadlock a reader that is waiting for one of
+// them, for example for a lock. So the slow watch is canceled on the server, and recreated from its revision
+// once its reader has caught up.
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { Ring } from "#base";
@@ -26,18 +31,21 @@ import type { Watcher } from "./watcher.js";
 const PATH = pathOf(rpcpb.Watch.method.watch);
 const REOPEN_MS_MIN = 10;
 const REOPEN_MS_MAX = 100;
-/** Streams in a row that may end because the token is refused, or the member is a learner. */
+/**
+ * How many consecutive streams may be rejected, for their token or by an unsuitable member, before watches
+ * fail.
+ */
 const REFUSALS_MAX = 5;
 const NO_ID = -1n;
 
 class Entry {
   id = NO_ID;
-  /** First revision that has not been delivered; 0: the one after the creation. */
+  /** The first revision that has not been delivered. 0 means the one after the watch is created. */
   nextRevision: bigint;
   /** True once a server has created the watch. */
   established = false;
-  /** True while the watch has ended at the server because its reader is behind. */
-  resting = false;
+  /** True while the watch is canceled on the server because its reader has fallen behind. */
+  isSuspended = false;
   fragments: WatchEvent[] = [];
 
   constructor(readonly watcher: Watcher) {
@@ -47,7 +55,7 @@ class Entry {
 
 type StreamOptions = Pick<CallOptions, "requireLeader" | "metadata">;
 
-/** The latest revision that the cluster has shown to any watch of a client. */
+/** The latest revision that any watch of the client has seen. */
 export interface Seen {
   revision: number;
 }
@@ -55,21 +63,23 @@ export interface Seen {
 export class WatchStream implements StreamObserver {
   private readonly entries = new Map<Watcher, Entry>();
   private readonly byId = new Map<bigint, Entry>();
-  /** Creations that the server has not answered yet, in the order sent. */
+  /** The create requests that have no response yet, in the order in which they were sent. */
   private readonly pending = new Ring<Entry>();
-  /** Watches that wait for revisions that the cluster has had and their member has not. */
+  /**
+   * Watches that have resumed on a member whose revision is behind theirs, while `compareHistory` checks why.
+   */
   private readonly ahead = new Set<Entry>();
   private stream: ClientStream | undefined;
-  /** Aborted when the stream that is being opened is no longer wanted: waiting for a server keeps the process running. */
+  /** Cancels a stream that is still being opened, because waiting for a server keeps the process alive. */
   private opening: AbortController | undefined;
-  /** The only watch has too much unread. */
+  /** True while the stream is paused because its only watch has too many unread responses. */
   private paused = false;
   private reopenMs = REOPEN_MS_MIN;
   private refusals = 0;
   private progressWanted = false;
   private closed = false;
 
-  /** @param onUnused called when the last watch has ended; another stream serves the next one */
+  /** @param onUnused called when the last watch has ended; later watches get a new stream */
   constructor(
     private readonly caller: Caller,
     private readonly options: StreamOptions,
@@ -78,7 +88,7 @@ export class WatchStream implements StreamObserver {
   ) {}
 
   add(watcher: Watcher): void {
-    if (this.paused) for (const other of this.entries.values()) this.rest(other);
+    if (this.paused) for (const other of this.entries.values()) this.suspend(other);
     const entry = new Entry(watcher);
     this.entries.set(watcher, entry);
     if (this.stream !== undefined) this.sendCreate(entry);
@@ -106,13 +116,13 @@ export class WatchStream implements StreamObserver {
     this.send({ case: "progressRequest", value: {} });
   }
 
-  /** A watch has been read to its end: its events may come again. */
+  /** Called when a watch's reader has consumed its backlog, so that delivery can resume. */
   drained(watcher: Watcher): void {
     if (this.paused) this.resume();
     const entry = this.entries.get(watcher);
-    if (entry?.resting !== true) return;
-    entry.resting = false;
-    // Without a stream the next one begins with all watches.
+    if (entry?.isSuspended !== true) return;
+    entry.isSuspended = false;
+    // If there is no stream, the next one creates all watches when it opens.
     if (this.stream !== undefined) this.sendCreate(entry);
   }
 
@@ -126,9 +136,9 @@ export class WatchStream implements StreamObserver {
   onMessage(message: Uint8Array): void {
     this.reopenMs = REOPEN_MS_MIN;
     const response = fromBinary(rpcpb.WatchResponseSchema, message);
-    if (response.canceled && this.isRefusedForNow(response.cancelReason)) return this.restart();
+    if (response.canceled && this.isRetryableRejection(response.cancelReason)) return this.restart();
     if (response.created) return this.onCreated(response);
-    // The answer to a progress request is for every watch of the stream.
+    // The response to a progress request applies to every watch on the stream.
     if (response.watchId === NO_ID && !response.canceled) {
       for (const entry of this.entries.values()) if (entry.id !== NO_ID) this.onEvents(entry, response);
       return;
@@ -142,7 +152,7 @@ export class WatchStream implements StreamObserver {
   onEnd(failure: CallFailure | undefined): void {
     this.disconnect();
     if (this.entries.size === 0) return;
-    if (failure !== undefined && !this.mayPass(failure)) return this.finishAll(errorOf(failure));
+    if (failure !== undefined && !this.isTransient(failure)) return this.finishAll(errorOf(failure));
     this.reopenLater();
   }
 
@@ -150,7 +160,7 @@ export class WatchStream implements StreamObserver {
     const entry = this.pending.shift();
     if (entry === undefined) return;
     if (!this.entries.has(entry.watcher)) {
-      // Closed before the server created it.
+      // The watch was closed before the server created it.
       if (!response.canceled) this.sendCancel(response.watchId);
       return;
     }
@@ -160,7 +170,7 @@ export class WatchStream implements StreamObserver {
     this.byId.set(entry.id, entry);
     const header = headerOf(response.header);
     if (entry.nextRevision === 0n) entry.nextRevision = BigInt(header.revision) + 1n;
-    if (header.revision < this.seen.revision) this.doubt(entry, header.revision);
+    if (header.revision < this.seen.revision) this.checkIfAhead(entry, header.revision);
     else this.seen.revision = header.revision;
     const isFirst = !entry.established;
     entry.established = true;
@@ -182,18 +192,18 @@ export class WatchStream implements StreamObserver {
     if (BigInt(last) + 1n > entry.nextRevision) entry.nextRevision = BigInt(last) + 1n;
     entry.watcher.deliver({ header, events: whole, created: false, progress: whole.length === 0 });
     if (!entry.watcher.isCongested || this.paused) return;
-    if (this.entries.size > 1) return this.rest(entry);
+    if (this.entries.size > 1) return this.suspend(entry);
     this.paused = true;
     this.stream?.pause();
   }
 
-  /** Ends a watch at the server until its reader has caught up. */
-  private rest(entry: Entry): void {
+  /** Cancels a watch on the server until its reader has caught up. */
+  private suspend(entry: Entry): void {
     this.sendCancel(entry.id);
     this.byId.delete(entry.id);
     entry.id = NO_ID;
     entry.fragments = [];
-    entry.resting = true;
+    entry.isSuspended = true;
     if (this.paused) this.resume();
   }
 
@@ -208,13 +218,16 @@ export class WatchStream implements StreamObserver {
     if (this.entries.size === 0) this.stop();
   }
 
-  private doubt(entry: Entry, revision: number): void {
+  private checkIfAhead(entry: Entry, revision: number): void {
     if (entry.nextRevision <= revision + 1) return;
     this.ahead.add(entry);
     if (this.ahead.size === 1) void this.compareHistory(entry.watcher.request);
   }
 
-  /** A member may only lag. A read that a majority confirms tells whether the cluster itself has older data than before. */
+  /**
+   * Uses a linearizable read to find out whether the member is merely lagging, or the whole cluster has gone
+   * back to an older revision.
+   */
   private async compareHistory({ key, rangeEnd }: rpcpb.WatchCreateRequest): Promise<void> {
     const { caller, options, ahead, seen } = this;
     const before = seen.revision;
@@ -222,18 +235,18 @@ export class WatchStream implements StreamObserver {
     try {
       const { header } = await caller.call(rpcpb.KV.method.range, request, options);
       const { revision } = headerOf(header);
-      if (revision < before) for (const entry of ahead) this.endOlder(entry, revision);
+      if (revision < before) for (const entry of ahead) this.cancelRolledBack(entry, revision);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      // The next stream asks again.
+      // Reopening the stream repeats the check.
       if (error.retryable && this.stream !== undefined) this.restart();
     } finally {
       ahead.clear();
     }
   }
 
-  /** Ends a watch of a revision that the cluster, which is at `revision` now, has lost. */
-  private endOlder(entry: Entry, revision: number): void {
+  /** Cancels a watch whose revision was lost when the cluster went back to `revision`. */
+  private cancelRolledBack(entry: Entry, revision: number): void {
     if (!this.entries.has(entry.watcher) || entry.nextRevision <= revision + 1) return;
     const { code, message } = ErrFutureRev;
     entry.watcher.finish(new WatchCanceledError(code, message, revision + 1, ErrFutureRev));
@@ -252,7 +265,7 @@ export class WatchStream implements StreamObserver {
     try {
       const { signal } = this.opening;
       const stream = await this.caller.stream(PATH, this, { ...this.options, signal });
-      // A stream that has ended already has reported it: the next one is on its way.
+      // If the stream has already ended, `onEnd` has scheduled the next one.
       if (this.closed || stream.isEnded) return stream.cancel();
       this.stream = stream;
     } catch (error) {
@@ -260,7 +273,7 @@ export class WatchStream implements StreamObserver {
     } finally {
       this.opening = undefined;
     }
-    for (const entry of this.entries.values()) if (!entry.resting) this.sendCreate(entry);
+    for (const entry of this.entries.values()) if (!entry.isSuspended) this.sendCreate(entry);
     if (this.progressWanted) {
       this.progressWanted = false;
       this.requestProgress();
@@ -284,14 +297,14 @@ export class WatchStream implements StreamObserver {
     this.reopenMs = Math.min(this.reopenMs * 2, REOPEN_MS_MAX);
   }
 
-  /** Opens another stream, whose metadata carries a new token. */
+  /** Replaces the stream with a new one, which may have a new token or go to another member. */
   private restart(): void {
     this.stream?.cancel();
     this.disconnect();
     this.reopenLater();
   }
 
-  /** There is no stream any more; the watches remain. */
+  /** Resets the state of the lost stream, and keeps the watches. */
   private disconnect(): void {
     this.stream = undefined;
     this.paused = false;
@@ -304,13 +317,13 @@ export class WatchStream implements StreamObserver {
   }
 
   /** Whether a new stream may succeed where this one failed. */
-  private mayPass(failure: CallFailure): boolean {
-    if (this.isRefusedForNow(failure.detail)) return true;
+  private isTransient(failure: CallFailure): boolean {
+    if (this.isRetryableRejection(failure.detail)) return true;
     if (rowOf(failure.detail) === ErrNoLeader) return false;
     return failure.code === StatusCode.Unavailable || failure.code === StatusCode.Internal;
   }
 
-  private isRefusedForNow(text: string): boolean {
+  private isRetryableRejection(text: string): boolean {
     if (this.refusals >= REFUSALS_MAX) return false;
     const { caller } = this;
     const reason = plainReason(text);
@@ -342,7 +355,7 @@ export class WatchStream implements StreamObserver {
     this.onUnused();
   }
 
-  /** Ends the stream after its last watch. */
+  /** Closes the stream after its last watch has ended. */
   private stop(): void {
     this.onUnused();
     this.opening?.abort();
@@ -353,7 +366,7 @@ export class WatchStream implements StreamObserver {
   }
 }
 
-/** The server's text, without the status around it that some reasons have. */
+/** Strips the `rpc error: ...` prefix that some cancel reasons have. */
 function plainReason(reason: string): string {
   return /^rpc error: code = \w+ desc = (.*)$/s.exec(reason)?.[1] ?? reason;
 }
@@ -362,7 +375,7 @@ function cancelError(response: rpcpb.WatchResponse): WatchCanceledError {
   const header = response.created ? undefined : headerOf(response.header);
   const compacted = Number(response.compactRevision);
   const reason = response.cancelReason;
-  // A cancellation without a reason means that the start revision cannot be served, as in etcd's own client.
+  // As in etcd's Go client, a cancellation without a reason means that the start revision is not available.
   const plain = compacted !== 0 ? ErrCompacted : reason === "" ? ErrFutureRev : undefined;
   const row = plain ?? rowOf(plainReason(reason));
   return new WatchCanceledError(

@@ -1,4 +1,5 @@
-// Begins watches. watch-stream.ts says how they share a stream, and how they resume when it breaks.
+// `client.watch`: creates watches, and assigns each to a stream. Watches with the same gRPC metadata share
+// one. watch-stream.ts describes how they are multiplexed and how they resume after a failure.
 
 import { create } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
@@ -29,13 +30,17 @@ const FILTERS = {
   delete: rpcpb.WatchCreateRequest_FilterType.NODELETE,
 } as const;
 
+/** Creates watches. It is available as `client.watch`. */
 export class WatchClient extends ServiceClient {
-  /** Streams with watches, by their metadata. */
+  /** The streams that have watches, keyed by their metadata. */
   private readonly streams = new Map<string, WatchStream>();
   private readonly seen: Seen = { revision: 0 };
   private closed = false;
 
-  /** Watches a key or a range. It resumes when a connection is lost, on any endpoint, and neither loses nor repeats an event. */
+  /**
+   * Watches a key or a range. After a lost connection the watch resumes on any endpoint, without losing or
+   * duplicating events.
+   */
   create(key: BytesLike, options: WatchOptions = {}): Watcher {
     if (this.closed) throw canceled();
     checkOptions(options, WATCH_OPTIONS, "watch.create");
@@ -56,11 +61,15 @@ export class WatchClient extends ServiceClient {
     return watcher;
   }
 
-  /** Asks for a progress response (`progress` set) to every watch. The server sends none while a watch is catching up. */
+  /**
+   * Requests a progress response, which has `progress` set, for every watch on the stream. The server sends
+   * none while any of them is still catching up.
+   */
   requestProgress(options: Pick<WatchOptions, "requireLeader" | "metadata"> = {}): void {
     this.streamFor(options).requestProgress();
   }
 
+  /** Closes all watches. `client.close` calls this. */
   close(): void {
     this.closed = true;
     for (const stream of this.streams.values()) stream.close();

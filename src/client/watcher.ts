@@ -1,4 +1,5 @@
-// One watch as callers see it: a sequence of responses that ends when the watch is closed, refused, or overtaken by compaction.
+// `Watcher` is the application's handle on one watch: an async iterator of responses that ends when the watch
+// is closed, rejected or compacted. It buffers the responses that its stream (watch-stream.ts) delivers.
 
 import type { ResponseHeader, rpcpb } from "#proto";
 import type { WatchEvent } from "./messages.js";
@@ -7,21 +8,21 @@ import type { RangeOptions } from "./range.js";
 import { onAbort } from "./within.js";
 
 export interface WatchOptions extends RangeOptions {
-  /** First revision to deliver; absent or 0: the one after the latest. */
+  /** The first revision to deliver. If it is absent or 0, the watch starts after the current revision. */
   startRevision?: number | undefined;
-  /** Delivers the previous value with each event. */
+  /** Includes the previous value in each event. */
   prevKv?: boolean | undefined;
-  /** Types of events to leave out. */
+  /** The event types to omit. */
   filters?: readonly ("put" | "delete")[] | undefined;
   /** Delivers the current revision periodically while nothing changes. */
   progressNotify?: boolean | undefined;
-  /** Delivers a response without events when the server has created the watch; its `created` is set. */
+  /** Delivers a response with `created` set, and no events, once the server has created the watch. */
   createdNotify?: boolean | undefined;
-  /** Lets the server split large responses. The client joins them again. */
+  /** Lets the server split large responses. The client reassembles them. */
   fragment?: boolean | undefined;
-  /** Ends with an error when the member loses its leader, instead of waiting silently. */
+  /** Fails the watch when its member loses the leader, instead of waiting silently. */
   requireLeader?: boolean | undefined;
-  /** Closes the watch when it is aborted; a loop over the watch then ends without an error. */
+  /** Aborting this signal closes the watch. A loop over it then ends without an error. */
   signal?: AbortSignal | undefined;
   /** gRPC metadata, as in `CallOptions`. Watches with equal metadata share a stream. */
   metadata?: Readonly<Record<string, string>> | undefined;
@@ -29,29 +30,33 @@ export interface WatchOptions extends RangeOptions {
 
 export interface WatchResponse {
   header: ResponseHeader;
-  /** In the order of their revisions. All events of one revision are in one response. */
+  /** The events in revision order. All events of one revision are in the same response. */
   events: WatchEvent[];
   created: boolean;
-  /** Set without events: all events up to and including `header.revision` have been delivered. */
+  /**
+   * True for a response without events, which means that all events up to `header.revision` have been
+   * delivered.
+   */
   progress: boolean;
 }
 
-/** Unread responses of one watch that pause its stream. */
+/** The number of unread responses at which a watch applies backpressure. */
 const QUEUE_HIGH = 1024;
 
-/** The stream that carries the watch, with others. */
+/** The stream that carries the watch. */
 interface Carrier {
   add(watcher: Watcher): void;
   remove(watcher: Watcher): void;
   isServed(watcher: Watcher): boolean;
-  /** All that has arrived is read. */
+  /** The reader has consumed all buffered responses. */
   drained(watcher: Watcher): void;
 }
 
 /**
- * One watch. Iterate it; leaving the loop closes it. The iteration throws a WatchCanceledError when the server ended the watch
- * (`compactRevision` not 0: the history that it follows is gone), or an EtcdError when the stream failed and cannot be
- * resumed. When the watch or the client is closed, the iteration ends without an error.
+ * One watch. Iterate over it with `for await`; leaving the loop closes it. The iteration throws a
+ * WatchCanceledError if the server cancels the watch, with a nonzero `compactRevision` if the history that it
+ * needs is gone. It throws an EtcdError if the stream fails and cannot be resumed. If the watch or the client
+ * is closed, the iteration ends without an error.
  */
 export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
   private readonly queue = new Queue<WatchResponse>();
@@ -67,7 +72,7 @@ export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
     return this.queue.isEnded;
   }
 
-  /** Whether a member serves the watch at the moment. If not, events come later. */
+  /** Whether a member is currently serving the watch. If not, events are delayed until it resumes. */
   get isServed(): boolean {
     return !this.isClosed && this.stream.isServed(this);
   }
@@ -77,13 +82,13 @@ export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
     return this.queue.length >= QUEUE_HIGH;
   }
 
-  /** Begins to watch, until `options.signal` is aborted. */
+  /** Starts the watch, and closes it when `options.signal` is aborted. */
   start(): void {
     this.stream.add(this);
     this.stopListening = onAbort(this.options.signal, () => this.close());
   }
 
-  /** Ends the watch. Responses that have already arrived can still be read. */
+  /** Closes the watch. Responses that have already arrived can still be read. */
   close(): void {
     if (this.isClosed) return;
     this.finish(undefined);
@@ -98,13 +103,13 @@ export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
     if (!this.isClosed) this.queue.push(response);
   }
 
-  /** Ends the watch for the server or the stream; without an error the iteration just ends. */
+  /** Ends the iteration, with an error if one is given. The stream calls this when the watch is over. */
   finish(error: Error | undefined): void {
     this.queue.end(error);
     this.stopListening();
   }
 
-  /** @deprecated `finish` */
+  /** @deprecated Use `finish`. */
   fail(error: Error): void {
     this.finish(error);
   }
@@ -112,7 +117,7 @@ export class Watcher implements AsyncIterable<WatchResponse>, AsyncDisposable {
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void> {
     try {
       for (;;) {
-        const response = await this.queue.take();
+        const response = await this.queue.next();
         if (response === undefined) return;
         if (this.queue.length === 0) this.stream.drained(this);
         yield response;

@@ -1,14 +1,15 @@
-// Deadlines and signals of callers.
+// Helpers for the deadlines and AbortSignals that applications pass: listening to signals without leaking
+// listeners, combining signals, and waiting for a promise no longer than a deadline or a signal allows.
 
 import { setMaxListeners } from "node:events";
 import { listenForAbort } from "#base";
 import { mustBe } from "./check.js";
 import { canceled, deadlineExceeded } from "./errors.js";
 
-/** Node's timers hold no more: longer ones fire at once. */
+/** The longest delay of a Node timer. A timer with a longer one fires immediately. */
 const TIMER_MS_MAX = 0x7fffffff;
 
-/** `ms` as a timer takes it. 25 days are as good as longer for everything here. */
+/** Clamps `ms` to the range of a timer. The maximum of about 25 days is long enough for every use here. */
 export function timerMs(ms: number): number {
   return Math.min(Math.max(0, ms), TIMER_MS_MAX);
 }
@@ -16,8 +17,9 @@ export function timerMs(ms: number): number {
 const SHARED = new WeakSet<AbortSignal>();
 
 /**
- * Node warns of a leak when a signal has more than ten listeners, but one signal may well be for a hundred calls at a time.
- * @throws TypeError when it is no signal
+ * Lifts the listener limit of a signal. Node warns of a leak above ten listeners, but one signal may
+ * legitimately cover hundreds of concurrent calls.
+ * @throws TypeError if the argument is not an AbortSignal
  */
 export function shareSignal(signal: AbortSignal | undefined): void {
   if (signal === undefined || SHARED.has(signal)) return;
@@ -26,7 +28,10 @@ export function shareSignal(signal: AbortSignal | undefined): void {
   setMaxListeners(0, signal);
 }
 
-/** Calls `callback` when `signal` is aborted, at once if it already is. Returns a function that stops listening. */
+/**
+ * Calls `callback` when `signal` is aborted, or immediately if it already is. Returns a function that stops
+ * listening.
+ */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
   if (signal === undefined) return () => {};
   shareSignal(signal);
@@ -38,8 +43,8 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
 }
 
 /**
- * A signal that is aborted with the first of the others, until `stopListening` is called. For short work under signals that live as long as
- * the program: there AbortSignal.any leaves something for every call.
+ * Returns a signal that is aborted as soon as any of `signals` is, until `stopListening` is called. Use it
+ * for short operations under long-lived signals, where `AbortSignal.any` would leak memory on every call.
  */
 export function firstOf(...signals: readonly (AbortSignal | undefined)[]): {
   readonly signal: AbortSignal;
@@ -53,7 +58,7 @@ export function firstOf(...signals: readonly (AbortSignal | undefined)[]): {
   return { signal: first.signal, stopListening };
 }
 
-/** Resolves when one of the signals is aborted. */
+/** Resolves when any of the signals is aborted. */
 export async function whenAborted(...signals: readonly AbortSignal[]): Promise<void> {
   const { signal, stopListening } = firstOf(...signals);
   await new Promise<void>((resolve) => onAbort(signal, resolve));
@@ -61,10 +66,10 @@ export async function whenAborted(...signals: readonly AbortSignal[]): Promise<v
 }
 
 /**
- * The result of `shared`, unless the deadline or the signal comes first. For work that several calls wait for, which must go
- * on when one of them gives up.
- * @param deadline on the clock of `performance.now()`; undefined: none
- * @throws EtcdError DeadlineExceeded or Canceled; `shared` goes on
+ * Waits for `shared` until the deadline passes or the signal is aborted. Giving up does not cancel `shared`,
+ * because other calls may be waiting for it too.
+ * @param deadline on the clock of `performance.now()`, or undefined for none
+ * @throws EtcdError DeadlineExceeded or Canceled
  */
 export function within<T>(
   shared: Promise<T>,

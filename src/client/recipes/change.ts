@@ -1,4 +1,6 @@
-// Changes of keys with their values decoded.
+// Turns raw watch events into the `Change` objects that views and namespaces report, with string keys and
+// decoded values. A value that the codec rejects becomes an "invalid" change, so that one bad write does not
+// stop a watch.
 
 import { errorText } from "#base";
 import { type Codec, decodeValue } from "../codec.js";
@@ -6,13 +8,13 @@ import type { WatchEvent } from "../messages.js";
 import { atOnce } from "../schema.js";
 import { nameOf } from "./key-name.js";
 
-/** One change of one key. `revision` is that of the cluster at which it happened. */
+/** One change to one key. `revision` is the cluster revision at which it happened. */
 export type Change<T> =
   | {
       readonly type: "put";
       readonly key: string;
       readonly value: T;
-      /** The value before, if there was one that could be read. */
+      /** The previous value, if there was one and it could be decoded. */
       readonly previous: T | undefined;
       readonly revision: number;
     }
@@ -23,7 +25,7 @@ export type Change<T> =
       readonly revision: number;
     }
   | {
-      /** A value was written that the codec cannot read. */
+      /** The key was set to a value that the codec cannot decode. */
       readonly type: "invalid";
       readonly key: string;
       readonly error: Error;
@@ -31,7 +33,7 @@ export type Change<T> =
       readonly revision: number;
     };
 
-/** The value of a key, or why it cannot be read. */
+/** A decoded value, or the error that prevented decoding it. */
 export type Decoded<T> = { readonly value: T } | { readonly error: Error };
 
 export function decoded<T>(codec: Codec<T>, key: string, bytes: Uint8Array): Decoded<T> {
@@ -42,7 +44,7 @@ export function decoded<T>(codec: Codec<T>, key: string, bytes: Uint8Array): Dec
   }
 }
 
-/** @throws Error that names the key */
+/** @throws Error that names the key, if the value cannot be decoded */
 export function readValue<T>(codec: Codec<T>, key: string, bytes: Uint8Array): T {
   const result = decoded(codec, key, bytes);
   if ("error" in result) throw result.error;

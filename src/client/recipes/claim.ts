@@ -1,8 +1,10 @@
-// The common part of locks and elections, compatible with those of etcd's own client. Every session that competes for a name
-// creates the key `name/<lease id in hex>` under its lease. The oldest key, which has the smallest create revision, is the
-// owner. Every other session waits until the next older key is deleted, so that a deletion wakes one session only.
+// The key by which a session competes for a lock or a leadership. The scheme is that of etcd's Go client, so
+// both clients can compete for the same name. Each session creates the key `name/<lease id in hex>` under its
+// lease. The key with the lowest create revision is the owner. Every other session waits for the deletion of
+// the next older key (contest.ts), so a release wakes only one waiter.
 //
-// The create revision is also the fencing token: each owner has a larger one than all owners before it.
+// The create revision also serves as a fencing token, because each owner has a higher one than all earlier
+// owners.
 
 import { type LeaseId, RangeRequest, type ResponseHeader, StatusCode } from "#proto";
 import type { BaseClient } from "../base-client.js";
@@ -15,9 +17,9 @@ import type { GetOptions } from "../range.js";
 import { compare, type TxnOp } from "../txn.js";
 import type { SessionLease } from "./session.js";
 
-/** Options of calls that wait. */
+/** The options of calls that wait. */
 export interface WaitOptions {
-  /** Gives up when it is aborted; `AbortSignal.timeout(ms)` makes a deadline. */
+  /** Aborting this signal cancels the wait. Use `AbortSignal.timeout(ms)` for a deadline. */
   signal?: AbortSignal | undefined;
 }
 
@@ -25,38 +27,41 @@ export const WAIT_OPTIONS: OptionNames<WaitOptions> = { signal: true };
 
 /** Options of `whileHeld` and `whileLeader`. */
 export interface HeldOptions {
-  /** Writes again when a lost connection hides whether it happened: if a second execution does no harm. Default: fails with Unavailable. */
+  /**
+   * Marks the operations as idempotent, so that they are retried even if a lost connection leaves their
+   * outcome unknown. By default the call then fails with Unavailable.
+   */
   repeatable?: boolean | undefined;
-  /** Cancels the call when it is aborted. */
+  /** Aborting this signal cancels the call. */
   signal?: AbortSignal | undefined;
 }
 
 export const HELD_OPTIONS: OptionNames<HeldOptions> = { repeatable: true, signal: true };
 
-/** Selects the oldest key below a prefix. */
+/** Selects the oldest key under a prefix. */
 export const OLDEST: GetOptions = { prefix: true, sort: { by: "create", order: "ascend" }, limit: 1 };
 
-/** `name/`, where the keys of all sessions are. */
+/** Returns `name/`, the prefix of the keys of all competing sessions. */
 export function prefixOf(name: BytesLike): Uint8Array {
   return Buffer.concat([bytesOf(name, "the name"), Buffer.from("/")]);
 }
 
-/** An error of a recipe, in the words of etcd's own client. It has no gRPC status there, which gRPC calls Unknown. */
+/** Creates a recipe's error. Such errors have no gRPC status in etcd's Go client, so the code is Unknown. */
 export function recipeError(text: string, cause?: unknown): EtcdError {
   return new EtcdError(StatusCode.Unknown, text, undefined, undefined, cause);
 }
 
-/** The key of a session was gone before its turn came: with its lease, or deleted by hand. */
+/** A session's key was deleted while it was waiting, either with its lease or manually. */
 export class ClaimGoneError extends EtcdError {
   constructor(text: string, cause: unknown) {
     super(StatusCode.Unknown, text, undefined, undefined, cause);
   }
 }
 
-/** The key of one session. */
+/** One session's key in a lock or an election. */
 export class Claim {
   readonly lease: LeaseId;
-  /** Called when the cluster has answered that the key no longer exists. */
+  /** Called when a response shows that the key no longer exists. */
   onGone?: () => void;
   private readonly client: BaseClient;
   private readonly metadata: CallOptions["metadata"];
@@ -65,7 +70,7 @@ export class Claim {
     { client, lease, metadata }: Pick<SessionLease, "client" | "lease" | "metadata">,
     readonly key: Uint8Array,
 
-    /** Create revision of the key. */
+    /** The create revision of the key. */
     readonly revision: number,
   ) {
     this.client = client;
@@ -73,9 +78,13 @@ export class Claim {
     this.metadata = metadata;
   }
 
-  /** Runs `operations` if the key still exists. Returns whether it did. */
-  async whileHeld(operations: readonly TxnOp[], options: HeldOptions = {}) {
-    // etcd answers a transaction that has only serializable reads, or nothing, from what one member knows, which may lag.
+  /** Runs `operations` in one transaction if the key still exists. `isHeld` reports whether it did. */
+  async whileHeld(
+    operations: readonly TxnOp[],
+    options: HeldOptions = {},
+  ): Promise<{ isHeld: boolean; header: ResponseHeader }> {
+    // etcd serves a transaction that is empty, or has only serializable reads, from one member's possibly
+    // stale state. Adding a linearizable read prevents that.
     const isLocal = operations.every((each) => each instanceof RangeRequest && each.serializable);
     const success = isLocal ? [...operations, op.get(this.key, { countOnly: true })] : operations;
     const txn = { compare: [compare.createRevision(this.key, "=", this.revision)], success };
@@ -84,12 +93,12 @@ export class Claim {
     return { isHeld: succeeded, header };
   }
 
-  /** Replaces the value. */
+  /** Replaces the key's value. */
   write(value: BytesLike): ReturnType<Claim["whileHeld"]> {
     return this.whileHeld([op.put(this.key, value, { lease: this.lease })], { repeatable: true });
   }
 
-  /** Deletes the key, which lets the next session go on. */
+  /** Deletes the key, which lets the next session proceed. */
   async release(): Promise<ResponseHeader> {
     const onGone = SharedKey.of(this.client, this.key).abandon(this);
     const { header } = await this.whileHeld([op.delete(this.key)], { repeatable: true });
@@ -99,21 +108,24 @@ export class Claim {
 }
 
 const SHARED = new WeakMap<BaseClient, Map<string, SharedKey>>();
-/** The create revisions of the keys that sessions hold, by key. */
+/** For each session, the create revision of every key that it has won. */
 const HELD = new WeakMap<SessionLease, Map<string, number>>();
 
-/** The calls of one program that use the same key. It is named after a session, so the cluster cannot tell them apart: the first one creates
- *  it, each may get what it stands for, and the last one that gives up deletes it. */
+/**
+ * Coordinates the calls in this process that use the same key. The key is named after the session, so the
+ * cluster cannot tell these calls apart. The first one creates it, any of them may win with it, and it is
+ * deleted only when the last one gives up.
+ */
 export class SharedKey {
-  /** Calls that ask for the key or wait for its turn. */
+  /** The number of calls that are creating the key or waiting with it. */
   private calls = 0;
-  /** Create revision, if one of these calls has created the key. */
+  /** The key's create revision, if one of these calls created it. */
   private created = 0;
-  /** What was given up and may still exist. A further call must not take it for its own. */
+  /** A released claim whose key may still exist. A new call must not mistake that key for its own. */
   private leftover: Claim | undefined;
 
   private constructor(
-    /** Those of the client that are in use, by name. */
+    /** The client's shared keys that are in use, by name. */
     private readonly keys: Map<string, SharedKey>,
     private readonly name: string,
   ) {}
@@ -127,7 +139,7 @@ export class SharedKey {
     return shared;
   }
 
-  /** A call begins. Resolves when nothing of an earlier one is left. */
+  /** Registers a call. Resolves once any leftover key of an earlier call is deleted. */
   async enter(): Promise<void> {
     this.calls++;
     await this.leftover?.release();
@@ -137,7 +149,7 @@ export class SharedKey {
     this.created = revision;
   }
 
-  /** A call ends that has got what it wanted. */
+  /** Unregisters a call that has won. */
   keep(session: SessionLease, { revision }: Claim): void {
     const held = HELD.get(session) ?? new Map<string, number>();
     HELD.set(session, held.set(this.name, revision));
@@ -145,9 +157,13 @@ export class SharedKey {
     this.leave();
   }
 
-  /** A call ends that has given up. @returns whether nothing else needs its key, so that it should be deleted */
+  /**
+   * Unregisters a call that has given up. Returns true if nothing else needs the key, so it should be
+   * deleted.
+   */
   giveUp(session: SessionLease, { revision }: Claim): boolean {
-    // Without a session of this program, the caller may hold a key that no call has created here.
+    // If the session lives in another process, as with the Lock service, it may hold a key that was not
+    // created here.
     const isOurs =
       session.ended === undefined
         ? this.created === revision
@@ -156,13 +172,13 @@ export class SharedKey {
     return isOurs && this.calls === 0;
   }
 
-  /** A call ends that has no key. */
+  /** Unregisters a call that has no key. */
   leave(): void {
     this.calls--;
     this.tidy();
   }
 
-  /** The key is being deleted. Returns a function to call when it is certainly gone. */
+  /** Records that the key is being deleted. Call the returned function once the deletion is confirmed. */
   abandon(claim: Claim): () => void {
     this.leftover = claim;
     return () => {

@@ -1,4 +1,6 @@
-// How a session gets what others want too: it creates its key (claim.ts), and waits until so few older ones are left that its turn has come.
+// The acquisition algorithm that locks, semaphores and elections share. A session creates its key (claim.ts),
+// and then waits until fewer than `holders` older keys remain. If it gives up, it deletes the key so that it
+// does not block the sessions behind it.
 
 import type { KeyValue, ResponseHeader } from "#proto";
 import { type BytesLike, bytesOf } from "../check.js";
@@ -11,33 +13,34 @@ import type { WatchOptions } from "../watcher.js";
 import { firstOf, within } from "../within.js";
 import { Claim, ClaimGoneError, OLDEST, SharedKey, type WaitOptions } from "./claim.js";
 import { eventsOf } from "./events.js";
-import { isPassing, pause, persist, tidied } from "./persist.js";
+import { isTransient, pause, persist, tidied } from "./persist.js";
 import type { SessionLease } from "./session.js";
 
-/** Pause after a watch that has ended without a deletion. */
+/** The backoff after a watch has ended without the awaited deletion. */
 const RESUME_MS = 200;
 
-/** What sessions compete for. */
+/** The lock or election that sessions compete for. */
 export interface Contest {
-  /** `name/`, where the keys of all sessions are. */
+  /** `name/`, the prefix of the keys of all competing sessions. */
   readonly prefix: Uint8Array;
-  /** Sessions that may have it at the same time. Default 1. */
+  /** How many sessions may hold it at the same time. Default: 1. */
   readonly holders?: number | undefined;
-  /** Text of the error when the session ends meanwhile. */
+  /** The error message for a session that expires while it is waiting. */
   readonly expired: string;
 }
 
 export interface Won {
   readonly claim: Claim;
-  /** Header of the response that created or found the key. */
+  /** The header of the response that created or found the key. */
   readonly created: ResponseHeader;
-  /** Header of the response that proved that its turn has come. */
+  /** The header of the response that confirmed the win. */
   readonly header: ResponseHeader;
 }
 
 /**
- * Waits for the turn of `session`. One that has won already wins again, with the same key.
- * @throws EtcdError Canceled when `signal` is aborted. The key is deleted then, unless the session needs it for something else.
+ * Waits until `session` wins. A session that has already won wins again immediately, with the same key.
+ * @throws EtcdError Canceled if `signal` is aborted. The key is then deleted, unless another call of the
+ *   session needs it.
  */
 export async function win(
   session: SessionLease,
@@ -61,8 +64,12 @@ export async function win(
   }
 }
 
-/** Returns undefined if it is not the turn of `session`. */
-export async function tryToWin(session: SessionLease, contest: Contest, { signal }: WaitOptions) {
+/** Like `win`, but returns undefined instead of waiting. */
+export async function tryToWin(
+  session: SessionLease,
+  contest: Contest,
+  { signal }: WaitOptions,
+): Promise<Won | undefined> {
   const { claim, header, isFirst } = await enter(session, contest, "", signal);
   if (isFirst) {
     sharedKey(session, claim).keep(session, claim);
@@ -76,7 +83,7 @@ interface Entered {
   readonly claim: Claim;
   readonly header: ResponseHeader;
   readonly isFirst: boolean;
-  /** The key, if the session had created it before. */
+  /** The key, if the session had already created it. */
   readonly existing: KeyValue | undefined;
 }
 
@@ -89,7 +96,7 @@ async function enter(
   const key = Buffer.concat([contest.prefix, Buffer.from(session.lease.toString(16))]);
   const shared = SharedKey.of(session.client, key);
   const entered = shared.enter().then(() => createKey(session, contest, key, value));
-  // Whether or not its caller still waits, the call ends with the answer.
+  // Even if the caller has stopped waiting, the cleanup must wait for the response to learn about the key.
   const left = () =>
     entered.then(
       ({ claim }) => leave(session, claim),
@@ -103,7 +110,7 @@ async function enter(
   }
 }
 
-/** Creates the key of `session`, or finds the one that exists. */
+/** Creates the key of `session`, or finds the existing one. */
 async function createKey(
   session: SessionLease,
   { prefix, holders = 1 }: Contest,
@@ -126,7 +133,10 @@ async function createKey(
   return { claim: new Claim(session, key, revision), header, isFirst, existing };
 }
 
-/** Ends a call that does not wait any more. Waits for a moment, so that the key is gone when its program exits. */
+/**
+ * Cleans up after a call that has stopped waiting. It waits briefly for the deletion, in case the process
+ * exits next.
+ */
 function giveUp(session: SessionLease, claim: Claim): Promise<void> {
   return tidied(leave(session, claim));
 }
@@ -136,8 +146,8 @@ async function leave(session: SessionLease, claim: Claim): Promise<void> {
   try {
     await claim.release();
   } catch (error) {
-    // The key would block all others for as long as the session lives.
-    if (session.ended === undefined || !isPassing(error)) throw error;
+    // Keep retrying, because the key would otherwise block all other sessions for as long as this one lives.
+    if (session.ended === undefined || !isTransient(error)) throw error;
     await persist(session.ended, () => claim.release());
   }
 }
@@ -168,7 +178,7 @@ async function waitForTurn(
   throw new ClaimGoneError(contest.expired, session.lost.reason);
 }
 
-/** Waits until there are fewer keys than `holders` with a create revision up to `maxCreateRevision`. */
+/** Waits until fewer than `holders` keys have a create revision of at most `maxCreateRevision`. */
 async function waitForOlder(
   { client, metadata }: SessionLease,
   { prefix, holders = 1 }: Contest,
@@ -176,7 +186,7 @@ async function waitForOlder(
   signal: AbortSignal,
 ): Promise<void> {
   const newest: GetOptions = { prefix: true, sort: { by: "create", order: "descend" }, keysOnly: true };
-  // Of one holder the deletion of the next older key tells. It wakes one session only.
+  // With one holder it is enough to watch the next older key, so each deletion wakes only one session.
   const limit = holders === 1 ? 1 : 0;
   for (;;) {
     const { kvs, header } = await persist(signal, () =>
@@ -184,20 +194,23 @@ async function waitForOlder(
     );
     if (kvs.length < holders) return;
     const startRevision = header.revision + 1;
-    // A member that is cut off from the others would never tell of the deletion, and this key would hold up all behind it.
+    // A partitioned member would never report the deletion, and this key would then block all sessions behind
+    // it.
     const options: WatchOptions = { startRevision, filters: ["put"], requireLeader: true, metadata, signal };
     const watcher =
       holders === 1
         ? client.watch.create(kvs[0].key, options)
         : client.watch.create(prefix, { ...options, prefix: true });
-    // Whatever ends the watch, the next read decides: it also fails if the signal is aborted.
+    // However the watch ends, the next read decides. That read also throws if the signal was aborted.
     const isFree = await untilFewer(eventsOf(watcher), new Set(kvs.map(nameOf)), holders);
     watcher.close();
     if (!isFree) await pause(RESUME_MS, signal);
   }
 }
 
-/** Follows deletions until fewer than `holders` of the keys are left. Returns false if the watch has ended before. */
+/**
+ * Consumes deletions until fewer than `holders` of the keys remain. Returns false if the watch ends first.
+ */
 async function untilFewer(
   deletions: AsyncIterable<{ readonly kv: KeyValue }>,
   keys: Set<string>,

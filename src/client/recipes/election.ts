@@ -1,5 +1,6 @@
-// An election: one of many programs leads, and the others see which. Keys and rules are those of etcd's own client
-// (claim.ts). The value of the oldest key is what its leader proclaims.
+// Leader election among an application's processes: one candidate leads, and anyone can observe which. The
+// keys and rules are those of etcd's Go client (claim.ts). The oldest key belongs to the leader, and its
+// value is what the leader has proclaimed.
 
 import { type KeyValue, ResponseHeader, StatusCode } from "#proto";
 import type { BaseClient } from "../base-client.js";
@@ -21,7 +22,7 @@ import { win } from "./contest.js";
 import { eventsOf, type SingleEvent } from "./events.js";
 import type { SessionLease } from "./session.js";
 
-/** The key of the leader; its value is what the leader proclaimed. */
+/** The leader's key. Its value is what the leader has proclaimed. */
 export interface Leader {
   readonly header: ResponseHeader;
   readonly kv: KeyValue;
@@ -29,20 +30,20 @@ export interface Leader {
 
 const NEVER = new AbortController().signal;
 
-/** What the winner of an election holds. */
+/** The handle that the winner of an election gets. */
 export class Leadership implements AsyncDisposable {
   private lastHeader: ResponseHeader;
 
   constructor(
     private readonly claim: Claim,
     header: ResponseHeader,
-    /** Aborted when the leadership is lost, with the error as reason: stop what only a leader may do. */
+    /** Aborted, with the error as its reason, when the leadership is lost. Stop the leader's work then. */
     readonly signal: AbortSignal,
   ) {
     this.lastHeader = header;
   }
 
-  /** Continues a leadership that `campaign` gave, also in another process, from its key and revision. */
+  /** Recreates the handle of a leadership from its key and revision, possibly in another process. */
   static resume(
     session: Pick<SessionLease, "client" | "lease" | "metadata"> & { readonly lost?: AbortSignal },
     key: BytesLike,
@@ -55,7 +56,7 @@ export class Leadership implements AsyncDisposable {
     );
   }
 
-  /** Header of the latest response to `campaign`, `proclaim` or `resign`. */
+  /** The header of the latest response to `campaign`, `proclaim` or `resign`. */
   get header(): ResponseHeader {
     return this.lastHeader;
   }
@@ -71,8 +72,8 @@ export class Leadership implements AsyncDisposable {
   }
 
   /**
-   * Replaces the value that the others see.
-   * @throws EtcdError "election: not leader" when the leadership has ended
+   * Replaces the value that observers see.
+   * @throws EtcdError "election: not leader" if the leadership has ended
    */
   async proclaim(value: BytesLike): Promise<void> {
     const { isHeld, header } = await this.claim.write(value);
@@ -80,13 +81,13 @@ export class Leadership implements AsyncDisposable {
     this.lastHeader = header;
   }
 
-  /** Runs the operations in one transaction if the leadership still lasts. Returns whether it did. */
+  /** Runs the operations in one transaction if this is still the leader. Returns whether it was. */
   async whileLeader(operations: readonly TxnOp[], options: HeldOptions = {}): Promise<boolean> {
     checkOptions(options, HELD_OPTIONS, "whileLeader");
     return (await this.claim.whileHeld(operations, options)).isHeld;
   }
 
-  /** Ends the leadership. It may have ended before, which is no error. */
+  /** Gives up the leadership. It is not an error if the leadership was lost before. */
   async resign(): Promise<void> {
     this.lastHeader = await this.claim.release();
   }
@@ -96,13 +97,14 @@ export class Leadership implements AsyncDisposable {
   }
 }
 
+/** A leader election on sessions that the caller manages. `client.lead` is simpler for most uses. */
 export class Election {
   private readonly prefix: Uint8Array;
   private readonly metadata: CallOptions["metadata"];
 
   /**
    * @param name the election; its keys are `name/<lease id in hex>`
-   * @param options gRPC metadata of `leader` and `observe`; `campaign` uses that of the session
+   * @param options the gRPC metadata for `leader` and `observe`; `campaign` uses the session's
    */
   constructor(
     private readonly client: BaseClient,
@@ -114,8 +116,10 @@ export class Election {
   }
 
   /**
-   * Waits until the session leads. A session that leads already stays leader and proclaims `value`.
-   * @throws EtcdError Canceled when `signal` is aborted; "election: session is expired" when the session ends meanwhile
+   * Waits until the session is the leader. A session that already leads stays the leader and proclaims
+   * `value`.
+   * @throws EtcdError Canceled if `signal` is aborted; "election: session is expired" if the session expires
+   *   first
    */
   async campaign(session: SessionLease, value: BytesLike, options: WaitOptions = {}): Promise<Leadership> {
     const contest = { prefix: this.prefix, expired: "election: session is expired" };
@@ -123,15 +127,16 @@ export class Election {
     return new Leadership(claim, created, session.lost);
   }
 
-  /** The present leader, or undefined. */
+  /** Returns the current leader, or undefined if there is none. */
   async leader(options: WaitOptions = {}): Promise<Leader | undefined> {
     const { kvs, header } = await this.oldest(options);
     return kvs.length === 0 ? undefined : { header, kv: kvs[0] };
   }
 
   /**
-   * The present leader, then every new one, and every value that they proclaim. A slow reader may miss leaders in between, but
-   * not the present one. Ends without an error when `signal` is aborted or the client is closed.
+   * Yields the current leader, then every new leader and every proclaimed value. A slow reader may miss
+   * intermediate leaders, but never the current one. The iteration ends without an error when `signal` is
+   * aborted or the client is closed.
    */
   async *observe(options: WaitOptions = {}): AsyncGenerator<Leader, void> {
     const { signal } = options;
@@ -152,17 +157,20 @@ export class Election {
     return this.client.kv.get(this.prefix, { ...OLDEST, metadata: this.metadata, signal });
   }
 
-  /** The first key that is created after `revision`; undefined when the watch has ended. */
+  /** Waits for the first put after `revision`. Returns undefined if the watch ends first. */
   private async nextPut(revision: number, signal: AbortSignal | undefined): Promise<Leader | undefined> {
     const watcher = this.client.watch.create(this.prefix, {
-      ...{ prefix: true, startRevision: revision + 1, filters: ["delete"] },
-      ...{ metadata: this.metadata, signal },
+      prefix: true,
+      startRevision: revision + 1,
+      filters: ["delete"],
+      metadata: this.metadata,
+      signal,
     });
     for await (const event of eventsOf(watcher)) return leaderOf(event);
     return undefined;
   }
 
-  /** The further values of one leader, until its key is deleted or the watch has ended. */
+  /** Yields the later values of one leader, until its key is deleted or the watch ends. */
   private async *proclamations({ kv, header }: Leader, signal: AbortSignal | undefined) {
     const startRevision = header.revision + 1;
     const watcher = this.client.watch.create(kv.key, { startRevision, metadata: this.metadata, signal });
@@ -173,7 +181,10 @@ export class Election {
   }
 }
 
-/** The header of a watch response is for all its events; that of a leader has the revision of its own. */
+/**
+ * A watch response has one header for all its events, so the leader gets a copy with its own event's
+ * revision.
+ */
 function leaderOf({ header, kv }: SingleEvent): Leader {
   return { header: Object.assign(new ResponseHeader(), header, { revision: kv.modRevision }), kv };
 }

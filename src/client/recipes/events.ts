@@ -1,4 +1,5 @@
-// The events of a watch for a caller that reads the keys again when the watch ends.
+// Iterates over a watch for recipes that re-read their keys whenever it ends. For them, a compaction or an
+// unavailable cluster is not an error, so it simply ends the iteration.
 
 import { type KeyValue, type ResponseHeader, StatusCode } from "#proto";
 import { EtcdError, WatchCanceledError } from "../errors.js";
@@ -11,14 +12,14 @@ export interface SingleEvent {
   readonly header: ResponseHeader;
 }
 
-/** Yields one event at a time, as `responsesOf`. */
+/** Like `responsesOf`, but yields one event at a time. */
 export async function* eventsOf(watcher: Watcher): AsyncGenerator<SingleEvent, void> {
   for await (const { header, events } of responsesOf(watcher)) {
     for (const { type, kv } of events) yield { type, kv, header };
   }
 }
 
-/** Ends when the watch is closed, when its history has been compacted, and when no member could be reached to begin it. */
+/** Ends without an error if the watch is closed, its history is compacted, or the cluster is unavailable. */
 export async function* responsesOf(watcher: Watcher): AsyncGenerator<WatchResponse, void> {
   try {
     yield* watcher;

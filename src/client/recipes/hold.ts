@@ -1,5 +1,6 @@
-// A key that its program holds by a session of its own, as a lock or a leadership, and how it learns within moments that the key is
-// gone: deleted with its lease or by hand, or the lease could not be renewed in time. `client.lock` and `client.lead` are made of this.
+// Implements `client.lock` and `client.lead`, which manage a session for the caller and retry through
+// outages. `Hold` monitors the key that was won, and aborts a signal as soon as it is lost: the key was
+// deleted, manually or with its lease, or the lease could not be renewed in time.
 
 import { ErrLeaseNotFound, type KeyValue } from "#proto";
 import type { BaseClient } from "../base-client.js";
@@ -12,24 +13,30 @@ import { tryToWin, type Won, win } from "./contest.js";
 import { Leadership } from "./election.js";
 import { eventsOf } from "./events.js";
 import { Lock } from "./mutex.js";
-import { isPassing, isPassingOrNoSpace, persist, tidied } from "./persist.js";
+import { isTransient, isTransientOrNoSpace, persist, tidied } from "./persist.js";
 import { BaseSession } from "./session.js";
 
-/** Options of locks and leaderships that have a session of their own. */
+/** The options of `client.lock`, `client.lead` and `client.register`. */
 export interface HoldOptions {
-  /** Seconds after which another program can take over when this one has stopped or is cut off. Default 10. */
+  /** Seconds until the key expires after this process has crashed or been partitioned. Default: 10. */
   ttl?: number | undefined;
-  /** Gives up when it is aborted. */
+  /** Aborting this signal cancels the wait for a lock, or ends a leadership or a registration. */
   signal?: AbortSignal | undefined;
-  /** Called with every error that another try follows, such as that the cluster cannot be reached. */
+  /** Called with every error that is followed by a retry, for example when the cluster is unreachable. */
   onRetry?: ((error: Error) => void) | undefined;
 }
 
 /** Options of `client.lock`. */
 export interface LockOptions extends HoldOptions {
-  /** False: does not wait for another holder, nor through an outage. `client.lock` returns undefined then. */
+  /**
+   * With false, `client.lock` returns undefined if the lock is taken, and rejects if the cluster is
+   * unavailable, instead of waiting. Default: true.
+   */
   wait?: boolean | undefined;
-  /** How many may hold the lock at the same time. All that compete for it must give the same number. Default 1. */
+  /**
+   * How many callers may hold the lock at once, which makes it a semaphore. All callers must pass the same
+   * number. Default: 1.
+   */
   holders?: number | undefined;
 }
 
@@ -39,10 +46,13 @@ const TTL_DEFAULT = 10;
 
 /** How long a shutdown waits for the cluster. Whatever it could not release by then expires with its lease. */
 export const RELEASE_MS = 3000;
-/** How long the revocation of a lease continues in the background. It keeps the process running until then. */
+/** How long the revocation of a lease is retried in the background. It keeps the process alive until then. */
 const REVOKE_MS = 10_000;
 
-/** @throws TypeError for options that do not exist or mean nothing @param what they are for */
+/**
+ * @param what the function that takes the options, for the message
+ * @throws TypeError for a misspelt option or an invalid TTL
+ */
 export function checkHoldOptions(options: HoldOptions, what: string, known: object = HOLD_OPTIONS): void {
   checkOptions(options, known, what);
   if (options.ttl !== undefined) secondsOf(options.ttl, "ttl");
@@ -57,18 +67,18 @@ function checkLockOptions(options: LockOptions): void {
 }
 
 /**
- * Lets `work` take a key with a new session, with another one if that is lost meanwhile, and again after every failure that may pass.
- * The session stays open when `work` succeeds.
- * @param options `wait`: false: the first failure is final
- * @param end what becomes of a session that is no longer needed
- * @param mayPass whether another attempt may succeed after this error
+ * Creates a session and calls `work` with it. After a transient error or the loss of the session, it retries
+ * with a new session. If `work` succeeds, the session stays open.
+ * @param options with `wait: false`, the first failure is final
+ * @param end disposes of the session of a failed attempt
+ * @param mayRetry whether another attempt may succeed after this error
  */
 export function inNewSession<T>(
   client: BaseClient,
   { ttl = TTL_DEFAULT, signal, onRetry, wait = true }: Omit<LockOptions, "holders">,
   work: (session: BaseSession) => Promise<T>,
   end: (session: BaseSession) => Promise<void> = endSession,
-  mayPass: (error: unknown) => boolean = isPassing,
+  mayRetry: (error: unknown) => boolean = isTransient,
 ): Promise<T> {
   let wasLost = false;
   const attempt = async (): Promise<T> => {
@@ -83,10 +93,10 @@ export function inNewSession<T>(
       throw error;
     }
   };
-  return persist(signal, attempt, (error) => wait && (wasLost || mayPass(error)), onRetry);
+  return persist(signal, attempt, (error) => wait && (wasLost || mayRetry(error)), onRetry);
 }
 
-/** Whether the server knows of a loss that the session would see only at the next renewal of its lease. */
+/** Whether an error shows that the key or lease is gone, which the session may not have noticed yet. */
 export function isGone(error: unknown): boolean {
   return error instanceof ClaimGoneError || (error instanceof EtcdError && error.row === ErrLeaseNotFound);
 }
@@ -113,9 +123,9 @@ export class Hold {
   private readonly stopListening: () => void;
 
   /**
-   * @param what is held, for the error: "the lock"
-   * @param onWrite called with later states of the key
-   * @throws the reason of the loss when the session is lost already
+   * @param what names the thing held in the error, such as "the lock"
+   * @param onWrite called with each later state of the key
+   * @throws the reason for the loss, if the session is already lost
    */
   constructor(
     private readonly session: BaseSession,
@@ -126,37 +136,39 @@ export class Hold {
     session.lost.throwIfAborted();
     this.stopListening = onAbort(session.lost, () => this.lose(session.lost.reason));
     const onGone = (): void => this.lose(new Error("its key was deleted"));
-    // The answer to a write of the holder may come before that of the watch, which another member may serve.
+    // A write by the holder may reveal the deletion before the watch does, which another member may be
+    // serving.
     claim.onGone = onGone;
     this.untilDeleted(claim.key, claim.revision).then(onGone, (error: unknown) => {
-      // It was given back, or the key may not be read. The lease tells of a loss too.
+      // An EtcdError means that the key was released, or may not be read. The loss of the lease is still
+      // detected.
       if (!(error instanceof EtcdError)) this.lose(error);
     });
   }
 
-  /** Aborted at the loss, with an error as reason. */
+  /** Aborted, with the error as its reason, when the key is lost. */
   get signal(): AbortSignal {
     return this.loss.signal;
   }
 
   release(): Promise<void> {
-    return endSession(this.leave());
+    return endSession(this.detach());
   }
 
-  /** Gives nothing back, and returns the session that has the key. */
-  leave(): BaseSession {
-    this.stopLooking();
+  /** Stops monitoring without releasing the key, and returns the session that owns it. */
+  detach(): BaseSession {
+    this.stopMonitoring();
     return this.session;
   }
 
-  private stopLooking(): void {
+  private stopMonitoring(): void {
     this.stopListening();
     this.over.abort();
   }
 
   private lose(cause: unknown): void {
     if (this.over.signal.aborted) return;
-    this.stopLooking();
+    this.stopMonitoring();
     this.loss.abort(recipeError(`etcdclient: ${this.what} was lost`, cause));
   }
 
@@ -180,8 +192,15 @@ export class Hold {
   }
 }
 
-/** Takes a lock with a session of its own, also through outages. With `wait: false` returns undefined if it is taken, and fails in an outage. */
-export async function acquire(client: BaseClient, name: BytesLike, options: LockOptions) {
+/**
+ * Acquires a lock with a new session, waiting through outages. With `wait: false` it returns undefined if the
+ * lock is taken, and rejects in an outage.
+ */
+export async function acquire(
+  client: BaseClient,
+  name: BytesLike,
+  options: LockOptions,
+): Promise<Lock | undefined> {
   checkLockOptions(options);
   const contest = { prefix: prefixOf(name), holders: options.holders, expired: "lock: session is expired" };
   return inNewSession(client, options, async (session) => {
@@ -215,7 +234,9 @@ export async function withLock<T>(
   }
 }
 
-/** Runs `work` whenever this program leads, until `work` ends while it leads, or until `signal` is aborted. */
+/**
+ * Runs `work` whenever this caller leads, until `work` returns during a leadership or `signal` is aborted.
+ */
 export async function lead(
   client: BaseClient,
   name: BytesLike,
@@ -234,7 +255,7 @@ export async function lead(
   }
 }
 
-/** One leadership, and what tells of its loss. */
+/** One leadership, with the monitor that detects its loss. */
 interface Term {
   readonly leadership: Leadership;
   readonly hold: Hold;
@@ -249,15 +270,15 @@ function campaign(client: BaseClient, name: BytesLike, value: BytesLike, options
     const over = signal === undefined ? hold.signal : AbortSignal.any([hold.signal, signal]);
     return { leadership: new Leadership(claim, created, over), hold };
   };
-  return inNewSession(client, options, stand, endSession, isPassingOrNoSpace);
+  return inNewSession(client, options, stand, endSession, isTransientOrNoSpace);
 }
 
-/** Runs `work` and resigns. Returns whether the leadership lasted until then. */
+/** Runs `work` and then resigns. Returns whether the leadership lasted until then. */
 async function serve({ leadership, hold }: Term, work: (leadership: Leadership) => unknown) {
   try {
     await work(leadership);
   } catch (error) {
-    // What fails after the loss, or after the abortion, fails because of it.
+    // An error after the loss or the abort is taken to be a consequence of it.
     if (!leadership.signal.aborted) throw error;
   } finally {
     await hold.release();

@@ -1,15 +1,16 @@
-// Keys as the texts by which a namespace and a view name them. A byte that is no part of UTF-8 is a lone surrogate in its name, from U+DC80
-// to U+DCFF, as in Python: each key has a name of its own, which leads back to it.
+// Converts between binary keys and the strings that namespaces and views use for them. A byte that is not
+// valid UTF-8 becomes a lone surrogate from U+DC80 to U+DCFF, as with Python's surrogateescape. Every key
+// therefore has a distinct name, which converts back to the same bytes.
 
 import { sequenceLength, utf8, utf8Text } from "#base";
 import type { KeyValue } from "#proto";
 import { bytesOf } from "../check.js";
 
 const SURROGATES = 0xdc00;
-/** With `u` this does not match half of a pair. */
+/** The flag `u` keeps this from matching half of a surrogate pair. */
 const LONE = /([\udc80-\udcff])/u;
 
-/** @param prefixLength bytes that the names of the keys leave out */
+/** @param prefixLength the number of leading bytes to omit from the name */
 export function nameOf({ key }: KeyValue, prefixLength: number): string {
   const bytes = key.subarray(prefixLength);
   const text = utf8Text(bytes);
@@ -24,7 +25,7 @@ export function nameOf({ key }: KeyValue, prefixLength: number): string {
   return name;
 }
 
-/** The key whose name `nameOf` returns. */
+/** The inverse of `nameOf`. */
 export function keyOf(prefix: Uint8Array, name: string): Uint8Array {
   if (typeof name !== "string") return Buffer.concat([prefix, bytesOf(name, "the key")]);
   const parts = name

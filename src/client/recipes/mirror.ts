@@ -1,5 +1,6 @@
-// Copies keys from one cluster to another and keeps the copy up to date. First all keys are read at one revision, then every
-// later change is repeated. Changes of one revision are one transaction at the destination too, unless they are too many.
+// Copies keys from one cluster to another and keeps the copy up to date, as `etcdctl make-mirror` does. It
+// first copies all keys as of one revision, and then replays every later change from a watch. The changes of
+// one revision are written in one transaction, unless they exceed the operation limit.
 
 import { type KeyValue, StatusCode } from "#proto";
 import { type BytesLike, bytesOf, wholeNumber } from "../check.js";
@@ -11,27 +12,27 @@ import { checkOptions, type OptionNames } from "../options.js";
 import type { TxnOp } from "../txn.js";
 import { pagesOf } from "./pages.js";
 
-/** Keys that are written at the same time; their order does not matter before the first change is repeated. */
+/** The number of concurrent puts during the initial copy, where order does not matter. */
 const PUTS_AT_ONCE = 32;
-/** The limit of a server in its default configuration. */
+/** The default of the server's `--max-txn-ops`. */
 const TXN_OPS_MAX = 128;
 
 export interface MirrorOptions {
-  /** Where the keys are read. */
+  /** The cluster to read from. */
   source: Client;
-  /** Where they are written. */
+  /** The cluster to write to. */
   destination: Client;
   /** Copies the keys with this prefix. Default: all keys. */
   prefix?: BytesLike | undefined;
-  /** Replaces the prefix in the copy; empty: leaves it out. Default: the same prefix. */
+  /** Replaces `prefix` in the copied keys. An empty string strips it. Default: the same prefix. */
   destinationPrefix?: BytesLike | undefined;
-  /** Repeats the changes from this revision on and copies no earlier keys. Default: copies all keys first. */
+  /** Skips the initial copy, and replays the changes from this revision on. Default: copy all keys first. */
   startRevision?: number | undefined;
-  /** Largest number of operations in one transaction at the destination. Default 128. */
+  /** The maximum number of operations per transaction at the destination. Default: 128. */
   maxTxnOps?: number | undefined;
-  /** Called with the number of keys and changes that were copied, after each step. */
+  /** Called after each batch with the number of keys or changes in it. */
   onCopied?: ((count: number) => void) | undefined;
-  /** Ends the mirror, without an error. */
+  /** Aborting this signal stops the mirror without an error. */
   signal?: AbortSignal | undefined;
 }
 
@@ -47,8 +48,8 @@ const MIRROR_OPTIONS: OptionNames<MirrorOptions> = {
 };
 
 /**
- * Runs until `signal` is aborted or a client is closed.
- * @throws EtcdError when a cluster refuses a call, or when the source was compacted before its changes were read
+ * Mirrors keys until `signal` is aborted or one of the clients is closed.
+ * @throws EtcdError if a cluster rejects a call, or if the source is compacted before its changes are read
  */
 export async function mirror(options: MirrorOptions): Promise<void> {
   checkOptions(options, MIRROR_OPTIONS, "a mirror");
@@ -56,7 +57,7 @@ export async function mirror(options: MirrorOptions): Promise<void> {
   try {
     await new Mirror(options).run();
   } catch (error) {
-    // A cluster or a proxy may end a call with the same code.
+    // A cluster or a proxy can also return Canceled, and that must be reported.
     const isOver = signal?.aborted === true || source.isClosed || destination.isClosed;
     if (!isOver || !(error instanceof EtcdError) || error.code !== StatusCode.Canceled) throw error;
   }
@@ -80,7 +81,7 @@ class Mirror {
       startRevision: startRevision ?? (await this.copyKeys()) + 1,
       signal,
     });
-    for await (const { events } of watcher) await this.repeat(events);
+    for await (const { events } of watcher) await this.replay(events);
   }
 
   /** Copies all keys as of one revision, and returns that revision. */
@@ -100,7 +101,7 @@ class Mirror {
     return copied;
   }
 
-  private async repeat(events: readonly WatchEvent[]): Promise<void> {
+  private async replay(events: readonly WatchEvent[]): Promise<void> {
     let operations: TxnOp[] = [];
     let revision = 0;
     for (const { type, kv } of events) {

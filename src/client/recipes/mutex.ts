@@ -101,6 +101,7 @@ const UNTRACED =
 
 const TURNS = new WeakMap<SessionLease, Turns<LockCall>>();
 
+/** A distributed lock on a session that the caller manages. `client.lock` is simpler for most uses. */
 export class Mutex {
   private readonly contest: Contest;
   private readonly name: string;
@@ -126,7 +127,7 @@ export class Mutex {
     const waitAndWin = async (): Promise<Won> => {
       const { session, contest } = this;
       const expired = (): Error => new ClaimGoneError(contest.expired, session.lost.reason);
-      await this.turns.take(this.name, call, options.signal, session.ended ?? session.lost, expired);
+      await this.turns.acquire(this.name, call, options.signal, session.ended ?? session.lost, expired);
       return win(session, contest, "", options);
     };
     return call.holder.follow(this.acquire(call, options, "lock", waitAndWin) as Promise<Lock>);
@@ -136,7 +137,7 @@ export class Mutex {
   tryLock(options: MutexOptions = {}): Promise<Lock | undefined> {
     const call = new LockCall();
     const winIfFree = async (): Promise<Won | undefined> =>
-      this.turns.tryTake(this.name, call) ? tryToWin(this.session, this.contest, options) : undefined;
+      this.turns.tryAcquire(this.name, call) ? tryToWin(this.session, this.contest, options) : undefined;
     return call.holder.follow(this.acquire(call, options, "tryLock", winIfFree));
   }
 

@@ -1,4 +1,5 @@
-// Keys below a prefix, by names without it, and with values of one type.
+// `Namespace` is a typed key-value interface to the keys under one prefix. It adds and strips the prefix, and
+// converts values with a codec. It also offers watches, views and optimistic transactions on those keys.
 
 import type { BaseClient } from "../base-client.js";
 import { type BytesLike, bytesOf } from "../check.js";
@@ -14,9 +15,9 @@ import { type FollowOptions, type Scope, View } from "./view.js";
 
 /** Options of `Namespace.watch`. */
 export interface ChangesOptions {
-  /** First revision whose changes are reported. Default: the one after the latest. */
+  /** The first revision whose changes are reported. Default: the one after the current revision. */
   startRevision?: number | undefined;
-  /** Ends the loop when it is aborted, without an error. */
+  /** Aborting this signal ends the iteration without an error. */
   signal?: AbortSignal | undefined;
 }
 
@@ -24,7 +25,7 @@ const CHANGES_OPTIONS: OptionNames<ChangesOptions> = { startRevision: true, sign
 const VIEW_OPTIONS: OptionNames<FollowOptions> = { signal: true, onRetry: true };
 const PUT_OPTIONS = { lease: true, ...CALL_OPTIONS };
 
-/** The keys with one prefix. Everything here names them without it. */
+/** The keys under one prefix. All methods take and return key names without that prefix. */
 export class Namespace<T = string> {
   private readonly prefix: Uint8Array;
 
@@ -37,36 +38,40 @@ export class Namespace<T = string> {
     this.prefix = bytesOf(prefix, "the prefix");
   }
 
-  /** The same keys with values of another type, such as `json(parse)`. */
+  /** Returns a namespace of the same keys with another codec, such as `json(schema)`. */
   as<U>(codec: Codec<U>): Namespace<U> {
     return new Namespace(this.client, this.prefix, codec);
   }
 
-  /** The keys of this namespace that have a further prefix. */
+  /** Returns the nested namespace under an additional prefix. */
   namespace(prefix: string): Namespace<T> {
     const codec = renamed(this.codec, (key) => prefix + key);
     return new Namespace(this.client, this.keyOf(prefix), codec);
   }
 
-  /** The value, or undefined if the key does not exist. @throws Error when the codec cannot read the value */
+  /**
+   * Returns the value, or undefined if the key does not exist.
+   * @throws Error if the codec cannot decode the value
+   */
   async get(key: string, options: CallOptions = {}): Promise<T | undefined> {
     checkOptions(options, CALL_OPTIONS, "get");
     const { kvs } = await this.client.kv.get(this.keyOf(key), options);
     return kvs.length === 0 ? undefined : readValue(this.codec, key, kvs[0].value);
   }
 
+  /** Encodes and writes a value, and attaches the key to `options.lease` if that is given. */
   async put(key: string, value: T, options: Pick<PutOptions, "lease"> & CallOptions = {}): Promise<void> {
     checkOptions(options, PUT_OPTIONS, "put");
     await this.client.kv.put(this.keyOf(key), encodeValue(this.codec, value, key), options);
   }
 
-  /** Returns whether the key existed. */
+  /** Deletes a key, and returns whether it existed. */
   async delete(key: string, options: CallOptions = {}): Promise<boolean> {
     checkOptions(options, CALL_OPTIONS, "delete");
     return (await this.client.kv.delete(this.keyOf(key), options)).deleted > 0;
   }
 
-  /** All keys that start with `prefix`, as of one revision, in the order of the keys. */
+  /** Returns all keys that start with `prefix`, in key order and at a single revision. */
   async list(prefix = "", options: { signal?: AbortSignal | undefined } = {}): Promise<Map<string, T>> {
     checkOptions(options, VIEW_OPTIONS, "list");
     const found = new Map<string, T>();
@@ -78,8 +83,9 @@ export class Namespace<T = string> {
   }
 
   /**
-   * The changes of all keys that start with `prefix`. They go on through outages, without a loss or a repetition.
-   * @throws WatchCanceledError when the history has been compacted during an outage. A view goes on then.
+   * Yields the changes to all keys that start with `prefix`. It resumes after outages without losing or
+   * duplicating changes.
+   * @throws WatchCanceledError if the history was compacted during an outage. A view recovers from that.
    */
   async *watch(prefix = "", options: ChangesOptions = {}): AsyncGenerator<Change<T>, void> {
     checkOptions(options, CHANGES_OPTIONS, "watch");
@@ -89,15 +95,19 @@ export class Namespace<T = string> {
     }
   }
 
-  /** All keys that start with `prefix` as a Map that is kept up to date, until `signal` is aborted or the view is closed. */
+  /**
+   * Returns a read-only Map of all keys that start with `prefix`. It is kept up to date until `signal` is
+   * aborted or the view is closed.
+   */
   async view(prefix = "", options: FollowOptions = {}): Promise<View<T>> {
     checkOptions(options, VIEW_OPTIONS, "view");
     return View.open(this.client, { ...this.scope, prefix: this.keyOf(prefix) }, options);
   }
 
   /**
-   * Replaces a value by what `change` makes of it, and returns the new one. When another program was faster, `change` runs again with the
-   * newer value. It gets undefined for a key that does not exist; if it returns what it got, unchanged, nothing is written.
+   * Atomically replaces a value with the result of `change`, and returns the new value. If another client
+   * writes the key first, `change` runs again with the newer value. It gets undefined for a missing key. If
+   * it returns its argument unmodified, nothing is written.
    */
   update(
     key: string,
@@ -106,7 +116,7 @@ export class Namespace<T = string> {
   ): Promise<T> {
     return this.stm(async (transaction) => {
       const before = await transaction.get(key);
-      // The function may change the object that it gets, and return it.
+      // The function may mutate its argument and return it, so the encodings have to be compared.
       const written = typeof before === "object" ? this.copyOf(before, key) : undefined;
       const after = await change(before);
       if (after === undefined)
@@ -117,8 +127,9 @@ export class Namespace<T = string> {
   }
 
   /**
-   * Reads and writes several keys as if nothing else happened meanwhile: `work` runs again when a key that it has read was changed. Its
-   * writes happen together at its end, or not at all. Returns what `work` returns.
+   * Runs `work` as an optimistic transaction over several keys (software transactional memory), and returns
+   * its result. Its writes are buffered and committed atomically at the end. If a key that it read has
+   * changed by then, nothing is written and `work` runs again.
    */
   async stm<R>(
     work: (transaction: Transaction<T>) => R | Promise<R>,
@@ -128,7 +139,7 @@ export class Namespace<T = string> {
     return transact(this.client, this.scope, work, options);
   }
 
-  /** The encoding of a value as it is now. */
+  /** Returns a copy of the value's current encoding. */
   private copyOf(value: T, key: string): Buffer {
     return Buffer.from(bytesOf(encodeValue(this.codec, value, key), "the value"));
   }

@@ -1,4 +1,5 @@
-// All keys with a prefix as of one revision, page by page, so that no answer is larger than a page.
+// Reads all keys under a prefix in pages, so that no single response gets too large. Every page is read at
+// the revision of the first one, so together they are a consistent snapshot of the prefix.
 
 import { ErrCompacted, type KeyValue } from "#proto";
 import type { BaseClient } from "../base-client.js";
@@ -6,17 +7,21 @@ import type { CallOptions } from "../config.js";
 import { EtcdError } from "../errors.js";
 import { OPEN_END, prefixEnd } from "../range.js";
 
-/** Keys that are read at a time. */
+/** The number of keys per page. */
 const PAGE_KEYS = 1000;
 
 export interface Page {
   readonly kvs: readonly KeyValue[];
-  /** The revision that all pages show. */
+  /** The revision at which all pages are read. */
   readonly revision: number;
 }
 
-/** All pages as one. Begins again when the history has been compacted meanwhile. */
-export async function wholeOf(client: BaseClient, prefix: Uint8Array, options: Pick<CallOptions, "signal">) {
+/** Reads and concatenates all pages. It starts over if the revision is compacted in the meantime. */
+export async function wholeOf(
+  client: BaseClient,
+  prefix: Uint8Array,
+  options: Pick<CallOptions, "signal">,
+): Promise<Page> {
   for (;;) {
     const pages: Page[] = [];
     try {
@@ -28,7 +33,9 @@ export async function wholeOf(client: BaseClient, prefix: Uint8Array, options: P
   }
 }
 
-/** Yields at least one page. `revision`: the one to show; default: the latest. */
+/**
+ * Yields the keys under `prefix` in at least one page, at the option `revision` or else at the current one.
+ */
 export async function* pagesOf(
   client: BaseClient,
   prefix: Uint8Array,

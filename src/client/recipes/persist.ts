@@ -1,4 +1,5 @@
-// Work that outlasts outages.
+// The retry loop of the recipes. Locks, views, registrations and workers have to survive outages of any
+// length, so they retry transient errors with jittered exponential backoff until their signal is aborted.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { ErrNoSpace } from "#proto";
@@ -10,16 +11,16 @@ const PAUSE_MS_MAX = 2000;
 const TIDY_MS = 500;
 
 /**
- * Repeats `work` until it succeeds or fails for good. It waits through an outage of any length. A client that has never reached its cluster
- * probably has a wrong endpoint, so the second failure of that kind is final.
- * @param mayPass whether another try may succeed after this error
- * @param onRetry called with every error that another try follows
- * @throws EtcdError Canceled when `signal` is aborted
+ * Retries `work` until it succeeds or fails permanently, however long an outage lasts. A client that has
+ * never reached its cluster probably has a wrong endpoint, so the second such failure in a row is final.
+ * @param mayRetry whether another attempt may succeed after this error
+ * @param onRetry called with every error that is followed by a retry
+ * @throws EtcdError Canceled if `signal` is aborted
  */
 export async function persist<T>(
   signal: AbortSignal | undefined,
   work: () => Promise<T>,
-  mayPass: (error: unknown) => boolean = isPassing,
+  mayRetry: (error: unknown) => boolean = isTransient,
   onRetry?: (error: Error) => void,
 ): Promise<T> {
   let last: Error | undefined;
@@ -28,7 +29,7 @@ export async function persist<T>(
     try {
       return await work();
     } catch (error) {
-      if (!mayPass(error) || signal?.aborted || (isUnreached(last) && isUnreached(error))) throw error;
+      if (!mayRetry(error) || signal?.aborted || (isUnreached(last) && isUnreached(error))) throw error;
       last = error as Error;
     }
     onRetry?.(last);
@@ -40,26 +41,32 @@ function isUnreached(error: unknown): boolean {
   return error instanceof UnreachableError && !error.isOutage;
 }
 
-/** Waits for about `ms`, so that many programs do not come back at the same moment. Ends early when `signal` is aborted. */
+/**
+ * Sleeps for `ms` with 50 % jitter, so that clients do not retry in lockstep. Returns early if `signal` is
+ * aborted.
+ */
 export async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
   shareSignal(signal);
-  // Only the signal makes it fail.
+  // The sleep rejects only when the signal is aborted.
   await sleep(ms * (0.5 + Math.random()), undefined, { signal }).catch(() => {});
 }
 
 /**
- * Waits until what a call has left at the cluster is removed, but not through an outage. A program may exit as soon as its call has ended.
- * A failure is ignored: what is left also ends with its lease.
+ * Waits briefly for the removal of a call's keys, because the process may exit as soon as the call returns.
+ * It does not wait through an outage, and it ignores a failure, because the keys also expire with their
+ * lease.
  */
 export async function tidied(removal: Promise<unknown>): Promise<void> {
   await within(removal, performance.now() + TIDY_MS, undefined).catch(() => {});
 }
 
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   return error instanceof EtcdError && error.retryable;
 }
 
-/** As `isPassing`, for loops that run as long as the application does: they also wait out a NOSPACE alarm. */
-export function isPassingOrNoSpace(error: unknown): boolean {
-  return isPassing(error) || (error instanceof EtcdError && error.row === ErrNoSpace);
+/**
+ * Like `isTransient`, for loops that run as long as the application does. They also wait out a NOSPACE alarm.
+ */
+export function isTransientOrNoSpace(error: unknown): boolean {
+  return isTransient(error) || (error instanceof EtcdError && error.row === ErrNoSpace);
 }

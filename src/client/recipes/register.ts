@@ -1,8 +1,10 @@
-// A key that is there for as long as its program lives. It hangs on a lease, so it vanishes at most one TTL after the program has
-// stopped. When the lease is lost in an outage, or the key is deleted by hand, the key is written again as soon as that is possible.
+// Implements `client.register`: a key that exists for as long as its process runs, as needed for service
+// discovery. The key is attached to a lease, so it expires after the process stops. If the lease is lost in
+// an outage, or the key is deleted manually, the key is written again as soon as possible.
 //
-// A lease that counts as lost may still be there, as a new leader renews all leases. So it is revoked only when the key hangs on another one:
-// others never see a program leave that is alive.
+// A lease that the client considers lost may still exist, because a new leader extends all leases. The old
+// lease is therefore revoked only after the key is attached to a new one. Otherwise observers would see a
+// live process disappear briefly.
 
 import { equalBytes } from "#base";
 import { ErrLeaseNotFound, type KeyValue, type LeaseId } from "#proto";
@@ -14,23 +16,23 @@ import type { GetResponse } from "../kv-messages.js";
 import { onAbort, whenAborted } from "../within.js";
 import { guarded } from "./callbacks.js";
 import { checkHoldOptions, endSession, Hold, type HoldOptions, inNewSession } from "./hold.js";
-import { isPassing, persist, tidied } from "./persist.js";
+import { isTransient, persist, tidied } from "./persist.js";
 import type { BaseSession } from "./session.js";
 
 /** How many earlier values a registration recognizes when a delayed request writes one of them again. */
 const REPLACED_MAX = 32;
 
-/** A key that `client.register` keeps. */
+/** A key that `client.register` keeps alive. */
 export class Registration implements AsyncDisposable {
   readonly key: Uint8Array;
   private readonly over = new AbortController();
   private value: Uint8Array;
-  /** The latest values before `value`. */
+  /** The most recent values before `value`. */
   private replaced: Uint8Array[] = [];
   /** The revision of the latest update that the cluster has acknowledged. */
   private updatedAt = 0;
   private lease: LeaseId | undefined;
-  /** Sessions that are given up, on whose leases the key may still hang. */
+  /** Abandoned sessions whose lease the key may still be attached to. */
   private former: BaseSession[] = [];
   private staying: Promise<void> = Promise.resolve();
 
@@ -45,7 +47,12 @@ export class Registration implements AsyncDisposable {
   }
 
   /** Resolves when the key has been written. */
-  static async create(client: BaseClient, key: BytesLike, value: BytesLike, options: HoldOptions) {
+  static async create(
+    client: BaseClient,
+    key: BytesLike,
+    value: BytesLike,
+    options: HoldOptions,
+  ): Promise<Registration> {
     checkHoldOptions(options, "register");
     const { signal, ttl, onRetry } = options;
     const registration = new Registration(client, key, value, { ttl, onRetry });
@@ -55,12 +62,12 @@ export class Registration implements AsyncDisposable {
     });
     const stopListening = onAbort(signal, () => registration.over.abort());
     registration.staying = registration.stay(hold).finally(stopListening);
-    // `close` reports a failure.
+    // A failure is reported by `close`.
     registration.staying.catch(() => {});
     return registration;
   }
 
-  /** Replaces the value, now and for every time that the key is written again. */
+  /** Replaces the value. The new value is also used whenever the key has to be written again. */
   async update(value: BytesLike): Promise<void> {
     const previous = this.value;
     this.value = bytesOf(value, "the value");
@@ -78,12 +85,12 @@ export class Registration implements AsyncDisposable {
         signal,
       });
       this.updatedAt = header.revision;
-      // A newer update that was made meanwhile may have come before this.
+      // A newer concurrent update may have been applied before this write, so write the latest value again.
       if (written !== this.value) await write();
     };
-    // Without the lease the key is about to be written again.
+    // If the lease is gone, the key is about to be written again under a new one.
     const isLost = (error: unknown): boolean => error instanceof EtcdError && error.row === ErrLeaseNotFound;
-    await persist(signal, write, (error) => isPassing(error) || isLost(error));
+    await persist(signal, write, (error) => isTransient(error) || isLost(error));
   }
 
   /**
@@ -94,13 +101,13 @@ export class Registration implements AsyncDisposable {
     if (!this.replaced.some((replaced) => equalBytes(replaced, value))) return;
     const { signal } = this.over;
     const onRetry = guarded("onRetry", this.options.onRetry);
-    const mayPass = (error: unknown): boolean => error instanceof EtcdError && !this.client.isClosed;
-    persist(signal, () => this.writeValue(), mayPass, onRetry).catch((error: unknown) => {
+    const mayRetry = (error: unknown): boolean => error instanceof EtcdError && !this.client.isClosed;
+    persist(signal, () => this.writeValue(), mayRetry, onRetry).catch((error: unknown) => {
       if (!signal.aborted && !this.client.isClosed) throw error;
     });
   }
 
-  /** Deletes the key. */
+  /** Stops the registration and deletes the key. */
   async close(): Promise<void> {
     this.over.abort();
     await this.staying;
@@ -115,12 +122,13 @@ export class Registration implements AsyncDisposable {
     try {
       for (let hold = first; ; ) {
         await whenAborted(hold.signal, signal);
-        await this.giveUp(hold.leave());
+        await this.giveUp(hold.detach());
         if (signal.aborted || this.client.isClosed) return;
         hold = await persist(
           signal,
           () => this.enter(signal, guarded("onRetry", this.options.onRetry)),
-          // Once the key has been written, even a refusal may pass: the user gets the permission back.
+          // After the first successful write, even a rejection is retried, because a permission can be
+          // restored.
           (error) => error instanceof EtcdError && !this.client.isClosed,
         );
         void this.endFormer();
@@ -132,13 +140,13 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** Leaves a session to `endFormer`. */
+  /** Stops renewing a session, and keeps it for `endFormer` to revoke. */
   private async giveUp(session: BaseSession): Promise<void> {
     session.orphan();
     this.former.push(session);
   }
 
-  /** Revokes the leases of the sessions that were given up. */
+  /** Revokes the leases of the abandoned sessions. */
   private async endFormer(): Promise<void> {
     await Promise.all(this.former.splice(0).map((session) => endSession(session)));
   }
@@ -151,7 +159,7 @@ export class Registration implements AsyncDisposable {
         const { value } = this;
         const success = [op.put(key, value, { lease: session.lease }), op.get(key, { keysOnly: true })];
         const { responses } = await client.kv.txn({ success }, { repeatable: true, signal });
-        // An update that was made meanwhile may have come before this.
+        // A concurrent update may have been applied before this write, so write the latest value again.
         if (value !== this.value) continue;
         const { createRevision } = (responses[1] as GetResponse).kvs[0];
         return new Hold(session, { key, revision: createRevision }, "the registration", (kv) =>

@@ -1,5 +1,6 @@
-// A session: a lease that is kept alive for as long as its program lives. Locks and leaderships hang on keys of the session,
-// so they end with it: at the latest one TTL after the program has stopped.
+// A session is a lease that is kept alive for as long as its process runs. The keys of locks and leaderships
+// are attached to it, so they are released when the session is closed, or expire when the process stops
+// renewing it.
 
 import { ErrLeaseNotFound, type LeaseId } from "#proto";
 import type { BaseClient } from "../base-client.js";
@@ -9,17 +10,17 @@ import { canceled, EtcdError } from "../errors.js";
 import type { LeaseKeepAlive } from "../lease-keeper.js";
 import { checkOptions, type OptionNames } from "../options.js";
 
-/** As in etcd's own client. */
+/** The same default as in etcd's Go client. */
 const TTL_DEFAULT = 60;
 
 export interface SessionOptions {
-  /** Seconds that locks and leaderships outlive this program. Default 60. */
+  /** Seconds for which the session's locks and leaderships outlive a crashed process. Default: 60. */
   ttl?: number | undefined;
-  /** Gives up creating the session when it is aborted. */
+  /** Aborting this signal cancels the creation of the session. */
   signal?: AbortSignal | undefined;
-  /** Uses this lease instead of a new one. */
+  /** Uses this existing lease instead of granting a new one. */
   lease?: LeaseId | undefined;
-  /** gRPC metadata of all calls for this session, as in `CallOptions`. */
+  /** The gRPC metadata of all calls for this session, as in `CallOptions`. */
   metadata?: CallOptions["metadata"];
 }
 
@@ -30,12 +31,15 @@ const SESSION_OPTIONS: OptionNames<SessionOptions> = {
   metadata: true,
 };
 
-/** What locks and elections need of a session. */
+/** The part of a session that locks and elections need. */
 export type SessionLease = Pick<BaseSession, "client" | "lease" | "metadata" | "lost"> &
   Partial<Pick<BaseSession, "ended" | "remainingMs">>;
 
 export class BaseSession implements AsyncDisposable {
-  /** Aborted when the lease is lost, or the client closed, with the error as reason: stop whatever needs the lock or the leadership. */
+  /**
+   * Aborted, with the error as its reason, when the lease is lost or the client is closed. Stop all work that
+   * depends on the session's locks or leaderships then.
+   */
   readonly lost: AbortSignal;
   /** Aborted when the lease is lost or the session is closed. */
   readonly ended: AbortSignal;
@@ -45,7 +49,7 @@ export class BaseSession implements AsyncDisposable {
   protected constructor(
     readonly client: BaseClient,
     readonly lease: LeaseId,
-    /** gRPC metadata of all calls for this session. */
+    /** The gRPC metadata of all calls for this session. */
     readonly metadata: CallOptions["metadata"],
   ) {
     this.kept = client.lease.keepAlive(lease);
@@ -63,27 +67,27 @@ export class BaseSession implements AsyncDisposable {
     return new BaseSession(client, await leaseFor(client, options), options.metadata);
   }
 
-  /** Milliseconds until the lease counts as lost, unless it is renewed before. */
+  /** Milliseconds until the lease counts as lost unless it is renewed. */
   get remainingMs(): number {
     return this.kept.remainingMs;
   }
 
-  /** Stops renewing the lease. Its locks and leaderships live until the TTL has passed. */
+  /** Stops renewing the lease. Its locks and leaderships remain until the TTL has passed. */
   orphan(): void {
     this.isOrphan = true;
     this.kept.close();
   }
 
   /**
-   * Revokes the lease: its locks and leaderships end now.
-   * @param options `timeoutMs`: how long to try during an outage; the lease ends by itself then
+   * Revokes the lease, which releases its locks and leaderships immediately.
+   * @param options `timeoutMs` limits the wait during an outage, after which the lease expires by itself
    */
   async close(options: Pick<CallOptions, "timeoutMs"> = {}): Promise<void> {
     this.orphan();
     try {
       await this.client.lease.revoke(this.lease, { metadata: this.metadata, ...options });
     } catch (error) {
-      // The lease has expired already.
+      // It is not an error if the lease has already expired.
       if (!(error instanceof EtcdError) || error.row !== ErrLeaseNotFound) throw error;
     }
   }
@@ -93,8 +97,10 @@ export class BaseSession implements AsyncDisposable {
   }
 }
 
-/** The lease of a new session. If it is granted, its time has not passed before the answer arrived: the server may have ended such a one, while
- *  nothing here tells when. */
+/**
+ * Returns the lease for a new session. If the grant took longer than the TTL, the lease may already have
+ * expired, so another one is requested.
+ */
 export async function leaseFor(client: BaseClient, options: SessionOptions): Promise<LeaseId> {
   checkOptions(options, SESSION_OPTIONS, "a session");
   const { metadata, signal } = options;

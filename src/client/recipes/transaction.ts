@@ -1,7 +1,8 @@
-// Reads and writes of several keys that happen together or not at all, without a lock. The function reads and decides; its writes are
-// sent at its end, in one transaction that holds only if no key that it has read was changed meanwhile. Otherwise the function runs again.
+// Software transactional memory (STM): atomic reads and writes of several keys without a lock. The
+// application's function reads keys and buffers its writes. At the end, the writes are sent in one
+// transaction that succeeds only if none of the keys read has changed. Otherwise the function runs again.
 //
-// All reads of one run show the same revision, so a run never sees half of a change.
+// All reads of one run use the same revision, so a run never sees half of another transaction.
 
 import { ErrCompacted } from "#proto";
 import type { BaseClient } from "../base-client.js";
@@ -18,27 +19,30 @@ import { keyOf } from "./key-name.js";
 import { pause } from "./persist.js";
 import type { Scope } from "./view.js";
 
-/** Pause before a function runs again whose keys were changed meanwhile. */
+/** The backoff before the function runs again after a conflict. */
 const AGAIN_MS = 5;
 
 /** Options of `stm` and `update`. */
 export interface TransactionOptions extends Pick<CallOptions, "signal"> {
-  /** Writes again when a lost connection hides whether it happened: if a second execution does no harm. Default: fails with Unavailable. */
+  /**
+   * Marks the writes as idempotent, so that the commit is retried even if a lost connection leaves its
+   * outcome unknown. By default the call then fails with Unavailable.
+   */
   repeatable?: boolean | undefined;
 }
 
 export const TRANSACTION_OPTIONS: OptionNames<TransactionOptions> = { signal: true, repeatable: true };
 
-/** What the function of `stm` gets. */
+/** The argument of the function passed to `stm`, through which it reads and writes. */
 export class Transaction<T> {
-  /** The modification revision of each key read; 0: it did not exist. */
+  /** Each key that was read, with its mod revision, which is 0 for a missing key. */
   private readonly read = new Map<string, { readonly revision: number; readonly value: T | undefined }>();
   private readonly written = new Map<string, { readonly operation: TxnOp; readonly value: T | undefined }>();
-  /** The one that all reads show: that of the first answer. */
+  /** The revision of all reads, taken from the first response. */
   private revision: number | undefined;
-  /** That revision is gone: the run took too long. */
+  /** True if the run took so long that its revision was compacted. */
   isOutdated = false;
-  /** Settles with the read whose answer will have that revision. Others wait for it. */
+  /** Settles when the first read has fixed the revision. Other reads wait for it. */
   private first: Promise<void> | undefined;
 
   constructor(
@@ -47,7 +51,7 @@ export class Transaction<T> {
     private readonly options: TransactionOptions,
   ) {}
 
-  /** The value, or undefined if the key does not exist. What this transaction has written counts. */
+  /** Returns the value, or undefined if the key does not exist. It reflects this transaction's own writes. */
   async get(key: string): Promise<T | undefined> {
     const known = this.written.get(key) ?? this.read.get(key);
     if (known !== undefined) return known.value;
@@ -57,18 +61,18 @@ export class Transaction<T> {
     return value;
   }
 
-  /** Writes the key when the transaction ends. */
+  /** Writes the key when the transaction commits. */
   put(key: string, value: T, options?: Pick<PutOptions, "lease">): void {
     const operation = op.put(this.keyOf(key), encodeValue(this.scope.codec, value, key), options);
     this.written.set(key, { operation, value });
   }
 
-  /** Deletes the key when the transaction ends. */
+  /** Deletes the key when the transaction commits. */
   delete(key: string): void {
     this.written.set(key, { operation: op.delete(this.keyOf(key)), value: undefined });
   }
 
-  /** Returns false when a key that was read has changed: nothing is written then. */
+  /** Returns false, and writes nothing, if a key that was read has changed. */
   async commit(): Promise<boolean> {
     if (this.written.size === 0) return true;
     const conditions = [...this.read].map(([key, { revision }]) =>
@@ -78,24 +82,24 @@ export class Transaction<T> {
     return (await this.client.kv.txn({ compare: conditions, success }, this.options)).succeeded;
   }
 
-  /** Reads of a function that makes several at once show one revision, too. */
+  /** Reads at the transaction's revision, even if the function starts several reads concurrently. */
   private async fetch(key: Uint8Array): Promise<GetResponse> {
     while (this.first !== undefined) await this.first;
     const { revision } = this;
-    const answer = this.client.kv.get(key, { revision, signal: this.options.signal });
+    const reading = this.client.kv.get(key, { revision, signal: this.options.signal });
     if (revision === undefined) {
       const settle = (response?: GetResponse): void => {
         this.revision = response?.header.revision;
         this.first = undefined;
       };
-      // After a failure the next read is the first one.
-      this.first = answer.then(settle, () => settle());
+      // If this read fails, the next one fixes the revision.
+      this.first = reading.then(settle, () => settle());
     } else {
-      answer.catch((error: unknown) => {
+      reading.catch((error: unknown) => {
         this.isOutdated ||= error instanceof EtcdError && error.row === ErrCompacted;
       });
     }
-    return answer;
+    return reading;
   }
 
   private keyOf(key: string): Uint8Array {
@@ -103,7 +107,7 @@ export class Transaction<T> {
   }
 }
 
-/** Runs `work` until what it has read is still true when it writes. */
+/** Runs `work` until it commits without a conflict. */
 export async function transact<T, R>(
   client: BaseClient,
   scope: Scope<T>,

@@ -15,7 +15,7 @@ export class Turns<T> {
   }
 
   /** Takes the turn if nobody has it. */
-  tryTake(name: string, call: T): boolean {
+  tryAcquire(name: string, call: T): boolean {
     if (this.queues.has(name)) return false;
     this.queues.set(name, new Map([[call, () => {}]]));
     return true;
@@ -26,14 +26,14 @@ export class Turns<T> {
    * @param expired creates the error for when `ended` is aborted
    * @throws EtcdError Canceled when `signal` is aborted
    */
-  async take(
+  async acquire(
     name: string,
     call: T,
     signal: AbortSignal | undefined,
     ended: AbortSignal,
     expired: () => Error,
   ): Promise<void> {
-    if (this.tryTake(name, call)) return;
+    if (this.tryAcquire(name, call)) return;
     const { signal: givenUp, stopListening } = firstOf(signal, ended);
     try {
       await new Promise<void>((resolve, reject) => {

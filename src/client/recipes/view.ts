@@ -1,6 +1,9 @@
-// A part of the key space as a Map that stays true. All keys are read at one revision, then every later change is applied in order.
-// After an outage the watch resumes where it was. If the history has been compacted meanwhile, all keys are read again, and what differs
-// is reported as changes. If the cluster has older data than before, all keys are reported: their revisions tell nothing then.
+// `View` is a local cache of the keys under a prefix, exposed as a read-only Map. It reads all keys at one
+// revision, and then applies every later change from a watch, which resumes after an outage.
+//
+// If the history was compacted in the meantime, the view reads all keys again and reports the differences as
+// changes. If the cluster went back to older data, as after a restore, it reports all keys, because their
+// revisions can no longer be compared.
 
 import { ErrFutureRev, type KeyValue } from "#proto";
 import type { BaseClient } from "../base-client.js";
@@ -16,36 +19,39 @@ import { nameOf } from "./key-name.js";
 import { wholeOf } from "./pages.js";
 import { pause, persist } from "./persist.js";
 
-/** Pause before a watch that has failed is created again. */
+/** The backoff before a failed watch is recreated. */
 const RESUME_MS = 200;
 
-/** What a view shows: which keys, under which names, and how values are read. */
+/** Which keys a view or transaction covers, how it names them, and how it decodes their values. */
 export interface Scope<T> {
   readonly prefix: Uint8Array;
-  /** Bytes of the prefix that the names of the keys leave out. */
+  /** The number of leading bytes that key names omit. */
   readonly hiddenBytes: number;
   readonly codec: Codec<T>;
 }
 
-/** Options of views. */
+/** The options that all views accept. */
 export interface FollowOptions {
-  /** Closes the view when it is aborted. */
+  /** Aborting this signal closes the view. */
   signal?: AbortSignal | undefined;
-  /** Called with every error after which the view goes on, such as that the cluster cannot be reached. */
+  /** Called with every error that is followed by a retry, for example when the cluster is unreachable. */
   onRetry?: ((error: Error) => void) | undefined;
 }
 
-/** The latest change of a key. */
+/** What is known about the latest write to a key. */
 interface Latest {
   revision: number;
-  /** Why its value cannot be read. */
+  /** Why its value cannot be decoded, if it cannot. */
   readonly error: Error | undefined;
 }
 
-/** The iterators of a Map, whose type has another name in older versions of TypeScript. */
+/** The iterator type of a Map, whose name differs between TypeScript versions. */
 type Entries<T> = ReturnType<ReadonlyMap<string, T>["entries"]>;
 
-/** The keys with a prefix and their values, kept up to date until it is closed. A value that cannot be read leaves the last good one in place. */
+/**
+ * The keys under a prefix and their values, kept up to date until the view is closed. If a new value cannot
+ * be decoded, the last valid one stays in place.
+ */
 export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   private readonly known = new Map<string, Latest>();
   private readonly good = new Map<string, T>();
@@ -53,7 +59,7 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   private readonly over = new AbortController();
   private shown = 0;
   private watcher: Watcher | undefined;
-  /** Resolves when a member tells of changes for the first time, or the view is closed. */
+  /** Resolves when the watch is first established, or the view is closed. */
   private readonly followed: Promise<void>;
   private onFollowed: () => void = () => {};
 
@@ -68,11 +74,15 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
   }
 
   /**
-   * Resolves with the first state, once changes are told.
-   * @param options or the signal alone, as in earlier releases
-   * @throws EtcdError when the signal is aborted before
+   * Resolves once the current state is loaded and the watch is established.
+   * @param options may also be just the signal, as in earlier releases
+   * @throws EtcdError if the signal is aborted first
    */
-  static async open<T>(client: BaseClient, scope: Scope<T>, options?: FollowOptions | AbortSignal) {
+  static async open<T>(
+    client: BaseClient,
+    scope: Scope<T>,
+    options?: FollowOptions | AbortSignal,
+  ): Promise<View<T>> {
     const { signal, onRetry }: FollowOptions =
       options instanceof AbortSignal ? { signal: options } : { ...options };
     const view = new View(client, scope, guarded("onRetry", onRetry));
@@ -87,17 +97,22 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
     return view;
   }
 
-  /** Revision of the cluster whose state this is. Later ones may exist that have not changed these keys. */
+  /**
+   * The cluster revision that the view reflects. There may be later revisions that did not change these keys.
+   */
   get revision(): number {
     return this.shown;
   }
 
-  /** True while no member tells of changes: during an outage, and after `close`. The values are the last known ones then. */
+  /**
+   * True while no member is serving the watch, that is, during an outage and after `close`. The view then has
+   * the last known values.
+   */
   get stale(): boolean {
     return this.watcher?.isServed !== true;
   }
 
-  /** Keys whose latest value cannot be read, with the reason. */
+  /** The keys whose latest value cannot be decoded, each with its error. */
   get invalid(): ReadonlyMap<string, Error> {
     return new Map(
       [...this.known].flatMap(([key, { error }]) => (error === undefined ? [] : [[key, error]])),
@@ -136,12 +151,15 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
     return this.entries();
   }
 
-  /** The changes after the state shown now, until the view is closed. A loop 10 000 changes behind gets only the latest change of each key. */
+  /**
+   * Yields the changes from now on, until the view is closed. A reader that falls 10,000 changes behind gets
+   * only the latest change of each key.
+   */
   changes(): AsyncIterableIterator<Change<T>> {
     return this.feed.subscribe();
   }
 
-  /** Ends the updates and the loops over `changes`. What has been read stays. */
+  /** Stops the updates, and ends all loops over `changes`. The current contents remain readable. */
   close(): void {
     this.over.abort();
     this.feed.end();
@@ -152,7 +170,7 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
     this.close();
   }
 
-  /** Reads all keys, and reports what differs from what was known. */
+  /** Reads all keys, and reports the differences from the cached state. */
   private async read(signal: AbortSignal | undefined): Promise<void> {
     const { kvs, revision } = await wholeOf(this.client, this.scope.prefix, { signal });
     const found = new Map(kvs.map((kv) => [this.nameOf(kv), kv]));
@@ -171,7 +189,7 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
         for await (const response of this.watch(signal)) this.apply(response);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
-        // Everything may pass: another member has a leader, and a user gets a permission back.
+        // Every error is retried, because a leader can be elected and a permission can be restored.
         isLost ||= error instanceof WatchCanceledError && error.compactRevision > 0;
         this.onRetry?.(error);
         if (error.row === ErrFutureRev) for (const latest of this.known.values()) latest.revision = 0;
@@ -182,8 +200,12 @@ export class View<T> implements ReadonlyMap<string, T>, AsyncDisposable {
 
   private watch(signal: AbortSignal): Watcher {
     this.watcher = this.client.watch.create(this.scope.prefix, {
-      ...{ prefix: true, startRevision: this.shown + 1, signal },
-      ...{ requireLeader: true, progressNotify: true, createdNotify: true },
+      prefix: true,
+      startRevision: this.shown + 1,
+      signal,
+      requireLeader: true,
+      progressNotify: true,
+      createdNotify: true,
     });
     return this.watcher;
   }
@@ -227,12 +249,14 @@ type ValueBelow<Prefix extends string, F, Key extends string> = string extends K
     ? ValueAt<F, Name>
     : never;
 
-/** A view of keys below `Prefix` whose values have different types. */
+/** A view of the keys under `Prefix` in which each value has the type for its key. */
 export type KeyedView<Prefix extends string, F extends Formats> = {
   get<Key extends string>(key: Key): ValueBelow<Prefix, F, Key> | undefined;
 } & View<AnyValue<F>>;
 
-/** For a reader that is far behind: one change for each key, from the value that the reader has to the present one. */
+/**
+ * Coalesces a backlog into one change per key, from the value that the reader last saw to the current one.
+ */
 function latestOfEachKey<T>(unread: Change<T>[]): Change<T>[] {
   const latest = new Map<string, Change<T>>();
   for (const change of unread) {

@@ -1,4 +1,5 @@
-// Removes a job by its key. Deleting the claim fences off a worker that runs the job; claims.ts notices that.
+// Implements `client.cancelJob`, which finds a job of a work queue by its key and removes it. If the job is
+// running, deleting its claim fences off the worker, which notices that in its periodic check (claims.ts).
 
 import { ErrCompacted } from "#proto";
 import type { BaseClient } from "../../base-client.js";

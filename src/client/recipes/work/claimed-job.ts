@@ -1,6 +1,6 @@
-// A job that a worker has claimed, and the ways in which it ends. Each is a transaction that requires the
-// claim and deletes it, so a worker that has lost the claim changes nothing, and a retried request has no
-// second effect.
+// A job that a worker has claimed, and the ways in which it ends: it is completed, given back, scheduled for
+// a retry, or moved to the failed jobs. Each is a transaction that requires the claim and deletes it, so a
+// worker that has lost the claim changes nothing, and a retried request has no second effect.
 
 import { errorText, utf8Text } from "#base";
 import { ErrTooManyOps, StatusCode } from "#proto";
@@ -10,7 +10,7 @@ import type { GetResponse } from "../../kv-messages.js";
 import { compare, type Txn, type TxnOp } from "../../txn.js";
 import { warnOnce } from "../../warn-once.js";
 import { isGone } from "../hold.js";
-import { isPassing } from "../persist.js";
+import { isTransient } from "../persist.js";
 import type { BaseSession } from "../session.js";
 import { type FailedPosition, type QueueKeys, type StoredJob, TIME_MAX } from "./keys.js";
 import { sendOnce } from "./send-once.js";
@@ -226,7 +226,7 @@ export class ClaimedJob {
     let doubts = 0;
     const attempt = () =>
       sendOnce(session.client, txn, { signal: session.ended }, doubts).catch((error: unknown) => {
-        if (isPassing(error) || session.ended.aborted) doubts++;
+        if (isTransient(error) || session.ended.aborted) doubts++;
         throw error;
       });
     try {

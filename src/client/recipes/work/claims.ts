@@ -1,4 +1,6 @@
-// The claims that one worker holds under one lease.
+// Claims jobs for one worker. A claim is the key `running/ID` under the worker's lease. It keeps other
+// workers from running the job, and expires if the worker dies. This file also checks periodically that the
+// claims of long jobs still exist, which is how a worker learns that a job was canceled.
 
 import type { LeaseId } from "#proto";
 import { isTooLarge } from "../../errors.js";
@@ -6,7 +8,7 @@ import { op } from "../../kv.js";
 import type { GetResponse } from "../../kv-messages.js";
 import { compare } from "../../txn.js";
 import { onAbort } from "../../within.js";
-import { isPassing } from "../persist.js";
+import { isTransient } from "../persist.js";
 import { ClaimedJob, type ClaimScope } from "./claimed-job.js";
 import type { StoredJob } from "./keys.js";
 
@@ -95,7 +97,7 @@ export class Claims {
         await Promise.all(longRunning.map((job) => job?.checkClaim()));
       } catch (error) {
         // In an outage the next interval checks again.
-        if (!isPassing(error)) onError(error);
+        if (!isTransient(error)) onError(error);
       }
       isChecking = false;
     };

@@ -1,4 +1,5 @@
-// Counts the jobs of a queue by state, without reading them.
+// Implements `client.countJobs`. It counts the jobs of a work queue by state in one transaction of count-only
+// reads, so the numbers are consistent and no job is transferred.
 
 import type { BaseClient } from "../../base-client.js";
 import { op } from "../../kv.js";
@@ -8,12 +9,12 @@ import { WAIT_OPTIONS, type WaitOptions } from "../claim.js";
 import { jobRange, QueueKeys } from "./keys.js";
 
 export interface JobCounts {
-  /** Jobs that are ready and have no worker, including delayed ones whose time has come. */
+  /** Jobs that are ready and have no worker, including delayed ones that are due. */
   readonly waiting: number;
-  /** Jobs whose time has not come, including those that wait for a retry. */
+  /** Jobs that are not due yet, including those that wait for a retry. */
   readonly delayed: number;
   readonly running: number;
-  /** Jobs that were given up. */
+  /** Jobs that have failed permanently. */
   readonly failed: number;
 }
 

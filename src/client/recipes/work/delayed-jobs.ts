@@ -18,7 +18,8 @@ import { keyAfter, scan } from "./scan.js";
 const BATCH_JOBS = 64;
 const BATCH_BYTES = 512 * 1024;
 /**
- * How far ahead to look for the next job. The near future is read first, as a long range takes long to count.
+ * How far ahead to look for the next job. The near future is read first, because a long range is slow to
+ * count.
  */
 const HORIZONS_MS = [1000, 60_000];
 /** Backoff after another worker has moved the same jobs, so that one of the two gets ahead. */

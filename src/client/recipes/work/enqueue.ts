@@ -1,4 +1,5 @@
-// Checks the options of `client.enqueue` and builds its request. producer.ts sends it.
+// Implements `client.enqueue`: it validates the options, and builds the writes that add a job to a work
+// queue. producer.ts sends them so that the job is added at most once.
 
 import { randomBytes } from "node:crypto";
 import type { BaseClient } from "../../base-client.js";
@@ -11,7 +12,7 @@ import { idValue, type Position, PRIORITY_DEFAULT, PRIORITY_MAX, QueueKeys, TIME
 import { Producer } from "./producer.js";
 
 export interface EnqueueOptions<T = unknown> extends CallOptions {
-  /** How the job is written. Default: `json()`. */
+  /** How the job is encoded. Default: `json()`. */
   codec?: Codec<T> | undefined;
   /**
    * Time before the job may begin. It is added to this machine's clock and compared with the workers' clocks.
@@ -23,7 +24,7 @@ export interface EnqueueOptions<T = unknown> extends CallOptions {
    * key.
    */
   key?: string | undefined;
-  /** From 0, which is first, to 9. Default 5. */
+  /** From 0, which runs first, to 9. Default: 5. */
   priority?: number | undefined;
 }
 

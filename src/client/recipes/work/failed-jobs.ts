@@ -1,4 +1,5 @@
-// The jobs that were given up. They stay until they are removed or retried.
+// Implements `client.failedJobs`, the dead-letter list of a work queue. A job moves there when it has used up
+// its retries or has thrown a `PermanentJobError`, and stays until the application removes or retries it.
 
 import { utf8Text } from "#base";
 import type { BaseClient } from "../../base-client.js";
@@ -12,28 +13,29 @@ import { pagesOf } from "../pages.js";
 import { type FailedPosition, idValue, QueueKeys } from "./keys.js";
 
 export interface FailedJobsOptions<T = unknown> {
-  /** How the jobs are read. Default: `json()`. */
+  /** How the jobs are decoded. Default: `json()`. */
   codec?: Codec<T> | undefined;
-  /** Ends the loop with an error when it is aborted. */
+  /** Aborting this signal ends the iteration with an error. */
   signal?: AbortSignal | undefined;
 }
 
 const FAILED_JOBS_OPTIONS: OptionNames<FailedJobsOptions> = { codec: true, signal: true };
 
-/** A job that was given up. */
+/** A job that has failed permanently. */
 export interface FailedJob<T> {
   /** The key that the job was added with, or the one that the queue gave it. */
   readonly id: string;
   readonly failedAt: Date;
-  /** Why the last start failed. */
+  /** The error of the last attempt. */
   readonly error: string;
-  /** @throws Error when the codec cannot read the job, which may be why it failed */
+  /** @throws Error if the codec cannot decode the job, which may be why it failed */
   readonly job: T;
   /**
    * Adds the job again, with its priority and all its retries. Returns false if it is gone, or if a newer job
    * with its key is in the queue.
    */
   retry(): Promise<boolean>;
+  /** Deletes the job for good. */
   remove(): Promise<void>;
 }
 

@@ -1,21 +1,23 @@
-// The list from which a worker takes its next jobs. It is read again when it is empty or old.
+// A worker's cached list of unclaimed jobs, from which it chooses the next ones to claim. The list is read
+// again when it is empty or stale. When workers conflict over the first jobs, each chooses at random among
+// more of them, which trades strict order for throughput.
 
 import type { StoredJob } from "./keys.js";
 import type { OwnClaims, QueueReader } from "./reader.js";
 
-/** A new job of a higher priority may wait behind the list for this long, */
+/** The list is used for at least this long. A new job of a higher priority may have to wait until then. */
 const LIST_MS = 100;
-/** or for this many times as long as reading the list took. */
+/** A list that was slow to read is used for this many times as long as the read took. */
 const LIST_SHARE = 10;
-/** Jobs on the list beyond those that can begin at once. */
+/** How many jobs are read beyond those that can start immediately. */
 const AHEAD = 128;
-/** Largest number of jobs that a later one may overtake. */
+/** The maximum number of jobs that a later one may overtake. */
 const SPREAD_MAX = 500;
 
 export class FreeJobs {
   private list: StoredJob[] = [];
   private oldAt = 0;
-  /** Free jobs that may come before a chosen one. */
+  /** How many free jobs a chosen one may currently overtake. */
   private spread = 0;
 
   constructor(private readonly reader: QueueReader) {}
@@ -24,7 +26,7 @@ export class FreeJobs {
    * Waits until there may be a job. Returns at most `slots` jobs, which other workers may have taken
    * meanwhile.
    */
-  async take(slots: number, own: OwnClaims, signal: AbortSignal): Promise<StoredJob[]> {
+  async choose(slots: number, own: OwnClaims, signal: AbortSignal): Promise<StoredJob[]> {
     if (performance.now() > this.oldAt || this.list.length === 0)
       await this.read(slots + this.spread + AHEAD, own, signal);
     const chosen: StoredJob[] = [];

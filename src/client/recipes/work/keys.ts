@@ -73,7 +73,8 @@ export class QueueKeys {
 
   /** @param name of the queue, with or without a trailing slash */
   constructor(name: string) {
-    if (typeof name !== "string" || name === "") throw mustBe("the name of the queue", "a text", name);
+    if (typeof name !== "string" || name === "")
+      throw mustBe("the name of the queue", "a non-empty string", name);
     // The round trip replaces lone surrogates, so the prefix equals what is read back from the cluster.
     this.prefix = Buffer.from(name.endsWith("/") ? name : `${name}/`).toString();
     this.waiting = `${this.prefix}waiting/`;

@@ -1,4 +1,6 @@
-// The options of `client.work` and their checks. The callbacks are wrapped so that they cannot stop a worker.
+// The options of `client.work` and the context that a job's handler gets. This file validates the options,
+// fills in the defaults, and wraps the application's callbacks so that an exception in one cannot stop a
+// worker.
 
 import { checkFunction, milliseconds, mustBe, secondsOf } from "../../check.js";
 import { type Codec, checkCodec, json } from "../../codec.js";
@@ -24,7 +26,7 @@ export interface JobContext {
   readonly revision: number;
   /** The key that the job was added with, or the one that the queue gave it. */
   readonly id: string;
-  /** 1 for the first start. */
+  /** 1 for the first attempt. */
   readonly attempt: number;
   /**
    * Completes the job together with these writes, in one transaction. Returns false, and writes nothing, if
@@ -35,29 +37,32 @@ export interface JobContext {
 }
 
 export interface WorkOptions<T = unknown> {
-  /** How jobs are read. Default: `json()`. */
+  /** How jobs are decoded. Default: `json()`. */
   codec?: Codec<T> | undefined;
-  /** Jobs that run at the same time. Default 1. */
+  /** How many jobs this worker runs at the same time. Default: 1. */
   concurrency?: number | undefined;
-  /** Seconds after which other workers run the jobs of one that has died. Default 10. */
+  /** Seconds after which other workers take over the jobs of a worker that has died. Default: 10. */
   ttl?: number | undefined;
-  /** Starts after the first one before a job is given up. Default 3. */
+  /** How often a job is retried before it fails permanently. Default: 3. */
   retries?: number | undefined;
   /**
-   * The backoff before the next start, given the failed ones. Default: a second, doubled each time, at most
-   * an hour.
+   * Returns the backoff before the next attempt, given the number of failed ones. Default: one second,
+   * doubled after each failure, up to one hour.
    */
   retryAfterMs?: ((failures: number) => number) | undefined;
   /**
-   * A start that takes longer fails, and its signal is aborted. A function gives each job its own. Default:
-   * none.
+   * An attempt that takes longer fails, and its signal is aborted. Pass a function to give each job its own
+   * timeout. Default: none.
    */
   jobTimeoutMs?: number | ((job: T) => number) | undefined;
-  /** Time that running jobs get after `signal` was aborted. Then other workers run them. Default 10 000. */
+  /**
+   * How long running jobs may continue after `signal` is aborted. They are then handed to other workers.
+   * Default: 10 s.
+   */
   graceMs?: number | undefined;
-  /** Stops the worker when it is aborted. */
+  /** Aborting this signal stops the worker. */
   signal?: AbortSignal | undefined;
-  /** Called with the error of each start that fails. */
+  /** Called with the error of each failed attempt. */
   onFailure?: ((error: unknown, job: Pick<JobContext, "id" | "attempt">) => void) | undefined;
   /** Called with each error that the worker waits out, such as an unreachable cluster or a NOSPACE alarm. */
   onRetry?: ((error: Error) => void) | undefined;
@@ -78,7 +83,7 @@ const WORK_OPTIONS: OptionNames<WorkOptions> = {
 
 export type JobHandler<T> = (job: T, context: JobContext) => unknown;
 
-/** A handler throws this error when a retry cannot help. The job is given up at once. */
+/** A handler throws this error when a retry cannot help. The job then fails permanently. */
 export class PermanentJobError extends Error {
   override readonly name: string = "PermanentJobError";
 }
@@ -111,7 +116,7 @@ export interface Rules<T> {
   readonly onRetry: (error: Error) => void;
 }
 
-/** @throws TypeError for options that do not exist or have no valid value */
+/** @throws TypeError for a misspelt option or an invalid value */
 export function rulesOf<T>(options: WorkOptions<T>): Rules<T> {
   checkOptions(options, WORK_OPTIONS, "work");
   const { codec = json<T>(), concurrency = 1, ttl = 10, retries = 3, graceMs = 10_000 } = options;

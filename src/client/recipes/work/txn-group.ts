@@ -6,9 +6,12 @@ import type { BaseClient } from "../../base-client.js";
 import { op } from "../../kv.js";
 import type { TxnResponse } from "../../kv-messages.js";
 import type { Txn } from "../../txn.js";
-import { isPassing } from "../persist.js";
+import { isTransient } from "../persist.js";
 
-/** Parts of one request. etcd takes 128 operations, of which the largest part may have what is left. */
+/**
+ * Transactions per request. etcd allows 128 operations, and a nested transaction gets only what its parent
+ * leaves.
+ */
 const PARTS_MAX = 100;
 
 interface Part {
@@ -23,7 +26,7 @@ export class TxnGroup {
 
   constructor(private readonly client: BaseClient) {}
 
-  /** Runs a small transaction, again if its first answer is lost. */
+  /** Runs a small idempotent transaction, which is retried if its response is lost. */
   run(txn: Txn): Promise<Pick<TxnResponse, "succeeded" | "responses">> {
     return new Promise((resolve, reject) => {
       this.waiting.push({ txn, resolve, reject });
@@ -33,13 +36,14 @@ export class TxnGroup {
 
   private async send(): Promise<void> {
     this.isSending = true;
-    // Those of the same moment go together.
+    // Transactions from the same event-loop iteration share a request.
     await nextTurn();
     while (this.waiting.length > 0) {
       const parts = this.waiting.splice(0, PARTS_MAX);
       await this.sendTogether(parts).catch((error: unknown) => {
-        // One of them may have failed for all, as when its lease is gone.
-        if (parts.length > 1 && !isPassing(error))
+        // One transaction can fail the whole batch, for example if its lease is gone, so send each on its
+        // own.
+        if (parts.length > 1 && !isTransient(error))
           return Promise.all(parts.map((part) => this.sendTogether([part]).catch(part.reject)));
         for (const part of parts) part.reject(error);
       });

@@ -13,7 +13,7 @@ import { EtcdError, isTooLarge } from "../../errors.js";
 import { warnOnce } from "../../warn-once.js";
 import { firstOf, onAbort, timerMs, within } from "../../within.js";
 import { endSession, inNewSession, isGone, RELEASE_MS } from "../hold.js";
-import { isPassingOrNoSpace, pause, persist } from "../persist.js";
+import { isTransientOrNoSpace, pause, persist } from "../persist.js";
 import type { BaseSession } from "../session.js";
 import type { ClaimedJob, ClaimScope } from "./claimed-job.js";
 import { Claims } from "./claims.js";
@@ -41,7 +41,7 @@ export async function work<T>(
   handler: JobHandler<T>,
 ): Promise<void> {
   const rules = rulesOf(options);
-  checkFunction(handler, "the function that does a job");
+  checkFunction(handler, "the job handler");
   const worker = new Worker(client, new QueueKeys(queue), rules, handler);
   const stopListening = onAbort(options.signal, () => worker.stop());
   try {
@@ -79,7 +79,7 @@ class Worker<T> {
     this.isolation = Isolation.of(client);
   }
 
-  /** Takes no more jobs. */
+  /** Stops claiming jobs. */
   stop(): void {
     this.stopping.abort();
     this.wake();
@@ -89,12 +89,12 @@ class Worker<T> {
     try {
       // Jobs that are due already get the chance to go first.
       await this.startMovingDelayedJobs();
-      while (!this.isStopping) await this.takeJobs();
+      while (!this.isStopping) await this.claimJobs();
     } catch (error) {
       this.onError(error);
     }
     this.stop();
-    await this.leave();
+    await this.shutDown();
     if (this.failure !== undefined) throw this.failure;
   }
 
@@ -107,12 +107,12 @@ class Worker<T> {
    */
   private readonly onError = (error: unknown): void => {
     const isCanceled = error instanceof EtcdError && error.code === StatusCode.Canceled;
-    if (!this.isStopping || !(isCanceled || isPassingOrNoSpace(error))) this.failure ??= error;
+    if (!this.isStopping || !(isCanceled || isTransientOrNoSpace(error))) this.failure ??= error;
     this.stop();
   };
 
   private persist<R>(signal: AbortSignal, work: () => Promise<R>): Promise<R> {
-    return persist(signal, work, isPassingOrNoSpace, this.rules.onRetry);
+    return persist(signal, work, isTransientOrNoSpace, this.rules.onRetry);
   }
 
   private untilWoken(): Promise<void> {
@@ -139,14 +139,14 @@ class Worker<T> {
     });
   }
 
-  private async takeJobs(): Promise<void> {
+  private async claimJobs(): Promise<void> {
     const slots = Math.min(this.rules.concurrency - this.running.size, CLAIMS_MAX);
     if (slots === 0) return this.untilWoken();
     if (this.isolation.isContended) return pause(ISOLATION_POLL_MS, this.stopping.signal);
     const claims = await this.openClaims();
     const { signal, stopListening } = firstOf(this.stopping.signal, claims.scope.session.ended);
     try {
-      const chosen = await this.persist(signal, () => this.freeJobs.take(slots, claims, signal));
+      const chosen = await this.persist(signal, () => this.freeJobs.choose(slots, claims, signal));
       if (signal.aborted || this.isolation.isContended) return;
       const started = await within(
         Promise.all(chosen.map((job) => this.start(claims, job, signal))),
@@ -166,7 +166,7 @@ class Worker<T> {
     const { client, keys, txns, rules } = this;
     const options = { ttl: rules.ttl, signal: this.stopping.signal, onRetry: rules.onRetry };
     const keep = async (session: BaseSession): Promise<BaseSession> => session;
-    const session = await inNewSession(client, options, keep, endSession, isPassingOrNoSpace);
+    const session = await inNewSession(client, options, keep, endSession, isTransientOrNoSpace);
     const scope: ClaimScope = {
       session,
       keys,
@@ -242,7 +242,7 @@ class Worker<T> {
   }
 
   /** Lets the running jobs end, gives back those that take too long, and revokes the lease. */
-  private async leave(): Promise<void> {
+  private async shutDown(): Promise<void> {
     await this.untilTasksEnd(this.rules.graceMs);
     for (const run of this.running) run.abandon();
     const deadline = performance.now() + RELEASE_MS;

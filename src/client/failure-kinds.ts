@@ -1,4 +1,5 @@
-// What the failure of a call says about the member that it was sent to.
+// Classifies failed calls by what they reveal about the member: it has no leader, it timed out, it requires
+// authentication, and so on. The health checks (link.ts) and the retry loop (caller.ts) decide on this basis.
 
 import {
   ErrDiskBehind,
@@ -29,13 +30,13 @@ export function cannotServe(failure: CallFailure): boolean {
   return isLeaderless(failure) || failure.detail === ErrStopped.message;
 }
 
-/** The member had to give up a read because it has got a new leader. */
+/** The member aborted a read because the leader changed. */
 export function isLeaderNew({ detail }: CallFailure): boolean {
   return detail === ErrLeaderChanged.message;
 }
 
-/** The member answers the question to known users only, whether it can serve or not. */
-export function isForUsers({ code, detail }: CallFailure): boolean {
+/** The member requires an authenticated user for the call, which says nothing about its health. */
+export function requiresUser({ code, detail }: CallFailure): boolean {
   return (
     code === StatusCode.Unauthenticated ||
     code === StatusCode.PermissionDenied ||
@@ -43,17 +44,20 @@ export function isForUsers({ code, detail }: CallFailure): boolean {
   );
 }
 
-/** An attempt to connect had no answer in time. */
+/** A connection attempt timed out. */
 export function isSlow({ detail }: CallFailure): boolean {
   return /deadline exceeded|timeout/.test(detail);
 }
 
-/** The member has not managed the call in time: its own, or that of the caller. */
+/** The call exceeded either the member's request timeout or the caller's deadline. */
 export function isTimeout(failure: CallFailure): boolean {
   return TIMEOUTS.has(failure.detail) || isDeadline(failure);
 }
 
-/** The caller's deadline has passed. A server whose clock is first resets the stream (Go), or ends the call with this status. */
+/**
+ * The caller's deadline has passed. If the server notices that first, it either returns this status or, in
+ * Go, resets the stream.
+ */
 export function isDeadline({ code, detail }: CallFailure): boolean {
   if (code === StatusCode.DeadlineExceeded) return detail === "context deadline exceeded";
   return code === StatusCode.Canceled && detail.startsWith("stream terminated by RST_STREAM");
