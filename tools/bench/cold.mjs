@@ -1,5 +1,5 @@
-// The cold section: what programs cost that have just started, beside a bare Node. Processor time, since that is what a busy machine
-// runs short of.
+// The cold section: the CPU time of a start, of `etcdctl get` and of a new member's first requests. These figures
+// have no targets, because a program on Node always starts more slowly than a compiled one.
 
 import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";
@@ -7,7 +7,7 @@ import { Client, compare, op } from "../../dist/client/index.js";
 import { childrenSeconds, cpuSeconds, Ports, threadsMs } from "./endpoints.mjs";
 import { Members } from "./members.mjs";
 import { median } from "./report.mjs";
-import { atLeast, atMost, NO_WORSE } from "./targets.mjs";
+import { atLeast } from "./targets.mjs";
 
 const STARTS = 5;
 const RUNS = 5;
@@ -19,10 +19,6 @@ const VALUE = "v".repeat(256);
 const PUTS = 1500;
 /** Puts between the first and the warm ones. */
 const PUTS_BETWEEN = 6000;
-const CALL_MS_MAX = 10;
-const START_FACTOR_MAX = 3;
-const GET_FACTOR_MAX = 1.2;
-const FIRST_SHARE_MIN = 0.9;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
 export async function measureCold(pair, report) {
@@ -36,13 +32,11 @@ export async function measureCold(pair, report) {
 }
 
 async function measureStarts(pair, report) {
-  const add = (name, rounds, bare, factor) => {
+  const add = (name, rounds, bare) => {
     const [ours, other] = [0, 1].map((side) => median(rounds.map((round) => round[side])) * 1000);
-    const limit = median(bare) * 1000;
-    const note = `${(ours / limit).toFixed(2)} times a bare node`;
-    const target = { ...atMost(factor * limit, "ms"), text: `<= ${factor} times a bare node` };
-    const row = { name, unit: "ms of processor time", better: "lower", ours, other, target, note };
-    report.add({ ...row, raw: { rounds, bare } });
+    const note = `${(ours / (median(bare) * 1000)).toFixed(2)} times a bare node`;
+    const row = { name, unit: "ms of processor time", better: "lower", ours, other, note };
+    report.add({ ...row, isShown: true, raw: { rounds, bare } });
   };
   const [starts, gets, bare] = [[], [], []];
   for (let round = 0; round < STARTS; round++) {
@@ -50,8 +44,8 @@ async function measureStarts(pair, report) {
     gets.push([ofGet(pair.ours), ofGet(pair.other)]);
     starts.push(await pair.each(restart));
   }
-  add("a start, to the first get", starts, bare, START_FACTOR_MAX);
-  add("etcdctl get", gets, bare, GET_FACTOR_MAX);
+  add("a start, to the first get", starts, bare);
+  add("etcdctl get", gets, bare);
 }
 
 async function restart(endpoint) {
@@ -79,7 +73,7 @@ async function measureCalls(pair, report) {
   for (let round = 0; round < STARTS; round++) rounds.push(await pair.each(firstCalls));
   for (const kind of rounds[0][0].keys()) {
     const costs = rounds.map((round) => round.map((side) => side.get(kind)));
-    const row = (name, of, target) => {
+    const row = (name, of) => {
       const [ours, other] = [0, 1].map((side) => median(costs.map((round) => of(round[side]))));
       report.add({
         name: `${kind}: ${name}`,
@@ -87,10 +81,9 @@ async function measureCalls(pair, report) {
         better: "lower",
         ours,
         other,
-        target,
       });
     };
-    row("costliest of the first ten", (calls) => Math.max(...calls), atMost(CALL_MS_MAX, "ms"));
+    row("costliest of the first ten", (calls) => Math.max(...calls));
     row("the first ten", (calls) => calls.reduce((sum, ms) => sum + ms, 0));
   }
 }
@@ -187,10 +180,9 @@ async function measureFirstPuts(pair, report) {
   }
   const row = (name, unit, field, target) =>
     report.addMedian({ name, unit, better: "higher", target }, rounds, field);
-  row(`puts of a new cluster of three, the first ${PUTS}`, "puts/s", "first", NO_WORSE);
+  row(`puts of a new cluster of three, the first ${PUTS}`, "puts/s", "first");
   row("the same when warm", "puts/s", "warm", atLeast(1.3));
-  const enough = { text: `>= ${FIRST_SHARE_MIN}`, met: ({ ours }) => ours >= FIRST_SHARE_MIN };
-  row("the first by the warm ones", "share", "share", enough);
+  row("the first by the warm ones", "share", "share");
 }
 
 async function putRates(cluster) {

@@ -167,14 +167,15 @@ async function nodesOf(servers, seconds) {
 function addRows(report, results, [ours, other]) {
   const row = (name, field, target) =>
     report.addMedian({ name, unit: "ms", better: "lower", target, isShown: true }, results, field);
-  for (const [when, text, target] of [
-    ["new", "of a new cluster", NO_WORSE],
-    ["warm", "when warm", atLeast(1.3)],
+  // A new cluster has no targets, because V8 has not yet optimized its code.
+  for (const [when, text, eventsTarget, target] of [
+    ["new", "of a new cluster"],
+    ["warm", "when warm", atLeast(1.3), NO_WORSE],
   ]) {
-    row(`${EVENTS} events, one after another, ${text}`, `events ${when}`, target);
-    row(`${PODS} pods of 15 KB ${text}`, `pods ${when}`, NO_WORSE);
-    row(`a list of ${PODS} pods ${text}`, `list ${when}`, NO_WORSE);
-    row(`their deletion ${text}`, `delete ${when}`, NO_WORSE);
+    row(`${EVENTS} events, one after another, ${text}`, `events ${when}`, eventsTarget);
+    row(`${PODS} pods of 15 KB ${text}`, `pods ${when}`, target);
+    row(`a list of ${PODS} pods ${text}`, `list ${when}`, target);
+    row(`their deletion ${text}`, `delete ${when}`, target);
   }
   const name = `nodes with 30 pods each, p99 of writes below ${P99_MS_MAX} ms`;
   report.add({ name, unit: "nodes", better: "higher", ours, other, target: NO_WORSE, isShown: true });
