@@ -61,9 +61,9 @@ module.exports = function launch(program, flagsOfProcess) {
 /** Lets scripts and tools that know etcd find the process, and send it signals. */
 function becomeProgram(program) {
   for (const signal of IGNORED) process.on(signal, () => {});
-  // One that came while Node started has opened the debugger, and its event opens it again. node:inspector would cost each start 3 ms.
-  if (!/--inspect(?!-p)/.test([...flags, process.env.NODE_OPTIONS].join(" ")))
-    setImmediate(() => process._debugEnd?.());
+  // A SIGUSR1 that arrived while Node was starting has opened the debugger, and its pending event opens it again.
+  const isDebugged = /--inspect(?!-p)/.test([...flags, process.env.NODE_OPTIONS].join(" "));
+  if (process.features.inspector && !isDebugged) setImmediate(require("node:inspector").close);
   if (process.platform !== "linux") return;
   // An executable that contains the package has the right arguments. Others with bytes that are no UTF-8 would be changed.
   const args = process.argv.slice(2).join(" ");
@@ -108,9 +108,20 @@ function setMemberFlags() {
   );
   // Node's own modules come with a code cache that is valid only for the flags that Node started with.
   for (const name of ["http", "os", "timers/promises", "tty", "worker_threads"]) require(`node:${name}`);
-  const { setFlagsFromString } = require("node:v8");
   for (const [name, value] of Object.entries(MEMBER_FLAGS))
-    if (!given.includes(name)) setFlagsFromString(`--${name}${value}`);
+    if (!given.includes(name)) setFlag(`--${name}${value}`);
+}
+
+/** V8's flags are not a stable interface. A member runs without one that V8 does not accept, and logs a warning. */
+function setFlag(flag) {
+  const { cachedDataVersionTag, setFlagsFromString } = require("node:v8");
+  // The tag is a hash of V8's version and flags.
+  const before = cachedDataVersionTag();
+  setFlagsFromString(flag);
+  if (cachedDataVersionTag() === before)
+    process.emitWarning(
+      `Node ${process.version} ignores the V8 flag ${flag}; the member may use more CPU time or memory`,
+    );
 }
 
 function compile(source, filename, content) {

@@ -70,11 +70,28 @@ describe("a launched program", () => {
     const flagsSet = (flags: string[], NODE_OPTIONS = ""): string =>
       execFileSync(process.execPath, ["-r", spy, ...flags, join(root, "bin/greet")], {
         encoding: "utf8",
-        env: { XDG_CACHE_HOME: cache, NODE_OPTIONS },
+        env: { XDG_CACHE_HOME: cache, NODE_OPTIONS, NODE_NO_WARNINGS: "1" },
       }).replaceAll(/=\d+/g, "");
     expect(flagsSet([])).toBe("--expose-gc\n--heap-growing-percent\n--retain-maps-for-n-gc\n");
     expect(flagsSet(["--heap_growing_percent=20", "--no-expose-gc"])).toBe("--retain-maps-for-n-gc\n");
     expect(flagsSet(["--retain-maps-for-n-gc=2"], "--expose-gc")).toBe("--heap-growing-percent\n");
+  });
+
+  test("as a member, warns of each V8 flag that has no effect, and runs without it", () => {
+    becomeMember('console.log("running");');
+    const outputOf = (...flags: string[]): string[] => {
+      const options = { encoding: "utf8", env: { XDG_CACHE_HOME: cache } } as const;
+      const { stdout, stderr } = spawnSync(process.execPath, [...flags, join(root, "bin/greet")], options);
+      return [stdout, ...(stderr.match(/ignores the V8 flag [\w-]+/g) ?? [])];
+    };
+    expect(outputOf()).toEqual(["running\n"]);
+    const renamer = join(root, "renamer.js");
+    writeFileSync(
+      renamer,
+      `const v8 = require("node:v8"), set = v8.setFlagsFromString;
+      v8.setFlagsFromString = (flag) => set(flag.replace("growing", "unknown"));`,
+    );
+    expect(outputOf("-r", renamer)).toEqual(["running\n", "ignores the V8 flag --heap-growing-percent"]);
   });
 
   test("as a member, keeps its V8 flags when it starts a thread, and both reuse their code cache", () => {

@@ -8,12 +8,11 @@ import { BUILD } from "#proto";
 import { exit, outliveTerminal, PROCESS_STREAMS, rawArguments } from "../command/process.js";
 import { type ParsedArguments, parseArguments } from "./arguments.js";
 import { bitnamiProblem } from "./bitnami.js";
+import { enlargeThreadPool } from "./node-internals.js";
 import { createProcessLogger } from "./process-logger.js";
 import { runMember } from "./run.js";
 
-// Each operation on a hung disk occupies a thread of libuv's pool. The default of four would leave none for
-// password hashes, DNS lookups and the log.
-process.env["UV_THREADPOOL_SIZE"] ??= "16";
+enlargeThreadPool();
 
 const args = rawArguments();
 void main();

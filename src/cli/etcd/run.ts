@@ -7,6 +7,7 @@ import { Etcd, type EtcdConfig, RemovedError } from "#embed";
 import { logFiles, ZapShapedLogger } from "#observability";
 import { SIGPIPE_CODE } from "../command/process.js";
 import { collectWhenIdle } from "./memory.js";
+import { findCollector } from "./node-internals.js";
 import { notifyReady } from "./notify.js";
 
 /** Time for the rest of a start that a signal has ended. */
@@ -44,7 +45,8 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
   isStarted = true;
   process.prependListener("exit", ZapShapedLogger.writeInBackground(logger));
   notifyReady(process.env, logger);
-  collectWhenIdle();
+  const collect = findCollector(logger);
+  if (collect !== undefined) collectWhenIdle(collect);
 
   function raise(signal: NodeJS.Signals): void {
     // Node ignores it.

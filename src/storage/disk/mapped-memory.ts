@@ -1,8 +1,11 @@
-// Memory that V8 maps itself, which it does for a growable buffer. Any other buffer comes from malloc.
+// Page-aligned memory, which O_DIRECT requires and Node has no API for. V8 allocates a growable buffer with
+// mmap, and any other buffer with malloc. This is the only undocumented behavior that `storage` relies on. If
+// it changes, the kernel rejects direct I/O with EINVAL, the files fall back to the page cache, and the WAL
+// logs that at its first write.
 
 /**
- * The bytes begin at a page, as O_DIRECT needs it, and go back to the system when they are freed. With glibc large buffers of malloc leave holes
- * between long-lived small ones: a member under load that also rewrote its database grew by 90 MB in three minutes instead of 35 MB.
+ * Allocates memory that starts at a page boundary, and returns to the system when it is freed. Large buffers
+ * from glibc's malloc would leave holes between long-lived small ones.
  */
 export function mappedMemory(bytes: number): Uint8Array {
   return new Uint8Array(new SharedArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);

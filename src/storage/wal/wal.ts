@@ -342,8 +342,9 @@ export class Wal {
 
   private reportBuffered(): void {
     this.expectsDirect = false;
-    this.logger.info("the file system does not support O_DIRECT; the WAL is written through the page cache", {
+    this.logger.info("O_DIRECT is not available; the WAL is written through the page cache", {
       path: this.directory,
+      cause: "the file system does not support it, or this version of Node does not page-align buffers",
     });
   }
 
