@@ -1,20 +1,22 @@
-// Whether a member is in touch with the others. Raft itself asks that once per election timeout (CheckQuorum, thesis §6.2). Requests need to
-// know it sooner: what a leader takes while no quorum answers it may be lost with its leadership, and its client could not be told whether it
-// was. No other leader can be elected until the voters have missed the present one for an election timeout, so half of one is early enough.
+// Tracks whether a member is still in contact with a quorum. Raft itself checks that only once per election
+// timeout (CheckQuorum, thesis §6.2), but client requests need to know sooner. An entry that a partitioned
+// leader accepts may be lost with its leadership, and the client would never learn the outcome. Voters elect
+// no other leader until they have not heard from the current one for an election timeout, so detecting the
+// partition after half of that is early enough.
 
 import { NO_MEMBER } from "#proto";
 import { VoteResult } from "./quorum.js";
 import type { Raft } from "./raft.js";
 import { Role } from "./role.js";
 
-/** Whether what is proposed now will probably be committed under the present leader. */
+/** Whether a proposal made now will probably be committed under the current leader. */
 export function isInTouch(raft: Raft): boolean {
   if (raft.leader === NO_MEMBER) return false;
   const ticks = raft.role === Role.Leader ? raft.silentTicks : raft.electionElapsed;
   return 2 * ticks < raft.config.electionTicks;
 }
 
-/** To be called at each tick of a leader. */
+/** Updates how long a leader has not heard from a quorum. Called at each of its ticks. */
 export function tickLeaderContact(raft: Raft): void {
   raft.ticksAsLeader++;
   const heard = {
@@ -24,14 +26,16 @@ export function tickLeaderContact(raft: Raft): void {
   raft.silentTicks = raft.ticksAsLeader - raft.tracker.configuration.voters.committedIndex(heard);
 }
 
-/** To be called at each tick of a member that does not lead. */
+/** Counts how long a candidate has not heard from a quorum. Called at each tick of a non-leader. */
 export function tickCandidateContact(raft: Raft): void {
   if (raft.role === Role.Follower) return;
   raft.silentTicks++;
   if (2 * raft.silentTicks >= raft.config.electionTicks) raft.isCutOff = true;
 }
 
-/** A candidate has got an answer, whatever it says. */
+/**
+ * Called when a candidate receives a vote response. A rejection proves contact just as a granted vote does.
+ */
 export function onVoteAnswered(raft: Raft): void {
   const answered = new Map([...raft.tracker.votes.keys()].map((id) => [id, true]));
   if (raft.tracker.configuration.voters.voteResult(answered) !== VoteResult.Won) return;

@@ -1,25 +1,27 @@
-// The replicated log of one member: the entries in storage, and behind them the unstable ones, from the moment raft accepts them until the
-// driver reports that they are on disk.
+// Raft's view of one member's log: the entries in storage, followed by the unstable ones. An entry is
+// unstable from the moment Raft accepts it until the driver reports that it is durable.
 //
-//   [unstable.firstIndex, inProgress)   given to the driver, being written
-//   [inProgress, lastIndex]             new, go out with the next Ready
+//   [unstable.firstIndex, inProgress)   handed to the driver, and being written
+//   [inProgress, lastIndex]             new; the next Ready contains them
 //
-// Figure 2 of the paper has two more positions; `applying` exists because entries are handed to the application before it reports them applied.
+// `committed` and `applied` are from Figure 2 of the paper. `applying` exists because entries are handed to
+// the application some time before it reports them as applied.
 //
-//   applied <= applying <= committed <= lastIndex,   all monotonic
+//   applied <= applying <= committed <= lastIndex,   and the first three never decrease
 //
-// The log matching property (§5.3) rests on two checks: an append is accepted only if the entry before it has the leader's
-// term, and a conflicting entry is removed with all entries behind it, but never at or below the commit index.
+// The log matching property (§5.3) rests on two rules. An append is accepted only if the preceding entry has
+// the same term as in the leader's log. A conflicting entry is removed together with all later ones, but
+// never at or below the commit index.
 //
-// Hot: append, slice. A new batch is read several times (per follower, for the local write, for the application), so the latest
-// one is kept as it came. Slices never change.
+// `append` and `slice` are on the hot path. A new batch is read several times (for each follower, for the
+// local write and for the application), so the latest one is cached. Returned arrays are never modified.
 
 import { panic } from "#base";
 import { type Entry, entrySize, NO_ENTRIES, type Snapshot } from "#proto";
 import { EntryWindow } from "./entry-window.js";
 import { type LogStorage, TERM_COMPACTED, TERM_UNAVAILABLE } from "./storage.js";
 
-/** An entry of the log. */
+/** Identifies an entry of the log. */
 export interface LogPosition {
   readonly index: number;
   readonly term: number;
@@ -31,15 +33,21 @@ export function isUpToDate(last: LogPosition, other: LogPosition): boolean {
 }
 
 export class RaftLog {
-  /** The entries that may not be on disk yet. They take precedence over stored ones: the next write replaces a conflicting tail. */
+  /**
+   * The entries that may not be durable yet. They take precedence over stored ones, because the next write
+   * replaces a conflicting tail.
+   */
   readonly unstable: EntryWindow;
   /** One past the last entry that a Ready has contained. */
   inProgress: number;
-  /** A snapshot that replaces the whole log and is not installed yet; and the same until a Ready has contained it. */
+  /**
+   * `newSnapshot` replaces the whole log, and is set until it has been installed. `nextSnapshot` is the same
+   * snapshot, but only until a Ready has contained it.
+   */
   newSnapshot: Snapshot | undefined = undefined;
   nextSnapshot: Snapshot | undefined = undefined;
   lastIndex: number;
-  /** Highest index known to be on disk at a majority. */
+  /** Highest index known to be durable on a quorum. */
   committed: number;
   /** Highest index returned to the application by `takeCommitted`. */
   applying: number;
@@ -47,10 +55,12 @@ export class RaftLog {
   applied: number;
   private applyingBytes = 0;
   private applyingPaused = false;
-  /** The entries from `lo` on that were read last, and their encoded bytes. */
+  /** The entries that were appended or read last, starting at index `lo`, and their encoded size. */
   private cache = { lo: 0, entries: NO_ENTRIES, bytes: 0 };
 
-  /** @param applyingBytesMax encoded bytes of entries that the application may have and not yet have applied */
+  /**
+   * @param applyingBytesMax limit on the encoded size of the entries that the application is still applying
+   */
   constructor(
     readonly storage: LogStorage,
     private readonly applyingBytesMax: number,
@@ -83,7 +93,7 @@ export class RaftLog {
     return index === this.newSnapshot.index ? this.newSnapshot.term : TERM_COMPACTED;
   }
 
-  /** Appends entries. Removes existing ones at these indexes and behind them. */
+  /** Appends entries, and removes any existing ones at the same or higher indexes. */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     const { unstable } = this;
@@ -100,9 +110,10 @@ export class RaftLog {
   }
 
   /**
-   * Makes the consistency check of AppendEntries, then appends. Existing entries stay up to the first conflict.
+   * Performs the consistency check of AppendEntries, then appends. Existing entries are kept up to the first
+   * conflict.
    * @param entries contiguous, the first at previousIndex + 1
-   * @returns index of the last entry of the request, or -1 if the check failed
+   * @returns the index of the last entry of the request, or -1 if the check failed
    */
   maybeAppend(
     previousIndex: number,
@@ -122,8 +133,9 @@ export class RaftLog {
   }
 
   /**
-   * Finds the highest index up to which another log may agree with this one, if that log has an entry (index, term): the last
-   * index, not above `index`, whose term here is not above `term`. One probe per term is then enough (§5.3, end).
+   * Finds the highest index up to which another log that contains (index, term) can agree with this one. That
+   * is the last index, at most `index`, whose term here is at most `term`. The leader then needs only one
+   * probe per term (end of §5.3).
    */
   findConflictByTerm(index: number, term: number): LogPosition {
     for (let at = index; at > 0; at--) {
@@ -148,8 +160,8 @@ export class RaftLog {
   }
 
   /**
-   * The entries up to `index` are on disk. Does nothing if the entry at `index` has another term than `term`: it was replaced while it was
-   * being written.
+   * Marks the entries up to `index` as durable. Does nothing if the entry at `index` no longer has `term`,
+   * which means that it was replaced while it was being written.
    */
   stableTo(index: number, term: number): void {
     if (index < this.unstable.firstIndex || this.term(index) !== term) return;
@@ -167,14 +179,17 @@ export class RaftLog {
     this.applyingPaused = this.applyingBytes >= this.applyingBytesMax;
   }
 
-  /** Index up to which the application may have entries now. @param allowUnstable also those that are not on the local disk yet */
+  /**
+   * Returns the highest index that may be handed to the application now.
+   * @param allowUnstable include committed entries that are not yet durable on this member
+   */
   appliableIndex(allowUnstable: boolean): number {
     // A snapshot is installed first. It replaces all entries before it.
     if (this.applyingPaused || this.newSnapshot !== undefined) return this.applying;
     return allowUnstable ? this.committed : Math.min(this.committed, this.unstable.firstIndex - 1);
   }
 
-  /** Returns committed entries that the application has not had yet. */
+  /** Returns the next committed entries for the application, and marks them as being applied. */
   takeCommitted(allowUnstable: boolean): readonly Entry[] {
     const last = this.appliableIndex(allowUnstable);
     if (last <= this.applying) return NO_ENTRIES;
@@ -188,7 +203,7 @@ export class RaftLog {
     return entries;
   }
 
-  /** Returns the entries that no Ready has contained yet. */
+  /** Returns the entries that no Ready has contained yet, and marks them as being written. */
   takeUnwritten(): readonly Entry[] {
     const first = this.inProgress;
     const end = this.lastIndex + 1;
@@ -213,12 +228,18 @@ export class RaftLog {
     this.cache = { lo: 0, entries: NO_ENTRIES, bytes: 0 };
   }
 
-  /** Returns entries from `index` on: at most `bytesMax` encoded bytes, but at least one entry. Undefined when compacted. */
+  /**
+   * Returns the entries from `index` on, limited to `bytesMax` encoded bytes but at least one. Returns
+   * undefined if they have been compacted.
+   */
   entriesFrom(index: number, bytesMax: number): readonly Entry[] | undefined {
     return index > this.lastIndex ? NO_ENTRIES : this.slice(index, this.lastIndex + 1, bytesMax);
   }
 
-  /** Returns the longest prefix of [lo, hi) of at most `bytesMax`, but at least one entry. Undefined when compacted. */
+  /**
+   * Returns the longest prefix of [lo, hi) that fits into `bytesMax`, but at least one entry. Returns
+   * undefined if the entries have been compacted.
+   */
   slice(lo: number, hi: number, bytesMax: number): readonly Entry[] | undefined {
     const { cache } = this;
     if (lo === cache.lo && hi === lo + cache.entries.length && cache.bytes <= bytesMax) return cache.entries;

@@ -1,10 +1,12 @@
-// The interface of raft for its driver: calls change the state, and one Ready returns all effects. The driver makes one
-// call at a time; none of them blocks. ready.ts lists what the driver must do with a Ready.
+// RawNode is the interface between Raft and the code that drives it. Calls change Raft's state in memory, and
+// a Ready then returns all resulting work: what to persist, send and apply. The driver makes one call at a
+// time, and none of them blocks. ready.ts lists what the driver must do with a Ready.
 //
 //   loop:  tick / propose / step / readIndex ...   any number of calls
 //          while (node.hasReady()) { const ready = node.ready(); ...steps 1-4...; node.advance(); }
 //
-// A batch of proposals on a single member takes two rounds: the first persists, its `advance` commits, the second applies.
+// On a single member, a batch of proposals takes two rounds: the first persists the entries, its `advance`
+// commits them, and the second applies them.
 
 import { panic } from "#base";
 import {
@@ -35,11 +37,11 @@ import { step, tick } from "./step.js";
 import { onApplied, onInstalled, storageAppendMessage, storageApplyMessage } from "./storage-messages.js";
 import { isWellFormed } from "./well-formed.js";
 
-/** What a member learns when its Ready is done. */
+/** What `advance` reports to Raft once the driver has processed a Ready. */
 interface Advance {
-  /** Its messages to itself: they wait for the disk, as those to others do. */
+  /** The member's messages to itself. Like those to other members, they wait until the write is durable. */
   readonly own: readonly RaftMessage[];
-  /** The last entry that was not on disk before, and the member's term when the driver got it. */
+  /** The last entry that was not yet durable, and the member's term when the Ready was created. */
   readonly last: Entry | undefined;
   readonly term: number;
   readonly ready: Ready;
@@ -52,12 +54,15 @@ export class RawNode {
   private readonly appliesUnstable: boolean;
   private softState: SoftState;
   private hardState: HardState;
-  /** What the driver works on, and what `advance` tells this member of it. Undefined while no Ready is being processed. */
+  /** The Ready that the driver is processing; undefined while there is none. */
   private onAdvance: Advance | undefined = undefined;
-  /** With `asyncStorageWrites`: the messages to this member that the storage threads deliver. Nothing from the network is one. */
+  /**
+   * With `asyncStorageWrites`: the responses that the storage threads will deliver to this member. A message
+   * from the network is never in this set.
+   */
   private readonly own = new WeakSet<RaftMessage>();
 
-  /** Starts a member from its storage: hard state, configuration and log, or nothing. */
+  /** Starts a member from the hard state, configuration and log in its storage, which may be empty. */
   constructor(config: RaftConfig) {
     this.raft = new Raft(resolveConfig(config));
     this.async = this.raft.config.asyncStorageWrites;
@@ -77,7 +82,7 @@ export class RawNode {
     this.hardState = new HardState();
   }
 
-  /** After a start: this member neither votes nor stands for election, until `takePart`. */
+  /** Keeps a member that has just started from voting and from campaigning, until `takePart` is called. */
   abstain(): void {
     this.raft.abstains = true;
   }
@@ -98,8 +103,9 @@ export class RawNode {
   }
 
   /**
-   * Proposes a batch. Each element becomes the data of one entry and belongs to raft from now on. Takes all or none. A
-   * follower forwards the batch; Ok then does not mean that the leader accepts it.
+   * Proposes a batch of entries, of which Raft accepts all or none. Each element becomes the data of one
+   * entry, and must not be modified afterwards. A follower forwards the batch, so Ok then does not mean that
+   * the leader has accepted it.
    */
   propose(datas: readonly Uint8Array[]): StepResult {
     if (this.raft.role === Role.Leader && datas.length > 0) return proposeData(this.raft, datas);
@@ -115,25 +121,27 @@ export class RawNode {
   }
 
   /**
-   * Proposes a configuration change. `undefined` leaves a joint configuration. A change that is impossible now is committed
-   * as an empty normal entry.
+   * Proposes a configuration change; `undefined` leaves a joint configuration. A change that is not possible
+   * at the moment is committed as an empty normal entry.
    */
   proposeConfChange(change: AnyConfChange | undefined): StepResult {
     return this.proposeEntries([confChangeEntry(change)]);
   }
 
   /**
-   * Puts a committed change in force. Call it when the entry is applied, before `advance`, and not for entries that an
-   * installed snapshot covers. An application that refuses the change sets the node ids in it to zero.
-   * @returns the configuration for the next snapshot
+   * Makes a committed configuration change take effect. Call it when the entry is applied, before `advance`,
+   * and not for entries that an installed snapshot covers. An application that rejects the change sets its
+   * node IDs to zero.
+   * @returns the configuration to store in the next snapshot
    */
   applyConfChange(change: AnyConfChange): ConfState {
     return applyConfChange(this.raft, change);
   }
 
   /**
-   * Processes a message from the network and owns it from now on. One that no member would send is refused. With
-   * `asyncStorageWrites` it also takes the very objects that `stepOwn` is for.
+   * Processes a message from the network, which the caller must not use afterwards. A message that no correct
+   * member would send is rejected. With `asyncStorageWrites`, it also accepts the original message objects
+   * that `stepOwn` is meant for.
    */
   step(m: RaftMessage): StepResult {
     if (this.async && this.own.has(m)) return step(this.raft, m);
@@ -149,8 +157,8 @@ export class RawNode {
   }
 
   /**
-   * Requests a linearizable read. A ReadState with this context follows when it may be served. It may never follow (no
-   * leader, a lost message): repeat the request with another context.
+   * Requests a linearizable read. A later Ready contains a ReadState with this context once the read may be
+   * served. That may never happen, if there is no leader or a message is lost; retry with a new context.
    */
   readIndex(context: Uint8Array): StepResult {
     const m = new RaftMessage(MessageType.ReadIndex);
@@ -158,7 +166,7 @@ export class RawNode {
     return step(this.raft, m);
   }
 
-  /** Asks the leader to hand over to a voter. The leader may change or not; there is no answer. */
+  /** Asks the leader to transfer leadership to a voter. The transfer may fail, and there is no response. */
   transferLeader(to: MemberId): void {
     step(this.raft, new RaftMessage(MessageType.TransferLeader, NO_MEMBER, to));
   }
@@ -259,17 +267,22 @@ export class RawNode {
     if (ready.committedEntries.length > 0) onApplied(raft, ready.committedEntries);
   }
 
-  /** This member leads and hands leadership over: until that has ended, raft drops proposals. */
+  /** Whether this leader is transferring leadership. Raft drops proposals until the transfer ends. */
   get isTransferring(): boolean {
     return this.raft.transferee !== NO_MEMBER;
   }
 
-  /** Whether what is proposed now will probably be committed under the present leader. One that hands leadership over takes nothing. */
+  /**
+   * Whether a proposal made now will probably be committed under the current leader. It is false during a
+   * leadership transfer, when the leader accepts no proposals.
+   */
   get isInTouch(): boolean {
     return this.raft.transferee === NO_MEMBER && isInTouch(this.raft);
   }
 
-  /** No quorum answers this member: it can neither lead nor learn of a leader. */
+  /**
+   * Whether this member is partitioned from the quorum, so that it can neither lead nor learn of a leader.
+   */
   get isCutOff(): boolean {
     return this.raft.isCutOff;
   }
@@ -315,17 +328,17 @@ export class RawNode {
     return fullStatus(this.raft);
   }
 
-  /** The configuration in force. Each change creates a new object. */
+  /** The current configuration. Each change creates a new object. */
   get configuration(): Configuration {
     return this.raft.tracker.configuration;
   }
 
-  /** The configuration in force, in its wire form. */
+  /** The current configuration in its wire format. */
   confState(): ConfState {
     return this.configuration.toConfState();
   }
 
-  /** Several lines: this member, then its progress of the others. */
+  /** Describes this member and, on further lines, the replication progress of the others. */
   describe(): string {
     return `${describeRaft(this.raft)}\n${this.raft.tracker.describe()}`;
   }

@@ -1,19 +1,21 @@
-// The pending work of a member, for its driver. The order is part of the algorithm (§5.1: respond only from stable
-// storage):
+// A Ready is the work that Raft has pending for its driver. The order of the steps is part of the algorithm
+// (§5.1: a member responds only after it has updated stable storage):
 //
-//   1. send `messages`; this may overlap with 2, so that followers write while the leader does (thesis §10.2.1)
-//   2. make `snapshot`, `entries` and `hardState` durable, in one write; with a sync if `mustSync`; then put snapshot and
-//      entries into the LogStorage
-//   3. send `messagesAfterPersist`: acknowledgements, votes, candidacies
-//   4. install `snapshot`, apply `committedEntries`, and answer `readStates` whose index is applied; for an entry that is a
-//      configuration change, call `applyConfChange`
-//   5. `advance()`
+//   1. Send `messages`. This may overlap with step 2, so that followers write while the leader does
+//      (thesis §10.2.1).
+//   2. Persist `snapshot`, `entries` and `hardState` in one write, with an fsync if `mustSync` is set. Then
+//      add the snapshot and the entries to the LogStorage.
+//   3. Send `messagesAfterPersist`, such as acknowledgements and votes.
+//   4. Install `snapshot`, apply `committedEntries`, and serve the `readStates` whose index is applied. Call
+//      `applyConfChange` for each entry that is a configuration change.
+//   5. Call `advance()`.
 //
-// `entries` may contain entries that are also in `committedEntries`, when a leader sends both at once. Step 2 therefore
-// comes before step 4. A leader's own new entries are never committed before `advance` has reported step 2.
+// An entry can be in both `entries` and `committedEntries`, when a leader sends it together with its commit
+// index. Step 2 therefore comes before step 4. A leader's own new entries are never committed before
+// `advance` has reported step 2.
 //
-// With asynchronous storage writes, steps 2 to 5 are the StorageAppend and StorageApply messages found in `messages`;
-// `messagesAfterPersist` is empty, and `advance` is not called.
+// With asynchronous storage writes, the StorageAppend and StorageApply messages in `messages` replace steps 2
+// to 5. `messagesAfterPersist` is then empty, and `advance` is not called.
 
 import { printable } from "#base";
 import {
@@ -46,11 +48,11 @@ export class Ready {
   softState: SoftState | undefined = undefined;
   /** Set when term, vote or commit index changed. */
   hardState: HardState | undefined = undefined;
-  /** Entries to append to the log. They replace existing entries at these indexes and behind them. */
+  /** Entries to append to the log. They replace any existing entries at the same or higher indexes. */
   entries: readonly Entry[] = NO_ENTRIES;
   /** A snapshot from the leader that replaces log and state machine. */
   snapshot: Snapshot | undefined = undefined;
-  /** To apply, in order. */
+  /** Committed entries to apply, in order. */
   committedEntries: readonly Entry[] = NO_ENTRIES;
   /** Messages that do not depend on what this Ready persists. */
   messages: readonly RaftMessage[] = NO_MESSAGES;
@@ -59,11 +61,12 @@ export class Ready {
   /** Reads that may be served once their index is applied. */
   readStates: readonly ReadState[] = NO_READ_STATES;
   /**
-   * The write needs a sync before anything that depends on it: there are entries or a snapshot, or term or vote changed.
+   * Whether the write must be fsynced before anything that depends on it happens. That is so if it contains
+   * entries or a snapshot, or if the term or the vote has changed.
    */
   mustSync = false;
 
-  /** Several lines, one per part that is not empty. */
+  /** Describes each part that is not empty on a line of its own. */
   describe(): string {
     const lines: string[] = [];
     if (this.softState !== undefined) {

@@ -1,14 +1,16 @@
-// The messages between raft and its storage. With `asyncStorageWrites` they are sent to two threads:
+// Builds and handles the messages between Raft and its storage. With `asyncStorageWrites`, Raft addresses
+// them to two threads:
 //
-//   StorageAppend    entries, hard state and snapshot to make durable, and the messages to deliver afterwards
+//   StorageAppend    entries, hard state and snapshot to persist, and the messages to deliver afterwards
 //   StorageApply     committed entries to apply, and the response to deliver afterwards
 //
-// Without it, `RawNode.advance` has the same effect as the two responses.
+// Without that option, `RawNode.advance` has the same effect as the two responses.
 //
-// The response to an append names the last index and term of the log when the append was sent, and the member's term. It
-// counts only in that term. Between terms, entries may be replaced by others and then by the first ones again while all
-// three writes are under way; (index, term) alone would then mark entries as stable that the next write removes. Every
-// later append repeats the claim, so no entry stays unstable for long.
+// The response to an append names the last index and term of the log when the append was sent, and the
+// member's term. It is valid only in that term. Across terms, entries may be replaced by others and then by
+// the first ones again while all three writes are in flight. Index and term alone would then mark entries as
+// stable that the next write removes. Every later append reports the end of the log again, so no entry stays
+// unstable for long.
 
 import { EMPTY_BYTES } from "#base";
 import { Entry, EntryType, MessageType, RaftMessage, type Snapshot } from "#proto";
@@ -67,7 +69,8 @@ export function storageAppendResponse(raft: Raft, snapshot: Snapshot | undefined
 }
 
 /**
- * Creates the message to the append thread. Returns undefined if nothing is to be persisted and no message waits for that.
+ * Creates the message to the append thread. Returns undefined if there is nothing to persist and no message
+ * is waiting for a write.
  */
 export function storageAppendMessage(raft: Raft, ready: Ready): RaftMessage | undefined {
   const waiting = raft.messagesAfterPersist;
@@ -87,7 +90,7 @@ export function storageAppendMessage(raft: Raft, ready: Ready): RaftMessage | un
 }
 
 export function storageApplyMessage(raft: Raft, entries: readonly Entry[]): RaftMessage {
-  // The response has no term, because committed entries stay.
+  // The response needs no term, because committed entries are never replaced.
   const response = new RaftMessage(MessageType.StorageApplyResp, raft.id, APPLY_THREAD);
   response.entries = entries;
   const m = new RaftMessage(MessageType.StorageApply, APPLY_THREAD, raft.id);

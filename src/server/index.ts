@@ -1,5 +1,6 @@
-// server: one member of a cluster. boot/ opens its files, server.ts connects its parts, tasks/ has its background tasks; api/ has the gRPC
-// services, http/ the HTTP endpoints.
+// The server module implements one member of a cluster, without its listeners. boot/ opens the member's
+// files, server.ts connects its parts, api/ has the gRPC services, http/ the HTTP endpoints, and tasks/ the
+// background tasks.
 
 export type { SharingCall, StreamCall, UnaryCall } from "./api/call.js";
 export { METHODS, type MethodRow, pathOf, registerMethods } from "./api/methods.js";

@@ -1,8 +1,10 @@
-// The simple tokens of a member that stops, for its next start. Some clients (Patroni's renewal of its lease among them) do not log in
-// again when a restarted member refuses their token, so a rolling restart would cost them their lock.
+// Preserves a member's simple auth tokens across a clean restart. Some clients, such as Patroni when it
+// renews its lease, do not log in again when a restarted member rejects their token. A rolling restart would
+// cost them their lock.
 //
-// The file is JSON and lies beside the database, which has more to hide. A start takes it and removes it. It counts only for the auth
-// revision at which it was written: entries that ended a token since, under etcd too, have raised that.
+// The tokens are saved as JSON in the data directory, which holds more sensitive data anyway. The next start
+// reads the file and deletes it. It is valid only at the auth revision at which it was written, because any
+// entry that has invalidated a token since, also under etcd, has raised that revision.
 
 import type { Auth, KeptToken } from "#auth";
 import { type Clock, errorText, type Logger, utf8, utf8Text } from "#base";

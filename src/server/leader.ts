@@ -22,11 +22,11 @@ import type { Questions } from "./peers.js";
 import type { BackgroundTask } from "./tasks/background-task.js";
 
 const RETRY_MS = 50;
-/** Between two checks while there is no leader. A new leader ends the wait at once. */
+/** The retry interval while there is no leader. A new leader ends the wait immediately. */
 const LEADERLESS_RETRY_MS = 250;
 
-/** Answers after which another attempt makes sense: leadership has moved, or the connection was lost. */
-const PASSING: ReadonlySet<RpcError> = new Set([
+/** Errors that are worth a retry, because leadership has moved or the connection was lost. */
+const RETRYABLE: ReadonlySet<RpcError> = new Set([
   ErrNoLeader,
   ErrNotLeader,
   ErrTimeout,
@@ -34,7 +34,7 @@ const PASSING: ReadonlySet<RpcError> = new Set([
 ]);
 
 export class Leader implements BackgroundTask {
-  /** Ends the questions to the present leader. */
+  /** Callbacks that abandon the requests to the current leader. */
   private readonly endings = new Set<() => void>();
 
   constructor(
@@ -50,10 +50,10 @@ export class Leader implements BackgroundTask {
   }
 
   /**
-   * Gets an answer from the leader, whichever member that is.
-   * @param here answers if this member leads
-   * @param there asks the leader, which is at one of these URLs
-   * @param call of the client that waits for the result
+   * Runs a request on the leader, whichever member that is.
+   * @param here serves the request if this member is the leader
+   * @param there forwards it to the leader, which is at one of these URLs
+   * @param call the call of the client that waits for the result
    */
   async ask<T>(
     here: () => Promise<Outcome<T>>,
@@ -70,13 +70,13 @@ export class Leader implements BackgroundTask {
       const outcome = await (replica.isLeader
         ? here()
         : leader && this.whileItLeads(there(this.questions, leader.peerUrls)));
-      if (outcome !== undefined && (outcome.ok || !PASSING.has(outcome.error))) return outcome;
+      if (outcome !== undefined && (outcome.ok || !RETRYABLE.has(outcome.error))) return outcome;
       await this.whileItLeads(sleep(clock, replica.hasLeader ? RETRY_MS : LEADERLESS_RETRY_MS));
     } while (clock.now() < deadline);
     return { ok: false, error: replica.hasLeader ? ErrTimeout : ErrNoLeader };
   }
 
-  /** Resolves to the answer, or to undefined when another member leads, or none. */
+  /** Resolves to the response, or to undefined as soon as the leadership changes. */
   private whileItLeads<T>(answer: Promise<T>): Promise<T | undefined> {
     return new Promise((resolve, reject) => {
       const end = (): void => resolve(undefined);

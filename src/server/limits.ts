@@ -1,15 +1,17 @@
-// The bounds of the services, with the relations between them asserted at start. A queue without a row here, in
-// replica/limits.ts or in rpc/budgets.ts is a defect.
+// The limits on the queues, buffers and time slices of the services. The relations between them are asserted
+// at startup. Every queue must have a limit here, in replica/limits.ts or in rpc/budgets.ts.
 
 import { assert } from "#base";
 import { REQUEST_COST } from "#fairness";
 
-/** Renewals that one LeaseKeepAlive stream may have unanswered before it is ended. */
+/** How many renewals may be queued on one LeaseKeepAlive stream before it is ended. */
 export const KEEPALIVE_QUEUE_MAX = 10_000;
-/** Messages that a stream may send before this member can judge its token. */
+/** How many messages a stream may send while it waits for admission. */
 export const LATE_MESSAGES_MAX = 1000;
 
-/** What the read of one key, and that of a range, count in the fair queue of reads. An empty write counts REQUEST_COST. */
+/**
+ * The costs of reading one key and of reading a range in the fair queue. An empty write costs REQUEST_COST.
+ */
 export const READ_COST = REQUEST_COST / 2;
 export const RANGE_COST = 16 * REQUEST_COST;
 /** Bytes of a key, and of the end of a range, in the log line of a slow request. */
@@ -26,44 +28,64 @@ export const RECOMMENDED_REQUEST_BYTES_MAX = 10 * 1024 * 1024;
 /** A quota above this gets a warning at start. */
 export const RECOMMENDED_QUOTA_BYTES_MAX = 32 * 1024 * 1024 * 1024;
 
-/** A range of up to this many keys is answered without a pause; a longer one yields to other requests. Its bytes may have to come from the disk,
- *  value by value. */
+/**
+ * A range of up to this many keys and bytes is served without interruption; a longer one yields to other
+ * requests. Bytes are limited too, because each value may have to be read from disk.
+ */
 export const RANGE_SLICE_KEYS = 2000;
 export const RANGE_SLICE_BYTES = 256 * 1024;
-/** Long ranges that are read at the same time. More would only share the processor, each with a buffer that grows. */
+/** How many long ranges are read at the same time. More would only share the CPU, and each needs a buffer. */
 export const RANGES_AT_ONCE = 3;
-/** Buffers of long answers, each of up to WHOLE_ANSWER_BYTES, that may be on their way to clients instead of copies. */
+/** How many response buffers, each of up to WHOLE_ANSWER_BYTES, may be lent to the transport. */
 export const ANSWER_BUFFERS_MAX = 16;
-/** An answer up to this size is built in memory; a longer one is sent in pieces. */
+/** A response up to this size is built in memory; a longer one is sent in chunks. */
 export const WHOLE_ANSWER_BYTES = 8 * 1024 * 1024;
 /** How long a compaction waits for the client of such a longer response. */
 export const RANGE_HOLDS_COMPACTION_MS = 10_000;
-/** Bytes of a piece. Every long answer that is being sent holds at most one. */
+/** The size of such a chunk. Every long response that is being sent holds at most one. */
 export const RANGE_PIECE_BYTES = 256 * 1024;
-/** A member with at least this many keys saves their index when it stops. A start rebuilds a smaller one in a few tenths of a second. */
+/**
+ * A member with at least this many keys saves its key index when it stops. A smaller index is rebuilt in a
+ * few tenths of a second.
+ */
 export const KEPT_INDEX_KEYS_MIN = 200_000;
-/** Records hashed for HashKV in one turn of the event loop. */
+/** How many records HashKV hashes in one event-loop iteration. */
 export const HASH_SLICE_RECORDS = 2000;
-/** Passes over the whole database for Maintenance.Hash at once. Each has a thread; calls that come meanwhile share the next. */
+/**
+ * Concurrent runs of Maintenance.Hash. Each needs a thread; calls that arrive meanwhile share the next run.
+ */
 export const HASHES_AT_ONCE = 1;
-/** Database images that Maintenance.Snapshot sends at once. Each reads the whole file and makes its SHA-256; other calls share the next. */
+/**
+ * Concurrent runs of Maintenance.Snapshot. Each reads and hashes the whole database; calls that arrive
+ * meanwhile share the next run.
+ */
 export const SNAPSHOTS_AT_ONCE = 4;
-/** An image that takes longer does not count any more, as its clients may be slow: other calls wait no longer for it. Each holds 2 MiB, so
- *  with so many open the next one waits all the same. */
+/**
+ * A snapshot that takes longer than SNAPSHOT_TURN_MS no longer counts toward that limit, because its clients
+ * may just be slow. Each one holds 2 MiB, though, so with SNAPSHOTS_OPEN_MAX open the next one still waits.
+ */
 export const SNAPSHOT_TURN_MS = 3000;
 export const SNAPSHOTS_OPEN_MAX = 32;
 /** Blob size of Maintenance.Snapshot. */
 export const SNAPSHOT_BLOB_BYTES = 32 * 1024;
-/** Blobs sent in one turn of the event loop, to one call after the other. The sender of an image rests `SNAPSHOT_PAUSE_MS` after each
- *  chunk. */
+/**
+ * How many blobs are sent in one event-loop iteration, to all calls together. The sender of a snapshot also
+ * sleeps for `SNAPSHOT_PAUSE_MS` after each chunk.
+ */
 export const SNAPSHOT_TURN_BLOBS = 8;
 export const SNAPSHOT_PAUSE_MS = 1;
-/** Calls that share an image wait so long for one that takes nothing. */
+/** How long the calls that share a snapshot wait for one whose client has stopped reading. */
 export const SNAPSHOT_PATIENCE_MS = 500;
-/** Responses that a watch client may leave unread while it sends requests; events alone stop far below. */
+/**
+ * How many responses a watch client may leave unread while it keeps sending requests. Events alone never
+ * reach this limit.
+ */
 export const WATCH_CONTROL_QUEUE_MAX = 200_000;
-/** The work of sending watch responses, where a short response costs 1: in one event-loop iteration, and for one stream before
- *  the next one's turn. Each turn of a stream costs extra, for its system call, and so do the bytes of a response. */
+/**
+ * Budgets for sending watch responses, where a short response costs 1: the budget of one event-loop
+ * iteration, and that of one stream before the next is served. Serving a stream costs extra for its system
+ * call, and so do the bytes of a response.
+ */
 export const WATCH_TURN_COST = 4096;
 export const WATCH_QUANTUM = 512;
 export const WATCH_STREAM_COST = 32;

@@ -1,5 +1,6 @@
-// The errors of a member that has lost data, with the remedy for its operator. It must not continue under its old id: the others rely on
-// the entries that it has acknowledged and on the votes that it has given.
+// Builds the errors, with remedies for the operator, that stop a member which has lost data. Such a member
+// must not continue under its old ID, because the others rely on the entries that it has acknowledged and on
+// the votes that it has cast.
 
 import { errorText, Panic } from "#base";
 import { hexId, type Member, type Membership } from "#cluster";
@@ -8,7 +9,7 @@ import type { MemberId } from "#proto";
 import { ForgottenEntries, LostEntries } from "#raft";
 import type { Refusal } from "./voting/judge.js";
 
-/** The member as an operator names it. */
+/** The properties by which an operator identifies a member. */
 export type Named = Pick<Member, "id" | "name" | "peerUrls"> & Partial<Pick<Member, "isLearner">>;
 
 function commandsFor(member: Named): { readonly remove: string; readonly add: string } {
@@ -18,8 +19,8 @@ function commandsFor(member: Named): { readonly remove: string; readonly add: st
 }
 
 /**
- * How an operator replaces a member.
- * @param members all of the cluster, as far as they are known: one of two voters cannot be removed without its own vote, nor an only one
+ * Returns the instructions for replacing a member.
+ * @param members all known members. A sole voter, or one of two, cannot be removed without its own vote.
  */
 export function replacementOf(member: Named, members: readonly Member[]): string {
   const { remove, add } = commandsFor(member);
@@ -36,7 +37,9 @@ export function replacementOf(member: Named, members: readonly Member[]): string
 }
 
 export class LostDataError extends Panic {
-  /** @param isRestored the others may be those that lack something: a restore */
+  /**
+   * @param isRestored this member was restored from a backup, so it may be the others whose data is outdated
+   */
   constructor(reason: string, member: Named, members: readonly Member[], isRestored = false) {
     const restore =
       "if the others still have the data from before a restore: stop them, move their data directories away, and restore them from the same snapshot; else, ";
@@ -46,7 +49,7 @@ export class LostDataError extends Panic {
   }
 }
 
-/** @param members all of the cluster, as far as they are known */
+/** @param members all known members of the cluster */
 export function refusalError(
   { reason, remedy }: Refusal,
   member: Named,
@@ -69,7 +72,7 @@ export function refusalError(
   }
 }
 
-/** Reports what raft has noticed together with what helps, and any other error as it is. */
+/** Wraps the failure handler so that data loss detected by Raft is reported with its remedy. */
 export function withRemedies(
   { config, failure }: Pick<Environment, "config" | "failure">,
   members: Membership,
@@ -88,7 +91,7 @@ export function withRemedies(
   return { report };
 }
 
-/** The others go on without writes that this member has. */
+/** Creates the error for a member that has acknowledged writes which the rest of the cluster has lost. */
 function forgottenWrites(reason: string, member: Named, fields?: Panic["fields"]): Panic {
   const { remove, add } = commandsFor(member);
   return new Panic(

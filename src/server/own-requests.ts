@@ -1,14 +1,18 @@
-// What a server itself asks of its log: entries such as an alarm, a compaction or its name, and whether its state is current. Such
-// requests are rare.
+// Helpers for the requests that a server makes on its own behalf rather than for a client: proposing an
+// alarm, a compaction or its own attributes, and waiting for a linearizable read. These requests are rare, so
+// the helpers favour convenience over speed.
 
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
 import type { LogOperation, RpcError } from "#proto";
 import { OutcomeCallbacks, ReadCallbacks, type Replica } from "#replica";
 
-/** A replica, as far as it takes proposals. */
+/** The part of a replica that accepts proposals. */
 export type Proposer = Pick<Replica, "propose">;
 
-/** @param done gets why the request had no effect, or may have none; undefined if it had one. Without it, what is lost is lost */
+/**
+ * @param done receives undefined if the request took effect, and otherwise an error, after which it may or
+ *   may not have. Without this callback, failures go unnoticed.
+ */
 export function proposeOwn<Desc extends DescMessage>(
   replica: Proposer,
   operation: LogOperation<Desc>,
@@ -18,7 +22,7 @@ export function proposeOwn<Desc extends DescMessage>(
   proposeBytes(replica, operation, operation.encode(fields), done);
 }
 
-/** As `proposeOwn`, of a request that is encoded already. */
+/** Like `proposeOwn`, for a request that is already encoded. */
 export function proposeBytes(
   replica: Proposer,
   operation: Pick<LogOperation, "field">,
@@ -28,7 +32,7 @@ export function proposeBytes(
   replica.propose(operation, body, new OutcomeCallbacks(({ error }) => done(error), done));
 }
 
-/** As the leader: dropped if another member leads by then. The caller proposes again what is lost. */
+/** Proposes a decision of the leader, which is dropped if leadership changes. The caller must retry. */
 export function proposeAsLeader<Desc extends DescMessage>(
   replica: Proposer,
   operation: LogOperation<Desc>,
@@ -37,7 +41,7 @@ export function proposeAsLeader<Desc extends DescMessage>(
   proposeBytesAsLeader(replica, operation, operation.encode(fields));
 }
 
-/** As `proposeAsLeader`, of a request that is encoded already. */
+/** Like `proposeAsLeader`, for a request that is already encoded. */
 export function proposeBytesAsLeader(
   replica: Proposer,
   operation: Pick<LogOperation, "field">,
@@ -48,9 +52,12 @@ export function proposeBytesAsLeader(
   replica.propose(operation, body, waiter, undefined, true);
 }
 
-/** Resolves once this member's state is as new as the cluster's was, or to why that is not known.
- *  @param wantsApplied false: once it is confirmed that this member leads
- *  @param requiresLeader resolves to ErrNoLeader as soon as this member is partitioned from the quorum */
+/**
+ * Performs a linearizable read: resolves once this member has applied everything that was committed at the
+ * time of the call, or resolves to an error.
+ * @param wantsApplied if false, resolves as soon as the leader is confirmed, without waiting for the entries
+ * @param requiresLeader resolves to ErrNoLeader as soon as this member is partitioned from the quorum
+ */
 export function confirmed(
   replica: Pick<Replica, "read">,
   wantsApplied = true,

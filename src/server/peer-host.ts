@@ -1,4 +1,6 @@
-// This server as other members reach it: raft messages and database images go to the replica, questions to the services.
+// Connects the peer protocol's incoming side to this server. Raft messages and database snapshots go to the
+// replica. Other requests, such as forwarded lease renewals and queries for versions or hashes, go to the
+// services and background tasks.
 
 import { panic } from "#base";
 import { memberJson } from "#cluster";
@@ -70,8 +72,10 @@ export function createPeerHost(
   };
 }
 
-/** Whether an entry that this member has not applied yet publishes the member: it may have ended before it heard that the entry is
- *  committed. */
+/**
+ * Whether an entry that is not applied yet publishes the member's attributes. That member may have stopped
+ * before this one learned that the entry is committed.
+ */
 function isPublishing(id: MemberId, { appliedIndex, driver: { storage } }: Replica): boolean {
   const unapplied = storage.entries(appliedIndex + 1, storage.lastIndex() + 1, Number.POSITIVE_INFINITY);
   return unapplied?.some((entry) => publisherIn(entry) === id) ?? false;

@@ -1,16 +1,18 @@
-// The interface to the other members. embed binds both ports to the peer module, the simulator to its network.
+// The two interfaces through which a server reaches other members: links for Raft's messages, and queries for
+// everything else. The embed module implements both with the peer module, and the simulator with its virtual
+// network.
 
 import type { Member, Membership } from "#cluster";
 import type { Ask } from "#peer";
 import type { Links } from "#replica";
 
-/** The way to other members. */
+/** Carries Raft's messages and snapshots to other members. */
 export interface PeerLinks extends Links {
-  /** The members, or the URLs of one, have changed. */
+  /** Called when the membership, or a member's URLs, have changed. */
   updateMembers(): void;
 }
 
-/** What a server asks another one. */
+/** The requests that a server can send to another member outside of Raft. */
 export type Questions = Pick<Ask, keyof Ask>;
 
 export interface OtherMembers {
@@ -19,8 +21,9 @@ export interface OtherMembers {
 }
 
 /**
- * The members, as far as this one knows.
- * @param learned what a member that joins has been told. It counts until the log, which is just arriving, has named them all
+ * Returns the members as far as this one knows them.
+ * @param learned the list that a joining member has fetched. It is used until the replicated log has caught
+ *   up and names all of them.
  */
 export function knownMembers(
   members: Pick<Membership, "list" | "member" | "isRemoved">,

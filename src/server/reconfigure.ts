@@ -1,5 +1,6 @@
-// Changes of the members. Before one is proposed, the member that was asked makes sure that the cluster will have a quorum
-// afterwards (--strict-reconfig-check); whether it is valid is judged again when it is applied, by every member alike.
+// Checks and proposes membership changes: adding, removing, updating and promoting members. Before proposing
+// a change, the member that received the request verifies that the cluster will still have a quorum
+// afterwards (--strict-reconfig-check). Every member validates the change again when it applies it.
 
 import { WorkQueue } from "#base";
 import {
@@ -30,7 +31,7 @@ import type { MaintenanceStatistics } from "./metrics/maintenance-statistics.js"
 import { confirmed } from "./own-requests.js";
 import { sha1 } from "./sha1.js";
 
-/** Resolves once a change is applied, or to its refusal. */
+/** Resolves once a change is applied, or to the reason why it was rejected. */
 type Applied = Promise<Outcome<undefined>>;
 
 export class Reconfigure {
@@ -56,15 +57,20 @@ export class Reconfigure {
     return this.inTurn(() => this.tryUpdate(id, peerUrls));
   }
 
-  /** Makes a learner a voter. Only the leader can: it alone knows how much of its log a learner has. */
+  /**
+   * Promotes a learner to a voter. Only the leader can, because only it knows how far the learner has caught
+   * up.
+   */
   async promote(id: MemberId): Applied {
     const outcome = await this.inTurn(() => this.tryPromote(id));
     this.statistics.onPromotion(outcome.ok ? undefined : outcome.error.message);
     return outcome;
   }
 
-  /** Raft drops a change that comes while another one is under way, and its client would wait in vain. Each is judged by the members
-   *  that the one before it has left. */
+  /**
+   * Runs changes one at a time. Raft drops a change while another one is pending, so its client would time
+   * out. This also checks each change against the membership that the previous one has produced.
+   */
   private inTurn<T>(change: () => Promise<Outcome<T>>): Promise<Outcome<T>> {
     const { clock } = this.environment;
     const latest = clock.now() + REQUEST_TIMEOUT_MS;
@@ -83,7 +89,10 @@ export class Reconfigure {
     return applied.ok ? { ok: true, value: member } : applied;
   }
 
-  /** Ids are made of the URLs and the second, in which a member with the same URLs may have been removed. */
+  /**
+   * An ID is derived from the URLs and the current second, so it can collide with a member that was just
+   * removed.
+   */
   private newId(urls: readonly string[]): MemberId {
     let seconds = this.environment.clock.wallTime() / 1000;
     let id = memberIdOf(urls, "", sha1, seconds);
@@ -98,11 +107,11 @@ export class Reconfigure {
   }
 
   private async tryUpdate(id: MemberId, peerUrls: readonly string[]): Applied {
-    // etcd does not look, and its members end when they apply URLs that they cannot read.
+    // etcd does not validate the URLs here, and its members crash when they apply invalid ones.
     const known = this.members.member(id);
     if (known !== undefined && readUrls(peerUrls) === undefined)
       return { ok: false, error: ErrMemberBadURLs };
-    // Only the URLs change. But members of etcd up to 3.5.30 and 3.6.11 take over the role too.
+    // Only the URLs change, but members of etcd up to 3.5.30 and 3.6.11 also copy the learner flag.
     const member: Member = { id, name: "", peerUrls, clientUrls: [], isLearner: known?.isLearner === true };
     return this.change(ConfChangeType.UpdateNode, id, changeContext(member, false));
   }
@@ -124,7 +133,8 @@ export class Reconfigure {
   }
 
   private async change(type: ConfChangeType, id: MemberId, context: Uint8Array): Applied {
-    // What is lost with its leader is proposed to the next one. Without a leader it would be dropped.
+    // A change that is lost with its leader is proposed to the next one. Without a leader it would be
+    // dropped, so wait for one first.
     for (;;) {
       const error = await confirmed(this.replica, false);
       if (error !== undefined) return { ok: false, error };
@@ -157,7 +167,7 @@ export class Reconfigure {
 
 const NO_CONTEXT = new Uint8Array(0);
 
-/** Undefined for a list that cannot be read. */
+/** Parses peer URLs, and returns undefined if they are invalid. */
 function readUrls(urls: readonly string[]): string[] | undefined {
   try {
     return parsePeerUrls(urls);

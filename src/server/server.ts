@@ -1,5 +1,6 @@
-// One etcd server: the replicated log, the state that its entries change, its background duties, and the services that clients call. Built
-// from the files that boot/ has opened; embed/ gives it listeners.
+// One etcd server. It combines the replicated log, the state machine that the log's entries change, the
+// background tasks, and the services that clients call. The constructor shows how they depend on each other.
+// A server is created from the files that boot/ has opened, and the embed module gives it its listeners.
 
 import type { TokenProvider } from "#auth";
 import type { Clock, Failure } from "#base";
@@ -22,7 +23,7 @@ export interface ServerEnvironment extends ReplicaEnvironment {
   readonly failure: Failure;
 }
 
-/** How users prove who they are. */
+/** How users are authenticated. */
 export interface Authentication {
   /** The kind of tokens that users get for their passwords. */
   readonly tokens: TokenProvider;
@@ -34,14 +35,17 @@ export class Server {
   readonly replica: Replica;
   readonly tasks: BackgroundTasks;
   readonly services: Services;
-  /** Answers other members. */
+  /** Serves the requests of other members. */
   readonly peerHost: PeerHost;
-  /** Sends what was answered in a turn. */
+  /** Flushes the responses that were written in the current event-loop iteration. */
   private output = { flush(): void {} };
   private announcedTerm = 0;
   private isAbandoned = false;
 
-  /** @param keptIndex of the database as it is. Not to be kept: the index changes and grows */
+  /**
+   * @param keptIndex the saved key index of the database, if there is one. Do not retain it: the index takes
+   *   over these buffers, and replaces them as it grows.
+   */
   constructor(
     readonly booted: Booted,
     others: OtherMembers,
@@ -61,24 +65,27 @@ export class Server {
     failure.listen(() => this.abandon());
   }
 
-  /** Begins to take part in the cluster. @param output sends what was answered in a turn of the event loop */
+  /**
+   * Starts participating in the cluster.
+   * @param output flushes the responses that were written in an event-loop iteration
+   */
   start(output: { flush(): void }): void {
     this.output = output;
     this.replica.start(this);
     this.tasks.all.start();
   }
 
-  /** Resolves once the server can serve clients; rejects when it is stopped before. To be called once. */
+  /** Resolves once the server can serve clients, and rejects if it stops first. Call it only once. */
   ready(): Promise<void> {
     return this.tasks.readiness.wait();
   }
 
-  /** Before a stop: lets another member lead, so that the cluster need not wait for an election. */
+  /** Transfers leadership before a stop, so that the cluster need not wait for an election. */
   handOver(): Promise<void> {
     return this.tasks.transferLeadership.handOver();
   }
 
-  /** Takes no more requests, commits everything that is applied, and closes the files. */
+  /** Stops accepting requests, commits everything that is applied, and closes the files. */
   async stop(): Promise<void> {
     this.replica.stop();
     this.halt();
@@ -90,7 +97,7 @@ export class Server {
     if (this.isAbandoned) return;
     const { auth, store } = this.state;
     await this.booted.keptTokens.save(auth);
-    // An index that is ahead of the database would get the same writes twice.
+    // If the saved index were ahead of the database, the next start would apply some writes to it twice.
     if (!isCommitted) return;
     const keysMin = this.environment.bounds?.keptIndexKeys ?? KEPT_INDEX_KEYS_MIN;
     if (store.keyCount < keysMin || store.isIndexSparse) return;
@@ -102,7 +109,7 @@ export class Server {
     this.environment.failure.report(error);
   }
 
-  // What the replica calls.
+  // The replica calls the following methods (ReplicaObserver).
 
   onApplied(): void {
     this.tasks.all.onApplied();
@@ -130,11 +137,13 @@ export class Server {
     this.output.flush();
   }
 
-  /** The state can no longer be trusted: nothing of it may reach the files any more. */
+  /**
+   * Stops after a fatal error. The state in memory cannot be trusted, so none of it may be written any more.
+   */
   private abandon(): void {
     this.isAbandoned = true;
     this.replica.abandon();
-    // The process may go on. Clients would wait for events that never come, and not look for another member.
+    // The process may keep running. Clients would then wait forever instead of switching to another member.
     this.services.health.setServing(false);
     this.services.endStreams();
     this.halt();
@@ -146,7 +155,7 @@ export class Server {
   }
 }
 
-/** Makes a server of the files that `boot` has opened. When that fails, the files are closed again. */
+/** Creates a server from the files that `boot` has opened. If that fails, the files are closed again. */
 export async function openServer(
   booted: Booted,
   others: OtherMembers,
@@ -166,9 +175,9 @@ export async function openServer(
 }
 
 /**
- * The clock that everything in a member uses. What a timer or a later turn of the event loop runs is outside the driver's
- * turn, so no other code would catch what it throws; and a damaged record, met by a compaction or a lagging watcher, must stop
- * the member, not the program that it is embedded in.
+ * Wraps a clock so that an exception in a timer callback stops the member. Such callbacks run outside the
+ * driver, where nothing else would catch it. A corrupt record that a compaction or a lagging watcher runs
+ * into must stop the member, but not the application that embeds it.
  */
 export function guardedClock({ clock, failure }: Pick<Environment, "clock" | "failure">): Clock {
   const guarded = (callback: () => void) => (): void => {

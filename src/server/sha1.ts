@@ -1,6 +1,9 @@
 import { createHash } from "node:crypto";
 
-/** The hash behind member and cluster ids. The cluster module, which is pure, gets it as an argument. */
+/**
+ * SHA-1, from which member IDs and cluster IDs are derived. The cluster module is pure and cannot import
+ * node:crypto, so it receives this function as an argument.
+ */
 export function sha1(bytes: Uint8Array): Uint8Array {
   return createHash("sha1").update(bytes).digest();
 }

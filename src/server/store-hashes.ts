@@ -1,13 +1,15 @@
-// HashKV, for clients, for other members and for the check of corruption. Each reads all keys, so one is computed after the other,
-// beside the requests.
+// Computes HashKV for clients, for other members and for the corruption check. Each hash reads all keys, so
+// they are computed one at a time, in slices between other requests.
 
 import { type Clock, Lane } from "#base";
 import type { RevisionHash, Store } from "#mvcc";
 import { ErrStopped, type Outcome } from "#proto";
 import { HASH_SLICE_RECORDS } from "./limits.js";
 
-/** @param revision 0 for the current one of this moment
- *  @param asker the hash is given up once this is cancelled */
+/**
+ * @param revision 0 for the current revision
+ * @param asker the computation is abandoned once this is cancelled
+ */
 export type HashKvOf = (
   revision: number,
   asker?: { readonly cancelled: boolean },

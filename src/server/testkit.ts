@@ -1,4 +1,5 @@
-// For the tests of this module: a real server with its real log, on a disk in memory.
+// Test helpers for this module. They run a real single-member server, with its WAL and database, on a disk in
+// memory.
 
 import { SimpleTokens } from "#auth";
 import { type Clock, type Disk, Failure, SeededRandom, SILENT, utf8, WireWriter } from "#base";
@@ -81,7 +82,7 @@ export class Life {
     return this.propose(Operation.Put, Operation.Put.encode({ key: utf8(key), value: utf8("v") }));
   }
 
-  /** @returns what became of it: an error, or undefined */
+  /** Resolves to the request's error, or to undefined if it succeeded. */
   propose(operation: LogOperation, body: Uint8Array): Promise<RpcError | undefined> {
     return new Promise((resolve) => {
       const waiter = new OutcomeCallbacks((outcome) => resolve(outcome.error), resolve);
@@ -97,7 +98,7 @@ export class Life {
   }
 }
 
-/** The whole life of another server. What began before it is over then, unless it waits for something. */
+/** Starts and stops another server. Any work that began earlier and is not blocked has finished by then. */
 export async function anotherLife(): Promise<void> {
   await (await Life.begin(new MemoryDisk())).server.stop();
 }

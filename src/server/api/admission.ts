@@ -1,6 +1,7 @@
-// What happens to every call before its handler runs. It is attributed to its client, and waits if that client is throttled. Then
-// it is checked by its row in the table of methods: whether a learner may serve it, whether a client that requires a leader can
-// have one, and whether this client may call the method at all.
+// The checks that every gRPC call passes before its handler runs. The call is attributed to its client, and
+// is delayed if that client is throttled. Its row in the method table (methods.ts) then decides whether a
+// learner may serve it and whether the user may call the method. A client that requires a leader is rejected
+// while there is none.
 
 import { copyBytes, errorText, Panic } from "#base";
 import type { RateLimiter } from "#fairness";
@@ -23,10 +24,13 @@ import type { Authorizer } from "./authorizer.js";
 import { type Caller, failWith, type Unauthorized } from "./call.js";
 import { metadataOf, UNKNOWN_VERSION } from "./client-metadata.js";
 
-/** Client versions that are counted separately. Clients choose this text, so further versions count as unknown. */
+/**
+ * How many client versions are counted separately. Clients choose the string, so further versions are counted
+ * as unknown.
+ */
 const VERSIONS_MAX = 32;
 
-/** Calls of clients that name one version. */
+/** Counts the calls of the clients that report one API version. */
 export class VersionCount {
   unary = 0;
   streams = 0;
@@ -35,22 +39,25 @@ export class VersionCount {
 }
 
 /**
- * Who may call a method while authentication is on.
- *   open      every client, without a token
+ * Who may call a method while authentication is enabled:
+ *   open      every client, even without a token
  *   user      every user with a valid token
- *   root      users with the role root
- *   request   depends on the request, on the keys that it touches above all. The handler gets a call that it cannot answer before
- *             the Authorizer has decided.
+ *   root      users with the root role
+ *   request   depends on the request, mainly on its keys. The handler cannot respond until the Authorizer
+ *             has permitted the call.
  */
 export type Access = "open" | "user" | "root" | "request";
 
-/** What a call of a method is checked for. */
+/** The rules that admission enforces for one method. */
 export interface MethodRule extends MeteredMethod {
   readonly access: Access;
-  /** Whether a learner answers it: from its own state, perhaps stale. Of ranges only the serializable ones. */
+  /** Whether a learner serves it from its own, possibly stale, state. Ranges must also be serializable. */
   readonly onLearners: boolean;
-  /** Whether a call may need space. Under the NOSPACE alarm it is judged when this member has caught up: one more entry in the logs of all
-   *  members would take the last space of a full disk, and a member that lags may not know yet that the alarm has ended. */
+  /**
+   * Whether a call may need disk space. Under the NOSPACE alarm, such a call is checked only after this
+   * member has caught up. One more entry in every WAL could use up the last space of a full disk, and a
+   * lagging member may not know yet that the alarm has been cleared.
+   */
   readonly grows: boolean;
 }
 
@@ -67,9 +74,11 @@ export class Admission {
     private readonly throttling: Throttling,
   ) {}
 
-  /** Calls the handler of a method, unless the call is refused.
-   *  @param message the one message of a call; empty for methods that take a stream
-   *  @param isLate whether this member has to catch up before it can judge the call */
+  /**
+   * Calls the handler of a method, unless the call is rejected.
+   * @param message the request; empty for methods that receive a stream
+   * @param isLate whether this member has to catch up before it can check the call
+   */
   enter<Call extends Unauthorized<unknown>>(
     method: MethodRule,
     handler: Handler<Call>,
@@ -122,7 +131,7 @@ export class Admission {
     return late;
   }
 
-  /** The error that answers the call, or undefined when its handler may run. */
+  /** Returns the error to fail the call with, or undefined if its handler may run. */
   private check(call: Caller, method: MethodRule): RpcError | undefined {
     const { replica } = this;
     if (replica.isStopped) return ErrStopped;
@@ -146,8 +155,8 @@ export class Admission {
 }
 
 /**
- * A call whose handler runs later: its client is throttled, or this member must first catch up with a change of its token or of
- * the NOSPACE alarm. What the client sends until then waits here.
+ * A call whose handler runs later, either because its client is throttled or because this member must first
+ * catch up to check its token or the NOSPACE alarm. Messages that arrive meanwhile are buffered here.
  */
 export class LateCall extends ReadWaiter implements CallObserver {
   private observer: CallObserver | undefined;
@@ -155,7 +164,7 @@ export class LateCall extends ReadWaiter implements CallObserver {
   private isHalfClosed = false;
   private isOver = false;
 
-  /** @param begin calls the method; @returns what the method wants to be told of the call */
+  /** @param begin runs the handler, and returns its observer of the call */
   constructor(
     private readonly call: Unauthorized<unknown>,
     private readonly begin: () => CallObserver | undefined,
@@ -171,7 +180,7 @@ export class LateCall extends ReadWaiter implements CallObserver {
       for (const message of this.messages) this.observer?.onMessage?.(message);
       if (this.isHalfClosed) this.observer?.onHalfClose?.();
     } catch (error) {
-      // The RPC server ends calls whose handlers fail, but this handler runs when the replica says so.
+      // The RPC server fails a call whose handler throws, but this handler is called by the replica instead.
       if (error instanceof Panic) throw error;
       this.call.fail(StatusCode.Internal, errorText(error));
       this.onCancel();

@@ -1,5 +1,6 @@
-// etcdserverpb.Auth. Every method is a log entry, also the reading ones, and the auth module does the rest when it is applied.
-// Here passwords are hashed before they get into the log, and checked at a login.
+// The etcdserverpb.Auth service: users, roles and logins. Every method, even a read-only one, becomes a log
+// entry that the auth module executes when it is applied. This file does the part that must stay out of the
+// log: it hashes passwords before they are proposed, and verifies them at login.
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import type { Credentials } from "#auth";
@@ -13,7 +14,7 @@ import { decodeMessage, failWith, type UnaryCall, type Unauthorized } from "./ca
 import { bindToCall } from "./client-metadata.js";
 import { type Responder, WriteReply } from "./responder.js";
 
-/** What a client logs in with. */
+/** The credentials of an Authenticate request. */
 interface Login {
   readonly name: string;
   readonly password: Secret;
@@ -27,20 +28,20 @@ export class AuthService {
     private readonly environment: Pick<Environment, "failure" | "logger">,
   ) {}
 
-  /** Members of etcd 3.4 would end at some of these requests, and take hashed passwords for empty ones. */
-  private isRefused(call: Unauthorized<UnaryCall>): boolean {
+  /** etcd 3.4 members would crash on some of these requests, and treat hashed passwords as empty ones. */
+  private failsOnOldCluster(call: Unauthorized<UnaryCall>): boolean {
     if (!this.state.members.mayBeBefore35) return false;
     failWith(call, ErrNotCapable);
     return true;
   }
 
-  /** A request that goes into the log as it is. */
+  /** Proposes a request unchanged. */
   apply<Desc extends DescMessage>(
     call: Unauthorized<UnaryCall>,
     message: Uint8Array,
     operation: LogOperation<Desc>,
   ): void {
-    if (this.isRefused(call)) return;
+    if (this.failsOnOldCluster(call)) return;
     this.responder.propose(call, operation, decodeMessage(operation.schema, message));
   }
 
@@ -51,20 +52,20 @@ export class AuthService {
     this.proposeHashed(call, Operation.AuthUserAdd, request, hasPassword);
   }
 
-  /** Without a password the client sends its hash, or means a user without one. */
+  /** If the password is empty, the client has either sent a hash or wants a user without a password. */
   userChangePassword(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.AuthUserChangePasswordRequestSchema, message);
     this.proposeHashed(call, Operation.AuthUserChangePassword, request, request.password !== "");
   }
 
-  /** The log gets the hash in place of the password. */
+  /** Proposes the request with the password replaced by its hash. */
   private proposeHashed<Desc extends DescMessage>(
     call: Unauthorized<UnaryCall>,
     operation: LogOperation<Desc>,
     request: MessageShape<Desc> & { password: string; hashedPassword: string },
     hasPassword: boolean,
   ): void {
-    if (this.isRefused(call)) return;
+    if (this.failsOnOldCluster(call)) return;
     const password = new Secret(request.password);
     request.password = "";
     if (!hasPassword) return this.responder.propose(call, operation, request);
@@ -93,7 +94,7 @@ export class AuthService {
     });
   };
 
-  /** Gives out a token only if users have not changed since the password was checked. */
+  /** Issues a token only if the auth revision has not changed since the password was verified. */
   private proposeLogin(call: UnaryCall, login: Login, { revision }: Credentials): void {
     const { auth } = this.state;
     const entry = Operation.Authenticate.encode({ name: login.name, simpleToken: auth.tokenPrefix() });

@@ -1,10 +1,12 @@
-// Who a call is from, and whether it may have what it asks for. Reads are decided here, in the turn in which they are answered.
-// Writes go into the log with the name of their user, and every member decides when it applies them.
+// Identifies the user of a call and enforces RBAC. Reads are authorized here, in the same event-loop
+// iteration in which they are served. Writes are proposed together with their user's name, and every member
+// authorizes them when it applies the entry.
 //
-// The handler of a method whose access is "request" cannot answer its client in another way: it gets an `Unauthorized` call, and
-// only this file, and WriteReply for what was applied, make a call of it that can be answered.
+// The type system keeps handlers from skipping the check. A method whose access is "request" receives an
+// `Unauthorized` call, which cannot send a response. Only this file, and WriteReply for applied entries,
+// converts it into one that can.
 //
-// Hot: with authentication off a request costs one look at a flag here.
+// This is on the hot path: with authentication disabled, a request costs one flag check.
 
 import { Access, ANONYMOUS, type Auth, type Identity } from "#auth";
 import type { Clock } from "#base";
@@ -27,11 +29,11 @@ export class Authorizer {
     private readonly replica: Replica,
     private readonly scheduler: Scheduler,
     private readonly clock: Clock,
-    /** Whether a client certificate says who a user is (--client-cert-auth). */
+    /** Whether a client certificate identifies the user (--client-cert-auth). */
     private readonly clientCertAuth: boolean,
   ) {}
 
-  /** While authentication is on: whether the token was issued by a log entry that this member still has to apply. */
+  /** Whether the token was issued by a log entry that this member has not applied yet. */
   isLate(caller: Caller): boolean {
     const client = metadataOf(caller);
     if (client.token === undefined) return false;
@@ -39,35 +41,35 @@ export class Authorizer {
     return client.tokenIndex > this.replica.appliedIndex;
   }
 
-  /** @returns undefined for a token that is not valid */
+  /** Returns the caller's identity, or undefined if its token is invalid. */
   identify(caller: Caller): Identity | undefined {
     if (!this.auth.enabled) return ANONYMOUS;
     const commonName = this.clientCertAuth ? caller.commonName : undefined;
     return this.auth.identify(metadataOf(caller).token, commonName, this.clock.now());
   }
 
-  /** Changes with the rights of users; 0 while authentication is off. */
+  /** The auth revision, which changes with any permission; 0 while authentication is disabled. */
   get epoch(): number {
     return this.auth.enabled ? this.auth.revision : 0;
   }
 
-  /** Why what was permitted at `epoch` is not given out now. */
+  /** Returns an error if permissions have changed since a response was authorized at `epoch`. */
   epochRefusal(epoch: number): RpcError | undefined {
     return epoch === 0 || epoch === this.auth.revision ? undefined : ErrAuthOldRevision;
   }
 
-  /** The same user at the present auth revision. */
+  /** Returns the same user's identity at the current auth revision. */
   renewed(identity: Identity): Identity {
     return this.auth.renewed(identity);
   }
 
-  /** Why a range may not be read, or watched. */
+  /** Returns an error if the user may not read or watch the range. */
   rangeRefusal(identity: Identity, key: Uint8Array, rangeEnd: Uint8Array): RpcError | undefined {
     if (this.auth.permitsAll(identity)) return undefined;
     return this.auth.check(identity, [new Access(key, rangeEnd, false)]);
   }
 
-  /** Why a method that every user may call, or root alone, is refused. */
+  /** Returns an error unless the caller is a valid user or, for "root", has the root role. */
   refusal(caller: Caller, access: "user" | "root"): RpcError | undefined {
     if (!this.auth.enabled) return undefined;
     return this.judge(caller, (user) =>
@@ -75,34 +77,37 @@ export class Authorizer {
     );
   }
 
-  /** Why a lease may not be renewed. */
+  /** Returns an error if the caller may not renew the lease. */
   renewalRefusal(caller: Caller, id: LeaseId): RpcError | undefined {
     if (!this.auth.enabled) return undefined;
     return this.judge(caller, (user) => this.auth.checkKnown(user) ?? this.auth.checkLease(user, id));
   }
 
-  /** For a Range or Txn request that is answered from local state.
-   *  @returns the call, which may be answered in this turn; undefined if it was refused: its client then has the error */
+  /**
+   * Authorizes a Range or Txn request that is served from local state.
+   * @returns the call, which may be responded to in this event-loop iteration; undefined if it was denied, in
+   *   which case the error has been sent
+   */
   authorize<Call>(call: Unauthorized<Call>, request: RequestOp): Call | undefined {
     if (!this.auth.enabled) return call as Call;
-    // A token of a newer revision than this member's: what that revision permits is not known here yet.
+    // A token with a newer auth revision is rejected: this member does not know its permissions yet.
     const check = (user: Identity) => this.auth.checkRequest(user, request) ?? this.auth.checkUnchanged(user);
     return settle(call, this.judge(call, check));
   }
 
-  /** As `authorize`, for a request that only root may make, or any user. */
+  /** Like `authorize`, for a request that needs only a valid user, or the root role. */
   authorizeAs<Call>(call: Unauthorized<Call>, access: "user" | "root"): Call | undefined {
     return settle(call, this.refusal(call, access));
   }
 
-  /** As `authorize`, for a request that tells of the keys of leases: all of them must be readable. */
+  /** Like `authorize`, for a request that reveals the keys of leases. All of them must be readable. */
   authorizeKeys<Call>(call: Unauthorized<Call>, keys: () => readonly Uint8Array[]): Call | undefined {
     if (!this.auth.enabled) return call as Call;
     const check = (user: Identity) => this.auth.checkKnown(user) ?? this.auth.checkKeys(user, keys, false);
     return settle(call, this.judge(call, check));
   }
 
-  /** Sends a request through the log, where its user is judged. */
+  /** Proposes a request together with its user, who is authorized when the entry is applied. */
   propose(call: Unauthorized<unknown>, operation: LogOperation, body: Uint8Array, waiter: Waiter): void {
     const identity = this.identify(call);
     if (identity === undefined) waiter.onFailed(ErrInvalidAuthToken);
@@ -115,7 +120,7 @@ export class Authorizer {
   }
 }
 
-/** For a stream that any user may open, because each of its requests is authorized by itself. */
+/** Admits a stream without a check, because each of its requests is authorized separately. */
 export function authorizedEach<Call>(call: Unauthorized<Call>): Call {
   return call as Call;
 }

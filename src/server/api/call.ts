@@ -1,5 +1,6 @@
-// The interface of a call for the services. The rpc module's ServerCall provides it in production, a recorded call in the simulator, an
-// HTTP request in the JSON gateway. Message bytes handed to `reply` and `send` are copied before these return.
+// The interfaces through which the services see a gRPC call, independent of its transport. In production they
+// are implemented by the rpc module's ServerCall and by the JSON gateway; the simulator has its own
+// implementation. `reply` and `send` copy the message before they return, so its buffer can be reused.
 
 import { type DescMessage, fromBinary, type MessageShape } from "@bufbuild/protobuf";
 import { errorText, WireError } from "#base";
@@ -8,10 +9,13 @@ import type { CallMeter, CallObserver, ConnectionSlot, Metadata } from "#rpc";
 
 /** What is known of the client of a call. */
 export interface Caller {
-  /** What the client sent beside the request; a call from within the process has none. */
+  /** The gRPC metadata of the call. A call from within the process has none. */
   readonly metadata?: Metadata;
-  /** The common name in the client's certificate, which the handshake has verified: "" if it has none, undefined without a certificate.
-   *  Left out by programs that forward requests: a certificate that they have is not their client's. */
+  /**
+   * The common name of the verified client certificate: "" if the certificate has none, and undefined without
+   * a certificate. Code that forwards requests leaves it out, because its own certificate is not its
+   * client's.
+   */
   readonly commonName?: string | undefined;
   /** The client's address, as `host:port`. */
   readonly remote?: string;
@@ -22,49 +26,64 @@ export interface Caller {
   subject?: Uint8Array | undefined;
 }
 
-/** A call of a method whose request decides who may make it. Its handler can refuse it, but not answer it before the Authorizer
- *  has made a `Call` of it. */
+/**
+ * A call whose permissions depend on its request. The handler can fail it, but can respond only after the
+ * Authorizer has converted it into a `Call`.
+ */
 export interface Unauthorized<Call> extends Caller {
   readonly cancelled: boolean;
   /** Set by the handler and read by metrics/call-times.ts, as is `agreedMs`. */
   context?: unknown;
-  /** When the cluster had agreed on what the call asks for, and its own work began, on the member's clock. */
+  /** When consensus was reached and execution began, on the member's clock. */
   agreedMs?: number;
   fail(code: number, text: string): void;
-  /** Never set. Its type says what the Authorizer makes of the call. */
+  /** Never set. It only carries the type into which the Authorizer converts the call. */
   readonly authorized?: Call;
 }
 
 export interface UnaryCall extends Caller {
-  /** True once the client has gone or its deadline has passed: the reply would not be read. */
+  /**
+   * True once the client has disconnected or the deadline has passed, so that nobody would read a response.
+   */
   readonly cancelled: boolean;
   context?: unknown;
   agreedMs?: number;
-  /** For a reply in pieces: gets onDrain and onCancel. */
+  /** Receives onDrain and onCancel while a response is sent in chunks. */
   observer?: CallObserver | undefined;
   reply(message: Uint8Array, start?: number, end?: number): void;
-  /** As `reply`, for a large message whose bytes must not change until `giveBack` is called, which may never happen. */
+  /**
+   * Like `reply`, but without copying. The bytes must not change until `giveBack` is called, which may never
+   * happen.
+   */
   replyLent(message: Uint8Array, giveBack: () => void): void;
-  /** Begins a reply of `length` bytes that is too long to be built as a whole. Until its last byte the call may still fail. */
+  /**
+   * Begins a response of `length` bytes that is too long to build in memory. The call can still fail until
+   * the last byte is written.
+   */
   beginReply(length: number): void;
-  /** Writes the next bytes of the reply; the last of them end the call. False: wait for `onDrain`. */
+  /**
+   * Writes the next chunk of the response; the last one completes the call. If it returns false, wait for
+   * `onDrain`.
+   */
   writePiece(bytes: Uint8Array, start?: number, end?: number): boolean;
   fail(code: number, text: string): void;
 }
 
 export interface StreamCall extends Caller {
   readonly cancelled: boolean;
-  /** Sends one message. False: the transport has enough for now; `onDrain` of the observer follows. */
+  /** Sends one message. False signals backpressure: wait for the observer's `onDrain`. */
   send(message: Uint8Array): boolean;
   /** Ends the stream with OK. */
   end(): void;
   fail(code: number, text: string): void;
 }
 
-/** A stream whose messages may end in bytes that other streams send too. */
+/** A stream whose messages can share their trailing bytes with the messages of other streams. */
 export interface SharingCall extends StreamCall {
-  /** As `send`, of the message that `head[start, end)` begins and `body` ends. The body is not copied: its bytes must
-   *  never change. */
+  /**
+   * Like `send`, for the message that consists of `head[start, end)` followed by `body`. The body is not
+   * copied, so its bytes must never change.
+   */
   sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean;
 }
 
@@ -72,7 +91,7 @@ export function failWith(call: { fail(code: number, text: string): void }, error
   call.fail(error.code, error.message);
 }
 
-/** Answers a call with what `work` resolves to, unless its client has gone by then. */
+/** Responds with the outcome of `work`, unless the call has been cancelled by then. */
 export function answerAfter<T>(
   call: Unauthorized<unknown>,
   work: Promise<Outcome<T>>,
@@ -85,8 +104,10 @@ export function answerAfter<T>(
   });
 }
 
-/** Decodes one of the cold messages. Bytes that are no such message throw a WireError, which ends the call as Go's gRPC
- *  ends it. */
+/**
+ * Decodes a message that is not on the hot path. Invalid bytes throw a WireError, which fails the call in the
+ * same way as Go's gRPC does.
+ */
 export function decodeMessage<Desc extends DescMessage>(schema: Desc, bytes: Uint8Array): MessageShape<Desc> {
   const own = withoutMisreadFields(schema, bytes);
   try {

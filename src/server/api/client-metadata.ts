@@ -1,5 +1,6 @@
-// The client's properties, read from the headers of a call. Calls with equal headers share one `Metadata`, so it is worked out once and kept
-// in its slot.
+// Extracts what etcd's clients put into gRPC metadata: the auth token, the API version, and whether they
+// require a leader. Calls with identical headers share one `Metadata` object, so the result is computed once
+// and cached on it.
 
 import type { Waiter } from "#replica";
 import type { Metadata } from "#rpc";
@@ -7,17 +8,17 @@ import type { Caller, Unauthorized } from "./call.js";
 
 const HAS_LEADER = "hasleader";
 const CLIENT_API_VERSION = "client-api-version";
-/** Names of the token: etcd's own, and that of HTTP, which comes as `Bearer TOKEN`. */
+/** The headers that can carry a token: etcd's own, and HTTP's, whose value is `Bearer TOKEN`. */
 const TOKENS = ["token", "authorization"];
 
 export const UNKNOWN_VERSION = "unknown";
 
 export class ClientMetadata {
-  /** The client wants no answer from a member without a leader. */
+  /** The client prefers an error to waiting on a member that has no leader. */
   readonly requiresLeader: boolean;
-  /** Undefined if there is none; "" is one, and not valid. */
+  /** Undefined if the call has no token. The empty string counts as an invalid token. */
   readonly token: string | undefined;
-  /** Index of the log entry that issued the token, 0 if it does not say; -1 before it is read from the token. */
+  /** Index of the log entry that issued the token; 0 if the token does not say, and -1 until it is parsed. */
   tokenIndex = -1;
   readonly version: string;
 
@@ -28,7 +29,7 @@ export class ClientMetadata {
   }
 }
 
-/** Stands for a caller within the process, who sends none. */
+/** Used for callers within the process, which send no metadata. */
 const NO_METADATA = new ClientMetadata({ get: () => undefined });
 
 export function metadataOf({ metadata }: Caller): ClientMetadata {
@@ -39,7 +40,7 @@ export function metadataOf({ metadata }: Caller): ClientMetadata {
   return found;
 }
 
-/** Makes a proposal wait for a leader only as long as its client wants to. */
+/** Lets a proposal see whether its call was cancelled, and whether its client requires a leader. */
 export function bindToCall(waiter: Waiter, call: Unauthorized<unknown>): void {
   waiter.call = call;
   waiter.requiresLeader = metadataOf(call).requiresLeader;

@@ -1,5 +1,6 @@
-// etcdtspb.Clients: who causes the load on this member, and throttles. Names and key prefixes tell what other tenants do, so
-// while authentication is on, only root sees all clients. Any other user sees itself.
+// The etcdtspb.Clients service, which etcd does not have. It reports which clients cause the load on this
+// member, and lets an operator throttle them. User names and key prefixes reveal what other tenants do, so
+// while authentication is enabled, only root sees all clients. Any other user sees only itself.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Clock, concatBytes, EMPTY_BYTES, utf8 } from "#base";
@@ -77,7 +78,7 @@ export class ClientsService {
     replica.propose(Operation.Alarm, listAlarms, new WriteReply(call, this.responder), header);
   }
 
-  /** All clients, the heaviest first. Idle ones are ranked by what they hold. */
+  /** Returns all clients, the heaviest first. Idle ones are ranked by their number of watchers and leases. */
   private ranked(): Ranked[] {
     const { usage } = this.clients;
     const nowMs = this.clock.now();

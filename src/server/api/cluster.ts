@@ -1,4 +1,5 @@
-// etcdserverpb.Cluster: the members, and changes of them.
+// The etcdserverpb.Cluster service: lists the members, and adds, removes, updates and promotes them. This
+// file decodes requests and encodes responses; ../reconfigure.ts checks and proposes the changes.
 
 import type { Member, Membership } from "#cluster";
 import type { Environment } from "#config";
@@ -45,7 +46,7 @@ export class ClusterService {
     this.answerChange(call, this.reconfigure.update(ID, peerURLs));
   }
 
-  /** Only the leader can promote; it may be another member. */
+  /** Only the leader can promote a learner, so other members forward the request. */
   memberPromote(call: UnaryCall, message: Uint8Array): void {
     const { ID } = decodeMessage(rpcpb.MemberPromoteRequestSchema, message);
     const promoted = this.tasks.leader.ask(
@@ -56,13 +57,13 @@ export class ClusterService {
     this.answerChange(call, promoted);
   }
 
-  /** The header of answers about the members carries no revision. */
+  /** The header of a response about members carries no revision. */
   private readonly serveMemberList = (call: UnaryCall): void => {
     const members = this.members.list().map(memberFields);
     this.responder.answer(call, messageBytes(rpcpb.MemberListResponseSchema, { members }), NO_REVISION);
   };
 
-  /** Remove, update and promote all answer with the members that there are now, in the same fields as a list. */
+  /** Remove, update and promote all respond with the current members, in the same fields as MemberList. */
   private answerChange(call: UnaryCall, change: Promise<Outcome<unknown>>): void {
     answerAfter(call, change, () => this.serveMemberList(call));
   }

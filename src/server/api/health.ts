@@ -1,5 +1,6 @@
-// grpc.health.v1: the whole server is one service, named "". Its status is SERVING, except while the server stops,
-// while its disk is too far behind, and, with the feature gate StopGRPCServiceOnDefrag, during a defragmentation.
+// The standard gRPC health service (grpc.health.v1), which load balancers and clients use to choose a member.
+// The whole server is one service, named "". Its status is SERVING, except while the server stops, while its
+// disk is too far behind, and, with the feature gate StopGRPCServiceOnDefrag, during a defragmentation.
 
 import type { Logger } from "#base";
 import { ErrStopped, healthpb, messageBytes, StatusCode } from "#proto";
@@ -20,7 +21,7 @@ export class HealthService {
     this.update();
   }
 
-  /** @param isOverrun as `Replica.isOverrun` */
+  /** @param isOverrun see `Replica.isOverrun` */
   setOverrun(isOverrun: boolean): void {
     this.isOverrun = isOverrun;
     this.update();
@@ -55,7 +56,7 @@ export class HealthService {
     return { onCancel: () => this.watchers.delete(call) };
   }
 
-  /** Ends every call of `watch`: the server stops. */
+  /** Fails every open `watch` call, because the server is stopping. */
   endAll(): void {
     const calls = [...this.watchers.keys()];
     this.watchers.clear();

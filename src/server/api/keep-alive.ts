@@ -1,6 +1,7 @@
-// One stream of lease renewals. Only the leader renews leases (renewals.ts), so other members ask it. Each request has one answer, which names
-// its lease and leaves as soon as it is known: one that waited behind others would promise time that has passed, and a lease could
-// expire while its renewal waits for another one's.
+// Serves one LeaseKeepAlive stream. Only the leader renews leases (renewals.ts), so other members forward
+// each renewal to it. Every request gets one response, which names its lease and is sent as soon as it is
+// known, even out of order. A response that waited behind others would promise a TTL that has partly passed,
+// and a lease could expire while its renewal is queued behind another one.
 
 import { Ring, WireReader } from "#base";
 import {
@@ -20,7 +21,7 @@ import { failWith, type StreamCall } from "./call.js";
 import type { Renewals } from "./renewals.js";
 import type { Responder } from "./responder.js";
 
-/** Renewals of a stream that wait at the same time for another member, or for a log entry. */
+/** How many renewals of one stream may wait for the leader, or for a log entry, at the same time. */
 const AT_ONCE = 8;
 
 export class KeepAliveStream implements CallObserver {
@@ -30,11 +31,16 @@ export class KeepAliveStream implements CallObserver {
   private halfClosed = false;
   private blocked = false;
   private ended = false;
-  /** Why the client may not renew a lease. It ends the stream once the renewals before it are answered: they are for other leases. */
+  /**
+   * Set when the client may not renew a lease. The error ends the stream, but only after the earlier renewals
+   * have had their responses, since they are for other leases.
+   */
   private refusal: RpcError | undefined;
 
-  /** @param renewElsewhere has the leader, which is another member, renew a lease; resolves to its TTL in seconds
-   *  @param forget called when the stream has ended */
+  /**
+   * @param renewElsewhere forwards a renewal to the leader, and resolves to the TTL in seconds
+   * @param forget called when the stream has ended
+   */
   constructor(
     private readonly call: StreamCall,
     private readonly renewals: Renewals,
@@ -89,7 +95,8 @@ export class KeepAliveStream implements CallObserver {
 
   private async wait(id: LeaseId): Promise<void> {
     this.begun++;
-    // The lease may be revoked while the answer is on its way from the leader: then it must not show the revision of that.
+    // The lease may be revoked while the leader's response is in transit. Our response must then not show the
+    // revision of that revocation.
     const { revision } = this.responder;
     const here = await this.renewals.renew(id);
     const isElsewhere = !here.ok && (here.error === ErrNotLeader || here.error === ErrNoLeader);
@@ -101,8 +108,11 @@ export class KeepAliveStream implements CallObserver {
     this.work();
   }
 
-  /** Written by hand, as renewals are frequent. @param ttl seconds; 0 for a lease that does not exist
-   *  @param revision for the header; the store's current one if left out */
+  /**
+   * Encodes the response by hand, because renewals are frequent.
+   * @param ttl in seconds; 0 for a lease that does not exist
+   * @param revision for the header; by default the store's current revision
+   */
   private answer(id: LeaseId, ttl: number, revision?: number): void {
     const out = this.responder.begin(revision);
     out.bigintField(0x10, id);

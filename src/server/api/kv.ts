@@ -1,6 +1,9 @@
-// etcdserverpb.KV. Hot: range and put (bench: `npm run bench`). Reads that this member may answer from its own state are
-// answered within the call, straight from the client's bytes; the others keep a copy of the request until leadership
-// is confirmed.
+// The etcdserverpb.KV service: Range, RangeStream, Put, DeleteRange, Txn and Compact. It validates each
+// request, proposes writes to the log, and serves reads from the local store.
+//
+// Range and Put are on the hot path (`npm run bench`). A read that this member can serve immediately is
+// decoded in place from the client's bytes. Other reads keep a copy of the request until leadership is
+// confirmed.
 
 import { copyBytes, EMPTY_BYTES } from "#base";
 import type { Environment } from "#config";
@@ -48,12 +51,12 @@ import { StreamAnswer } from "./range/stream-answer.js";
 import { PendingRead, type Responder, WriteReply } from "./responder.js";
 import { WriteBudget } from "./write-budget.js";
 
-/** Left in a call's `context` by a transaction that only reads. */
+/** Stored in a call's `context` to mark a read-only transaction for the metrics. */
 export const READONLY_TXN = "ReadonlyTxn";
 
 const beginStream = (_call: unknown, answer: StreamAnswer): void => answer.begin();
 
-/** Scratch of `put`, reused by every call. */
+/** Scratch object that every `put` reuses. */
 const putHead = new PutHead();
 
 export class KvService {
@@ -76,13 +79,15 @@ export class KvService {
     if (refusal !== undefined) return failWith(call, refusal);
     if (request.serializable || this.responder.replica.readableNow) return this.serveRange(call, request);
     if (this.responder.replica.isLearner) return failWith(call, ErrNotSupportedForLearner);
-    // The message is gone after this call; the read may have to wait.
+    // The message's memory is reused after this call returns, but the read may have to wait.
     const kept = decodeRangeRequest(copyBytes(message));
     this.responder.read(call, kept, this.serveRange, kept.rangeEnd.length > 0 ? RANGE_COST : READ_COST);
   };
 
-  /** Answers from local state: a single key at once, a range in slices if it is long. A limit does not make it short: the values may be
-   *  large, and a sort looks at all keys. */
+  /**
+   * Serves a read from local state: a single key immediately, and a range in slices if it is long. A limit
+   * does not guarantee a short range, because values may be large and sorting visits all keys.
+   */
   private readonly serveRange = (asked: Unauthorized<UnaryCall>, request: RangeRequest): void => {
     const call = this.responder.authorizer.authorize(asked, request);
     if (call === undefined) return;
@@ -123,7 +128,7 @@ export class KvService {
     const request = decodeDeleteRangeRequest(message, 0, message.length);
     const refusal = checkDelete(request);
     if (refusal !== undefined) return failWith(call, refusal);
-    if (!this.refusesSize(call, request)) this.propose(call, Operation.DeleteRange, message);
+    if (!this.rejectIfTooLarge(call, request)) this.propose(call, Operation.DeleteRange, message);
   }
 
   txn(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
@@ -137,7 +142,7 @@ export class KvService {
     const fault = checkTxn(request, this.environment.config.maxTxnOps);
     const refusal = this.tasks.noSpace.refusal(txnCost(request), fault);
     if (refusal !== undefined) return failWith(call, refusal);
-    if (this.refusesSize(call, request)) return;
+    if (this.rejectIfTooLarge(call, request)) return;
     if (!isTxnReadOnly(request)) return this.propose(call, Operation.Txn, message);
     call.context = READONLY_TXN;
     if (isTxnSerializable(request) || this.responder.replica.readableNow) return this.serveTxn(call, request);
@@ -145,7 +150,7 @@ export class KvService {
     if (kept !== undefined) this.readTxn(call, kept);
   }
 
-  /** Proposes a write that was measured, once there is room for it. */
+  /** Proposes a write whose cost has just been measured, as soon as the write budget allows it. */
   private propose(call: Unauthorized<UnaryCall>, operation: LogOperation, message: Uint8Array): void {
     const { budget, responder } = this;
     const { authorizer } = responder;
@@ -167,7 +172,10 @@ export class KvService {
     });
   }
 
-  /** As `propose`, for a transaction that waits for leadership to be confirmed: all that wait are served in one turn. */
+  /**
+   * Like `propose`, for a read-only transaction that waits for leadership to be confirmed. It needs the
+   * budget because all waiting reads are served in one event-loop iteration.
+   */
   private readTxn(call: Unauthorized<UnaryCall>, request: TxnRequest): void {
     const cost = this.store.writeCost;
     const read = new PendingRead(call, request, this.serveTxn);
@@ -198,7 +206,10 @@ export class KvService {
     call.reply(out.view());
   };
 
-  /** A physical compaction is answered once everything that may go is deleted, also when an earlier one has decided that. */
+  /**
+   * A physical compaction responds only after the old revisions have been deleted, even if an earlier request
+   * had already compacted them.
+   */
   compact(call: UnaryCall, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.CompactionRequestSchema, message);
     const reply = new WriteReply(call, this.responder);
@@ -216,8 +227,14 @@ export class KvService {
     this.responder.propose(call, Operation.Compaction, request, onceDeleted);
   }
 
-  /** Fails a call whose request is too large to be carried out. A client without the rights for it learns only that. */
-  private refusesSize(asked: Unauthorized<UnaryCall>, request: TxnRequest | DeleteRangeRequest): boolean {
+  /**
+   * Fails a call whose request is too large to execute. A client that lacks the permissions for it gets the
+   * permission error instead.
+   */
+  private rejectIfTooLarge(
+    asked: Unauthorized<UnaryCall>,
+    request: TxnRequest | DeleteRangeRequest,
+  ): boolean {
     const refusal = this.store.writeRefusal(request);
     if (refusal === undefined) return false;
     const call = this.responder.authorizer.authorize(asked, request);

@@ -1,6 +1,7 @@
-// Streams whose clients insist on a leader (metadata `hasleader`): a member that is cut off from its cluster would let them wait forever. A
-// call is refused at once when there is no leader; ending a stream costs its client more, so a stream is ended only when this member has
-// looked for a leader three times, an election timeout apart, and found none.
+// Ends the streams of clients that require a leader (metadata `hasleader`) when this member has none.
+// Otherwise a partitioned member would let them wait forever. A new call is rejected immediately, but ending
+// a stream costs its client more. So streams are ended only after three consecutive checks, an election
+// timeout apart, have found no leader.
 
 import type { Clock } from "#base";
 import { ErrNoLeader, type RpcError } from "#proto";
@@ -9,18 +10,18 @@ import type { Replica } from "#replica";
 const LEADERLESS_MAX = 3;
 
 export interface EndableStream {
-  /** Ends with an error, and takes itself out of the guard. */
+  /** Fails the stream, which then removes itself from the guard. */
   end(error: RpcError): void;
 }
 
 export class LeaderGuard {
   private readonly intervalMs: number;
   private readonly streams = new Set<EndableStream>();
-  /** Looks in a row that found no leader. */
+  /** The number of consecutive checks that found no leader. */
   private leaderless = 0;
   private isWatching = false;
 
-  /** @param electionTimeoutMs the pause between two looks */
+  /** @param electionTimeoutMs the interval between two checks */
   constructor(
     private readonly replica: Pick<Replica, "hasLeader" | "isOverrun">,
     private readonly clock: Clock,
@@ -42,10 +43,10 @@ export class LeaderGuard {
 
   private watch(): void {
     this.isWatching = true;
-    this.clock.setTimer(this.intervalMs, () => this.look());
+    this.clock.setTimer(this.intervalMs, () => this.check());
   }
 
-  private look(): void {
+  private check(): void {
     this.isWatching = false;
     if (this.streams.size === 0) return;
     // An overrun member receives no more entries, so its watchers would wait in vain too.

@@ -1,4 +1,5 @@
-// etcdserverpb.Lease. Grants and revocations go through the log; renewals and remaining times involve only the leader's lessor.
+// The etcdserverpb.Lease service. Grants and revocations go through the log. Renewals and TimeToLive do not:
+// only the leader tracks when leases expire, so other members forward these requests to it.
 
 import type { Clock } from "#base";
 import { type Lessor, TTL_SECONDS_MAX } from "#lease";
@@ -36,9 +37,9 @@ import type { Responder } from "./responder.js";
 
 export class LeaseService {
   private readonly streams = new Set<KeepAliveStream>();
-  /** For the streams, and for other members. */
+  /** Serves the keep-alive streams, and the renewals that other members forward. */
   readonly renewals: Renewals;
-  /** Streams ended with an error. */
+  /** The number of streams that were ended with an error. */
   failures = 0;
 
   constructor(
@@ -56,13 +57,13 @@ export class LeaseService {
     const request = decodeMessage(rpcpb.LeaseGrantRequestSchema, message);
     const refusal = this.tasks.noSpace.refusal(LEASE_GRANT_COST);
     if (refusal !== undefined) return failWith(call, refusal);
-    // Checked here too, since the log keeps TTLs only as far as a lease can have them.
+    // This is also checked here, because a log entry only preserves TTLs in the valid range.
     if (request.TTL > TTL_SECONDS_MAX) return failWith(call, ErrLeaseTTLTooLarge);
     if (request.ID === NO_LEASE) request.ID = this.newId();
     this.responder.propose(call, Operation.LeaseGrant, request);
   }
 
-  /** As in etcd, a lease gets a request id. A client may have chosen that id for its own lease. */
+  /** As in etcd, a new lease gets a request ID, unless a client has already chosen that ID for a lease. */
   private newId(): LeaseId {
     const { ids } = this.responder.replica.proposals;
     for (;;) {
@@ -71,7 +72,7 @@ export class LeaseService {
     }
   }
 
-  /** Any user may ask; whether the keys of the lease may be deleted is decided when the entry is applied. */
+  /** Any user may send the request. Permission to delete the lease's keys is checked when it is applied. */
   revoke(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.LeaseRevokeRequestSchema, message);
     if (this.responder.authorizer.authorizeAs(call, "user") === undefined) return;
@@ -98,12 +99,13 @@ export class LeaseService {
     });
   }
 
-  /** What this member knows as the leader. ErrNotLeader where it does not lead. */
+  /** Returns the remaining TTL as the leader knows it, or ErrNotLeader if this member is not the leader. */
   async timeToLiveHere(id: LeaseId, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>> {
     const { replica } = this.responder;
     if (!this.leases.isPrimary || !replica.leadsForCertain || !this.leases.exists(id)) {
       if (!replica.isLeader) return { ok: false, error: ErrNotLeader };
-      // It may have been granted, and the grant not applied here yet; or another leader may have revoked it.
+      // The lease may have been granted by an entry that is not applied here yet, or revoked by another
+      // leader.
       const error = await confirmed(replica, true, true);
       if (error !== undefined) return { ok: false, error };
       if (!this.leases.isPrimary) return { ok: false, error: ErrNotLeader };
@@ -143,7 +145,7 @@ export class LeaseService {
     return stream;
   }
 
-  /** Ends every stream of renewals: the server stops. */
+  /** Fails every keep-alive stream, because the server is stopping. */
   endAll(): void {
     for (const stream of [...this.streams]) stream.end(ErrStopped);
   }

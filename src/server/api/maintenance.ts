@@ -1,5 +1,6 @@
-// etcdserverpb.Maintenance: what operators ask of one member. Work over the whole store runs beside the requests, in slices
-// or on other threads.
+// The etcdserverpb.Maintenance service: status, alarms, hashes, snapshots, defragmentation, leadership
+// transfer and downgrade. Work that covers the whole store runs in slices or on other threads, so that it
+// does not block other requests.
 
 import { endOf, errorText, Lane, Panic } from "#base";
 import { downgradeTarget, parseVersion, versionText } from "#cluster";
@@ -86,7 +87,7 @@ export class MaintenanceService {
     this.responder.answer(call, body);
   }
 
-  /** Every user may look at the alarms; only root changes them. */
+  /** Every user may list the alarms, but only root may change them. */
   alarm(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
     const { responder } = this;
     const request = decodeMessage(rpcpb.AlarmRequestSchema, message);
@@ -106,13 +107,16 @@ export class MaintenanceService {
     });
   }
 
-  /** Takes the cluster to the minor version below its own. Enabling it is one log entry; the leader then sets the cluster's version
-   *  (tasks/cluster-version.ts), and members of the lower version may be started one by one. */
+  /**
+   * Starts, validates or cancels a downgrade to the previous minor version. Enabling it is one log entry. The
+   * leader then lowers the cluster version (tasks/cluster-version.ts), after which the members can be
+   * replaced one by one.
+   */
   downgrade(call: UnaryCall, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.DowngradeRequestSchema, message);
     if (rpcpb.DowngradeRequest_DowngradeAction[request.action] === undefined)
       return failWith(call, ErrUnknownMethod);
-    // What is under way is only known once this member is as new as the cluster.
+    // A linearizable read ensures that this member knows whether a downgrade is in progress.
     this.responder.read(call, request, this.serveDowngrade);
   }
 
@@ -120,7 +124,7 @@ export class MaintenanceService {
     const { members } = this.state;
     if (members.mayBeBefore35) return failWith(call, ErrNotCapable);
     if (request.action === rpcpb.DowngradeRequest_DowngradeAction.CANCEL) {
-      // 3.5 refused to cancel a downgrade that is not under way; 3.7 answers as if it had.
+      // etcd 3.5 rejects cancelling a downgrade that is not in progress; 3.7 reports success.
       return members.downgrade.enabled ? this.proposeDowngrade(call, "", false) : this.answerDowngrade(call);
     }
     const outcome = downgradeTarget(request.version, parseVersion(members.version), members.downgrade);
@@ -137,7 +141,7 @@ export class MaintenanceService {
     });
   }
 
-  /** The answer names the version that the cluster has now, without a patch number ("3.7"). */
+  /** The response contains the current cluster version, without the patch number ("3.7"). */
   private answerDowngrade(call: UnaryCall): void {
     const version = this.state.members.version.replace(/^(\d+\.\d+)\.\d+$/, "$1");
     this.responder.answer(call, messageBytes(rpcpb.DowngradeResponseSchema, { version }));
@@ -153,7 +157,7 @@ export class MaintenanceService {
     const { hashKv, statistics } = this.tasks;
     const { clock } = this.environment;
     const began = clock.now();
-    // Older clients take the header's revision for the one that was hashed, whatever is written meanwhile.
+    // Older clients assume that the header's revision is the one that was hashed, so it is read beforehand.
     const { currentRevision } = this.state.store;
     answerAfter(call, hashKv(Number(request.revision), call), (found) => {
       statistics.hashRevision.observe((clock.now() - began) / 1000);
@@ -204,7 +208,10 @@ export class MaintenanceService {
     }
   }
 
-  /** Resolves when the next image may be sent: at the end of this one, or before if that takes long and not too many are open. */
+  /**
+   * Sends a snapshot, and resolves when the next one may start. That is when this one is finished, or earlier
+   * if it takes long and not too many are open.
+   */
   private async beginSnapshot(sessions: readonly SnapshotSession[]): Promise<void> {
     const { backend } = this.responder.replica.origin;
     let hasEnded = false;
@@ -254,7 +261,7 @@ export class MaintenanceService {
     }
   }
 
-  /** Returns what to tell clients. A damaged database also stops the server. */
+  /** Logs an error and returns the message for clients. A corrupt database also stops the server. */
   private report(message: string, error: unknown): string {
     const text = errorText(error);
     this.environment.logger.warn(message, { error: text });
@@ -263,7 +270,7 @@ export class MaintenanceService {
   }
 }
 
-/** Members of the Go etcd end when a log entry has an unknown action or an unknown alarm. */
+/** Go etcd members crash on a log entry with an unknown action or alarm type. */
 function isKnown({ action, alarm }: rpcpb.AlarmRequest): boolean {
   const { ACTIVATE } = rpcpb.AlarmRequest_AlarmAction;
   if (rpcpb.AlarmRequest_AlarmAction[action] === undefined) return false;

@@ -1,7 +1,7 @@
-// THE table of methods: everything that a server answers over gRPC. The RPC server registers its rows, and whatever else calls a
-// method by its name (the JSON gateway, the simulator) finds its handler here.
+// The table of all gRPC methods that a server offers, with each one's access rule and handler. The RPC server
+// registers these rows, and the JSON gateway and the simulator look up handlers here by name.
 //
-// A method can only be called through the handler of its row, which asks Admission first.
+// A method can only be called through the handler of its row, so no call bypasses admission.ts.
 
 import type { DescMessage } from "@bufbuild/protobuf";
 import { EMPTY_BYTES } from "#base";
@@ -16,7 +16,7 @@ import type { Services } from "./services.js";
 export type UnaryMethod = (call: UnaryCall, message: Uint8Array) => void;
 /** One request, a stream of responses. */
 export type ServerStreamMethod = (call: SharingCall, message: Uint8Array) => CallObserver | undefined;
-/** Messages both ways; the observer gets the client's. */
+/** A bidirectional stream. The returned observer receives the client's messages. */
 export type BidiMethod = (call: SharingCall) => CallObserver | undefined;
 
 interface Row<Kind extends MethodRule["kind"], Method> extends MethodRule {
@@ -48,10 +48,10 @@ const CLIENTS = "etcdtspb.Clients";
 /** The services and methods whose calls are urgent: see `MeteredMethod.isUrgent`. */
 const URGENT = new Set([MAINTENANCE, CLUSTER, HEALTH, CLIENTS, "LeaseKeepAlive", "Authenticate"]);
 
-/** A call as the handler of a method with this access gets it. */
+/** The type of call that the handler of a method with this access rule receives. */
 type CallFor<A extends Access, Call> = A extends "request" ? Unauthorized<Call> : Call;
 
-/** Makes the rows of a kind, whose handlers ask Admission first. */
+/** Returns a factory for rows of one kind, whose handlers run Admission first. */
 function rowsOf<Call, Result>(kind: MethodRow["kind"]) {
   return <A extends Access>(
     service: string,
@@ -63,7 +63,7 @@ function rowsOf<Call, Result>(kind: MethodRow["kind"]) {
     const handler = (services: Services) => {
       const { admission } = services;
       const method = methodOf(services) as unknown as Handler<Unauthorized<Call>>;
-      // A unary call has the observer that its answer gives it.
+      // A unary call returns no observer. A response that is sent in chunks sets its own.
       return kind === "unary"
         ? (call: Unauthorized<Call>, message: Uint8Array) => void admission.enter(row, method, call, message)
         : (call: Unauthorized<Call>, message = EMPTY_BYTES) => admission.enter(row, method, call, message);
@@ -137,12 +137,15 @@ export const METHODS: readonly MethodRow[] = [
   bidi("grpc.reflection.v1alpha.ServerReflection", "ServerReflectionInfo", "open", VOTERS, reflectLater),
 ];
 
-/** Finds the function with the first call: its module loads the schemas of all services, which a start does not need. */
+/**
+ * Defers the reference to `reflect` until the first call. Its module loads the schemas of all services, which
+ * startup does not need.
+ */
 function reflectLater() {
   return (call: SharingCall): CallObserver => reflect(call);
 }
 
-/** Offers every method of the table on `server`. */
+/** Registers every method of the table with `server`. */
 export function registerMethods(server: RpcServer, services: Services): void {
   for (const { service, name, kind, isUrgent, handler } of METHODS)
     server.register(service, name, kind, handler(services)).isUrgent = isUrgent;
@@ -153,7 +156,7 @@ export function pathOf({ service, name }: Pick<MethodRow, "service" | "name">): 
   return `/${service}/${name}`;
 }
 
-/** A method of authentication: its log entry decides who may call it. */
+/** Creates the row of an Auth method. Its permissions are checked when its log entry is applied. */
 function authEntry<Desc extends DescMessage>(
   name: string,
   operation: LogOperation<Desc>,

@@ -1,5 +1,6 @@
-// gRPC server reflection (grpc/doc/server-reflection.md), v1 and v1alpha: tools such as grpcurl ask the server which
-// services and messages it has. The answers come from the descriptors in the generated types.
+// gRPC server reflection, v1 and v1alpha (grpc/doc/server-reflection.md). Tools such as grpcurl use it to
+// discover the server's services and messages. The responses are built from the descriptors in the generated
+// protobuf types.
 
 import { create, type DescFile, toBinary } from "@bufbuild/protobuf";
 import { nestedTypes } from "@bufbuild/protobuf/reflect";
@@ -27,10 +28,10 @@ const SERVED: readonly DescFile[] = [
   reflectionalphapb.file_grpc_reflection_v1alpha_reflection,
 ];
 
-/** The files and all that they import, each once and the files themselves first. */
+/** Returns the files followed by everything that they import, without duplicates. */
 function withDependencies(files: readonly DescFile[]): readonly DescFile[] {
   const all = new Set(files);
-  // A set that grows is walked to its new end.
+  // Iterating over a Set also visits the elements that are added meanwhile.
   for (const file of all) for (const dependency of file.dependencies) all.add(dependency);
   return [...all];
 }

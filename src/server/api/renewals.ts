@@ -1,5 +1,6 @@
-// Renews leases on the leader, which alone counts their time. A renewal does not go through the log, so it is right only while this
-// member leads. After a pause, or without contact to the others, it has its leadership confirmed first.
+// Renews leases on the leader, which is the only member that tracks their expiry. A renewal does not go
+// through the log, so it is valid only while this member really is the leader. After a process pause, or
+// without recent contact with a quorum, leadership is therefore confirmed first.
 
 import type { Clock } from "#base";
 import type { Lessor } from "#lease";
@@ -26,7 +27,10 @@ export class Renewals {
     private readonly clock: Clock,
   ) {}
 
-  /** The TTL in seconds of a lease that can be renewed without waiting, 0 for one that does not exist; undefined if `renew` has to wait. */
+  /**
+   * Renews a lease if that needs no waiting. Returns its TTL in seconds, 0 if it does not exist, or undefined
+   * if the caller must use `renew`.
+   */
   renewAtOnce(id: LeaseId): number | undefined {
     const { leases, replica, clock } = this;
     if (!replica.leadsForCertain) return undefined;
@@ -35,16 +39,19 @@ export class Renewals {
     return outcome === "not found" && replica.readableNow ? 0 : undefined;
   }
 
-  /** @returns the TTL in seconds; ErrNotLeader where this member does not lead, ErrNoLeader once it has lost its quorum */
+  /**
+   * Returns the TTL in seconds. Fails with ErrNotLeader if this member is not the leader, and with
+   * ErrNoLeader once it has lost its quorum.
+   */
   async renew(id: LeaseId): Promise<Outcome<number>> {
     const { leases, replica, revokeLeases, clock } = this;
     let error: RpcError | undefined;
-    /** This member has applied everything that can concern the lease. */
+    /** Whether this member has applied every entry that can affect the lease. */
     let isCurrent = false;
     while (error === undefined && replica.isLeader) {
       if (!replica.leadsForCertain) {
         error = await confirmed(replica, false, true);
-        // The confirmation came too late to be used. The other members are slow, so a second attempt would end the same.
+        // The confirmation came too late to be used. The other members are slow, so a retry would fail too.
         if (replica.isLeader && !replica.leadsForCertain) error ??= ErrTimeout;
         continue;
       }
@@ -55,7 +62,7 @@ export class Renewals {
       else if (isCurrent || replica.readableNow)
         error = outcome === "not found" ? ErrLeaseNotFound : ErrNoLeader;
       else {
-        // A new leader still has to apply what older ones left it, this grant perhaps.
+        // A new leader may not have applied the entries of earlier terms yet, including this lease's grant.
         error = await confirmed(replica, true, true);
         isCurrent = true;
       }

@@ -1,5 +1,6 @@
-// How the services answer a call: from local state, from local state once that is as new as the cluster's, or with what applying a
-// log entry gave. Every answer is the response header, then the body.
+// The three ways in which a service responds to a call: directly from local state, from local state after a
+// linearizable read has confirmed it, or with the result of applying a log entry. This file also encodes the
+// ResponseHeader with which every response begins.
 
 import { type DescMessage, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { WireWriter } from "#base";
@@ -12,15 +13,15 @@ import type { Authorizer } from "./authorizer.js";
 import { failWith, type UnaryCall, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
 
-/** The buffer is replaced once an answer has made it grow beyond this. */
+/** The scratch buffer is replaced once a response has made it grow beyond this size. */
 const SCRATCH_BYTES_KEPT = 8 * 1024 * 1024;
 
-/** For answers about the cluster. */
+/** Leaves the revision out of the header, as responses about cluster membership do. */
 export const NO_REVISION = -1;
 
 export class Responder {
   private readonly scratch = new WireWriter(64 * 1024);
-  /** Cluster and member id in a response header. They never change while a server runs. */
+  /** The encoded cluster ID and member ID of the response header. They never change while a server runs. */
   private readonly ids: Uint8Array;
 
   constructor(
@@ -38,13 +39,16 @@ export class Responder {
     this.ids = w.finish();
   }
 
-  /** The store's current revision, for an answer that must show the one from before its work. */
+  /** The store's current revision, for a response that must show the revision from before its work. */
   get revision(): number {
     return this.store.currentRevision;
   }
 
-  /** A response with its header; the caller adds the body, and replies before it begins another one.
-   *  @param revision the store's current one if 0; none if NO_REVISION */
+  /**
+   * Writes the response header. The caller appends the body, and must send it before beginning another
+   * response.
+   * @param revision 0 for the store's current revision, NO_REVISION for none
+   */
   begin(revision = 0, out = this.scratch): WireWriter {
     out.resetWithin(SCRATCH_BYTES_KEPT);
     const { term } = this.replica.node;
@@ -67,8 +71,11 @@ export class Responder {
     call.reply(out.view());
   }
 
-  /** Serves the call once this member's state is as new as the cluster's was when the call came.
-   *  @param cost the call's weight in the fair queue of reads */
+  /**
+   * Serves the call as a linearizable read: once this member has applied everything that was committed when
+   * the call arrived.
+   * @param cost the call's weight in the fair queue of reads
+   */
   read<Call extends Unauthorized<unknown>, Request>(
     call: Call,
     request: Request,
@@ -78,8 +85,10 @@ export class Responder {
     this.scheduler.read(call, new PendingRead(call, request, serve), cost);
   }
 
-  /** Sends a request through the log, and answers with what applying it gives. The request is encoded anew and not the client's own
-   *  bytes: every member must read the same in them. */
+  /**
+   * Proposes a request, and responds with the result of applying it. The request is encoded again instead of
+   * using the client's bytes, so that every member decodes it in the same way.
+   */
   propose<Desc extends DescMessage>(
     call: Unauthorized<UnaryCall>,
     operation: LogOperation<Desc>,
@@ -90,9 +99,9 @@ export class Responder {
   }
 }
 
-/** A call that is answered from local state once that is as new as the cluster's. */
+/** A call that waits for a linearizable read, and is then served from local state. */
 export class PendingRead<Call extends Unauthorized<unknown>, Request> extends ReadWaiter {
-  /** @param serve answers the call; one function per method, not per call */
+  /** @param serve responds to the call; one function per method, so that no call allocates a closure */
   constructor(
     private readonly call: Call,
     private readonly request: Request,
@@ -113,7 +122,7 @@ export class PendingRead<Call extends Unauthorized<unknown>, Request> extends Re
   }
 }
 
-/** The reply of every write that goes through the log: header, then the body that applying it gave. */
+/** Responds to a write when its log entry is applied: the header, then the body that applying it produced. */
 export class WriteReply extends Waiter {
   constructor(
     private readonly asked: Unauthorized<UnaryCall>,
@@ -122,7 +131,7 @@ export class WriteReply extends Waiter {
     super();
   }
 
-  /** The call's user has been judged: every member does that when it applies the entry. */
+  /** The call is authorized by now, because every member checks the user when it applies the entry. */
   onApplied(outcome: EntryOutcome): void {
     const call = this.asked as UnaryCall;
     if (call.cancelled) return;

@@ -1,4 +1,5 @@
-// The gRPC services of one server, each made of the parts that it uses. methods.ts says which method calls what.
+// Constructs the gRPC services of one server, and connects each to the parts that it uses. methods.ts maps
+// each gRPC method to one of them.
 
 import type { Environment } from "#config";
 import type { Replica } from "#replica";
@@ -74,7 +75,10 @@ export class Services {
     this.clients.usage.tick(nowMs);
   }
 
-  /** Ends the streams that clients keep open for as long as they run: a server that stops must not wait for them. */
+  /**
+   * Ends the long-lived streams (watch, keep-alive, health), which would otherwise keep the server from
+   * stopping.
+   */
   endStreams(): void {
     this.throttling.stop();
     this.health.endAll();

@@ -1,13 +1,13 @@
-// Work over the whole database that several calls ask for at the same time. It reads everything, a hash in a thread with memory of its
-// own; so only a few runs are under way at once. The calls that come meanwhile wait, and the next run serves all of them: it begins
-// after the last of them came, so it shows every one what was written before it asked.
+// Lets concurrent calls share one run of expensive work, such as hashing or sending the whole database. Only
+// a few runs are in progress at a time. Calls that arrive meanwhile wait, and the next run serves all of
+// them. That run starts after the last of them has arrived, so each call sees every write that preceded it.
 
 import { WorkQueue } from "#base";
 
 /**
- * @param runsMax runs under way at once
- * @param serve does the work for all of `calls`, of which there is at least one; handles its own failures
- * @returns adds a call; one that is cancelled before its run begins is left out
+ * @param runsMax how many runs may be in progress at a time
+ * @param serve does the work for `calls`, which is never empty, and handles its own failures
+ * @returns a function that adds a call; a call that is cancelled before its run starts is skipped
  */
 export function sharedWork<Call extends { readonly cancelled: boolean }>(
   runsMax: number,

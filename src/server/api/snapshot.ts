@@ -1,6 +1,7 @@
-// Maintenance.Snapshot: the database as a bbolt file in blobs, then its SHA-256. Calls that share an image get the same messages, which
-// are made once. A call that takes nothing for a while is left behind, and goes on in a further run over the same image: programs read
-// one snapshot after the other, though they have asked for all.
+// Streams a database snapshot to the clients of Maintenance.Snapshot: the bbolt file in blobs, followed by
+// its SHA-256. Calls that share a snapshot get the same messages, which are encoded once. A call that stops
+// reading for a while is left behind, and continues in a later pass over the same snapshot. This matters
+// because some applications open several streams and then read one after the other.
 
 import { createHash } from "node:crypto";
 import { type Clock, endOf, type Lane, sleep, type Task, WireWriter } from "#base";
@@ -9,9 +10,11 @@ import type { CallObserver } from "#rpc";
 import { SNAPSHOT_BLOB_BYTES, SNAPSHOT_PATIENCE_MS, SNAPSHOT_PAUSE_MS } from "../limits.js";
 import type { StreamCall } from "./call.js";
 
-/** Consecutive SnapshotResponses with `bytes` in blobs, as views of `out`.
- *  @param after bytes that follow them in the image
- *  @param version of the storage, for every message; empty if it is not known */
+/**
+ * Encodes `bytes` as consecutive SnapshotResponses, and returns them as views of `out`.
+ * @param after the number of bytes that follow in the snapshot
+ * @param version the storage version for every message; empty if it is not known
+ */
 function messagesOf(bytes: Uint8Array, after: number, version: string, out: WireWriter): Uint8Array[] {
   const ends = [0];
   out.reset();
@@ -30,18 +33,18 @@ function messagesOf(bytes: Uint8Array, after: number, version: string, out: Wire
 
 export class SnapshotSession implements CallObserver, Task {
   cancelled = false;
-  /** Bytes of the image, and of the checksum behind it, that the call has or is getting. */
+  /** How many bytes of the snapshot, and of the checksum after it, have been sent or are being sent. */
   position = 0;
-  /** Whether it is getting some. */
+  /** Whether messages are being sent at the moment. */
   isBusy = false;
-  /** Resolves when there is room behind them. */
+  /** Resolves when they have been sent and the transport can accept more. */
   done = Promise.resolve();
   private messages: readonly Uint8Array[] = [];
   private sent = 0;
   private isLast = false;
   private onDone = (): void => {};
 
-  /** @param lane shared by all sessions; it counts blobs */
+  /** @param lane shared by all sessions; its budget counts blobs */
   constructor(
     private readonly call: StreamCall,
     private readonly lane: Lane,
@@ -56,7 +59,10 @@ export class SnapshotSession implements CallObserver, Task {
     if (this.isBusy) this.lane.add(this);
   }
 
-  /** Sends the messages of the next `bytes`. @param isLast whether the call ends with them */
+  /**
+   * Sends the messages that contain the next `bytes` bytes.
+   * @param isLast whether the call ends after them
+   */
   send(messages: readonly Uint8Array[], bytes: number, isLast: boolean): void {
     this.position += bytes;
     this.isBusy = true;
@@ -90,8 +96,8 @@ export class SnapshotSession implements CallObserver, Task {
 const SUM_BYTES = 32;
 
 /**
- * Sends one image to all of the sessions.
- * @param open begins to read the image anew; its bytes are the same each time
+ * Sends one snapshot to all sessions.
+ * @param open reads the snapshot again from its start, with the same bytes each time
  */
 export async function streamSnapshot(
   snapshot: DatabaseSnapshot,
@@ -106,12 +112,12 @@ export async function streamSnapshot(
     await sendOnce(next, left, clock, version);
     left = left.filter(({ cancelled, position }) => !cancelled && position < total);
     if (left.length === 0) return;
-    // Until one of them takes something a further run would be for nothing.
+    // Another pass is pointless until one of the remaining clients reads again.
     await Promise.race(left.map(({ done }) => done));
   }
 }
 
-/** Reads the image once, and sends each session what it lacks for as long as it keeps up with the quickest one. */
+/** Reads the snapshot once, and sends each session what it lacks while it keeps up with the fastest one. */
 async function sendOnce(
   snapshot: DatabaseSnapshot,
   sessions: readonly SnapshotSession[],
@@ -120,10 +126,12 @@ async function sendOnce(
 ): Promise<void> {
   const sum = createHash("sha256");
   let at = 0;
-  // Used again for each chunk: with new memory a third of the work was to fault it in and to collect it.
+  // Reused for each chunk. With new memory, page faults and garbage collection were a third of the work.
   let out = new WireWriter();
-  /** Sends `bytes`, which begin `at` this place, to the sessions that have all before them. It waits for the quickest as long as that
-   *  takes, and for the others until `SNAPSHOT_PATIENCE_MS` have passed. */
+  /**
+   * Sends `bytes`, which start at offset `at`, to the sessions that have everything before them. It waits for
+   * the fastest session without a limit, and then for the others for at most `SNAPSHOT_PATIENCE_MS`.
+   */
   const send = async (bytes: Uint8Array, isLast: boolean): Promise<void> => {
     const end = at + bytes.length;
     const takers = sessions.filter(
@@ -140,7 +148,7 @@ async function sendOnce(
     const sent = takers.map(({ done }) => done);
     await Promise.race(sent);
     await endOf(Promise.all(sent), clock, SNAPSHOT_PATIENCE_MS);
-    // One that is left behind keeps its messages.
+    // A session that is left behind still refers to this buffer.
     if (takers.some(({ isBusy }) => isBusy)) out = new WireWriter();
   };
   for await (const chunk of wholeBlobs(snapshot.chunks)) {
@@ -152,8 +160,10 @@ async function sendOnce(
   await send(sum.digest(), true);
 }
 
-/** The same bytes in chunks that are cut into blobs without a rest, but for the last: clients may count on equal blobs, as etcd sends. The
- *  next chunk takes the memory of the one before. */
+/**
+ * Regroups the bytes so that every chunk but the last is a whole number of blobs. Clients may rely on blobs
+ * of equal size, as etcd sends them. Each chunk reuses the memory of the previous one.
+ */
 async function* wholeBlobs(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const held = new WireWriter();
   for await (const chunk of chunks) {

@@ -1,4 +1,5 @@
-// Reads what clients ask of a watch stream. By hand, since a client that starts may send thousands of create requests.
+// Decodes the WatchRequests that clients send on a watch stream. The decoder is written by hand for speed,
+// because a client that starts up may send thousands of create requests.
 
 import { EMPTY_BYTES, WireReader } from "#base";
 import type { WatchSpec } from "#mvcc";
@@ -16,10 +17,10 @@ export class CreateRequest implements WatchSpec {
   watchId = 0n;
 }
 
-/** A watcher to create, the id of one to cancel, a progress report, or nothing. */
+/** A watcher to create, the ID of a watcher to cancel, a progress request, or an empty request. */
 export type WatchRequest = CreateRequest | bigint | "progress" | undefined;
 
-/** The bytes of a create request are views of the message. @throws WireError */
+/** The keys of a returned create request are views of `message`. @throws WireError */
 export function decodeWatchRequest(message: Uint8Array): WatchRequest {
   const r = new WireReader(message);
   let request: WatchRequest;

@@ -1,8 +1,9 @@
-// etcdserverpb.Watch: one session per stream. The hub decides what a client gets; a session only moves encoded responses to
-// the transport while the transport takes them. A client that does not read fills its own queue in the hub and nothing else.
+// The etcdserverpb.Watch service, with one session per stream. The watch hub (mvcc/watch) decides which
+// events a client gets. A session only moves the encoded responses to the transport, for as long as it
+// accepts them. A client that does not read therefore fills only its own queue in the hub.
 //
-// Sessions with output are served round robin, and only for a bounded amount of work per event-loop iteration. So one write
-// with a hundred thousand watchers does not hold up other requests.
+// Sessions with output are served round robin, and only for a bounded amount of work per event-loop
+// iteration. So one write with a hundred thousand watchers does not hold up other requests.
 
 import { ANONYMOUS, type Identity } from "#auth";
 import { type Clock, exponentialBounds, Histogram, Lane, Ring, type Task, WireWriter } from "#base";
@@ -32,16 +33,16 @@ const scratch = new WireWriter(64 * 1024);
 
 /** All watch sessions of a server. */
 export class WatchService {
-  /** The rights by which the watchers were last checked. */
+  /** The auth revision at which the watchers' permissions were last checked. */
   private checkedEpoch = 0;
   /** Sessions with output that was not pumped yet. */
   private readonly ready = new Ring<WatchSession>();
   /** What is left of WATCH_TURN_COST in this event-loop iteration. */
   private budget = WATCH_TURN_COST;
   private readonly sessions = new Set<WatchSession>();
-  /** Time taken to hand one stream what it has. */
+  /** How long each pump of one stream took. */
   readonly pumps = new Histogram(exponentialBounds(0.001, 2, 14));
-  /** Streams ended with an error. */
+  /** The number of streams that were ended with an error. */
   failures = 0;
   private pumpScheduled = false;
   private readonly runPump = (): void => {
@@ -86,12 +87,12 @@ export class WatchService {
     this.leaderGuard.remove(session);
   }
 
-  /** Ends every stream: the server stops, and watches would keep it from ending. */
+  /** Fails every stream. Open watches would otherwise keep the server from stopping. */
   endAll(): void {
     for (const session of [...this.sessions]) session.end(ErrStopped);
   }
 
-  /** The session has output, and its transport may have room for it. */
+  /** Queues a session that has output and whose transport may accept it. */
   onReady(session: WatchSession): void {
     if (!session.isReady) this.ready.push(session);
     session.isReady = true;
@@ -104,12 +105,12 @@ export class WatchService {
     this.clock.setNext(this.runPump);
   }
 
-  /** Moves what the hub has queued to the transports. The driver calls it at the end of each turn. */
+  /** Moves what the hub has queued to the transports. It is also called at the end of each driver round. */
   pump(): void {
     if (this.sessions.size + this.ready.length === 0) return;
     this.hub.flush();
     if (this.ready.length > 0) this.serveReady();
-    // A stream that was drained has room for history again.
+    // A stream that was drained can accept events from history again.
     this.scheduleSync();
   }
 
@@ -130,8 +131,10 @@ export class WatchService {
     this.schedulePump();
   }
 
-  /** After a change of users, roles or permissions: ends the watchers whose user may no longer read their keys, before they get
-   *  later events. */
+  /**
+   * After a change of users, roles or permissions, cancels the watchers whose user may no longer read their
+   * keys. This happens before they receive any later event.
+   */
   private checkAgain(): void {
     const { epoch } = this.authorizer;
     if (epoch === this.checkedEpoch) return;
@@ -139,23 +142,23 @@ export class WatchService {
     for (const session of this.sessions) session.checkAgain();
   }
 
-  /** Lagging watchers are fed from history in slices, one per turn of the event loop. */
+  /** Schedules lagging watchers to catch up from history, one slice per event-loop iteration. */
   scheduleSync(): void {
     if (this.hub.syncPending) this.history.add(this.catchUp);
   }
 }
 
-/** As Go's gRPC prints an error, which is what clients of etcd look for. */
+/** Formats an error as Go's gRPC does, because etcd's clients match on that string. */
 function reasonOf({ code, message }: RpcError): string {
   return `rpc error: code = ${STATUS_NAMES[code]} desc = ${message}`;
 }
 
 class WatchSession implements CallObserver {
   readonly stream: WatchStream;
-  /** It is in the queue of the service. */
+  /** Whether the session is in the service's queue. */
   isReady = false;
   private blocked = false;
-  /** Who created the watchers. */
+  /** The user who created the watchers. */
   private identity: Identity = ANONYMOUS;
 
   constructor(
@@ -172,9 +175,9 @@ class WatchSession implements CallObserver {
     if (request instanceof CreateRequest) this.create(request);
     else if (request === "progress") this.stream.requestProgress();
     else if (request !== undefined) this.stream.cancel(request);
-    // The client keeps asking and never reads the answers.
+    // The client keeps sending requests without reading the responses.
     if (this.stream.queued > WATCH_CONTROL_QUEUE_MAX) return this.end(ErrUnreadWatchResponses);
-    // The client waits for this answer: it leaves at the end of this turn, not of the next one.
+    // The client is waiting for this response, so send it in this event-loop iteration instead of the next.
     this.service.pump();
   }
 
@@ -226,10 +229,10 @@ class WatchSession implements CallObserver {
     return authorizer.rangeRefusal(identity, key, rangeEnd);
   }
 
-  /** Ends the watchers whose keys the client may not read any more. */
+  /** Cancels the watchers whose keys the client may no longer read. */
   checkAgain(): void {
     const { authorizer } = this.service;
-    // A watcher from before authentication was enabled has no user yet, but its client may have a certificate.
+    // A watcher from before authentication was enabled has no user, but its client may have a certificate.
     const known = this.identity === ANONYMOUS ? authorizer.identify(this.call) : this.identity;
     this.identity = authorizer.renewed(known ?? ANONYMOUS);
     for (const watcher of this.stream.watchers.values()) {

@@ -1,6 +1,7 @@
-// How many keys the transactions that are under way may look at together. All that were committed at the same time are carried out in
-// one turn of the event loop, so a hundred of them, each short enough by itself, would hold up everything else for seconds. Those
-// beyond the budget wait here, and other requests are served in between.
+// Limits how many keys all transactions in flight may visit together. Transactions that commit at the same
+// time are executed in one event-loop iteration, so a hundred of them could block the member for seconds,
+// even though each is short enough on its own. Those beyond the budget wait here, and other requests are
+// served in between.
 
 import { type Clock, Ring } from "#base";
 
@@ -28,12 +29,12 @@ export class WriteBudget {
     private readonly keysMax: number,
   ) {}
 
-  /** Whether work on so many keys may begin now. */
+  /** Whether work on this many keys may begin now. */
   hasRoom(keys: number): boolean {
     return this.waiting.length === 0 && this.fits(keys);
   }
 
-  /** Calls `begin` at once if there is room, and otherwise in a later turn. `end` must be called when the work is done. */
+  /** Calls `begin` now if the budget allows it, and otherwise later. Call `end` when the work is done. */
   add(keys: number, begin: () => void): void {
     const work = { keys, begin };
     if (this.hasRoom(keys)) this.begin(work);
@@ -52,7 +53,7 @@ export class WriteBudget {
     begin();
   }
 
-  /** One alone may always begin. */
+  /** A single transaction may always begin, even if it exceeds the budget. */
   private fits(keys: number): boolean {
     return this.keysUnderWay === 0 || this.keysUnderWay + keys <= this.keysMax;
   }

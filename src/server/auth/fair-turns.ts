@@ -1,21 +1,23 @@
-// Whose work is next, when more waits than may run. The addresses of the clients have their turns one after the other, and so have the
-// connections of one address. What exceeds the queue is refused where most is waiting. So a client that asks for much delays itself.
+// A fair queue for password hashing, of which only little may run at a time. Client addresses are served
+// round robin, and so are the connections of one address. When the queue is full, a request is rejected from
+// the client with the most waiting. A client that floods the server with logins therefore mostly delays
+// itself.
 
-/** Who asks. Without an address: a program inside this process. */
+/** The origin of a request. A caller within this process has no address. */
 export interface Claimant {
   /** `host:port`. */
   readonly remote?: string;
-  /** The answer would not be read. */
+  /** The client has gone, so nobody would read the result. */
   readonly cancelled: boolean;
 }
 
 interface Waiter {
   readonly claimant: Claimant;
-  /** @param isGranted false: refused */
+  /** @param isGranted false if the request is rejected */
   start(isGranted: boolean): void;
 }
 
-/** Connection -> what waits, the longest first. The connection whose turn it is comes first, and so does its address. */
+/** The waiters of each connection, oldest first. Connections and addresses are in round-robin order. */
 type Connections = Map<string, Waiter[]>;
 
 export class FairTurns {
@@ -28,7 +30,7 @@ export class FairTurns {
     private readonly waitingMax: number,
   ) {}
 
-  /** @returns what `work` does, or undefined when it was refused or its claimant has gone */
+  /** Returns the result of `work`, or undefined if it was rejected or cancelled while waiting. */
   async run<T>(claimant: Claimant, work: () => Promise<T>): Promise<T | undefined> {
     if (this.running < this.atOnce) this.running++;
     else if (!(await this.turnOf(claimant))) return undefined;
@@ -51,7 +53,7 @@ export class FairTurns {
       this.addresses.set(address, connections.set(remote, waiters));
       this.waiting++;
       if (this.waiting > this.waitingMax) this.dropAbandoned();
-      if (this.waiting > this.waitingMax) this.refuseOne();
+      if (this.waiting > this.waitingMax) this.rejectOne();
     });
   }
 
@@ -66,7 +68,7 @@ export class FairTurns {
     }
   }
 
-  /** Takes one out. Its address and its connection have had their turn, and go behind the others. */
+  /** Removes a waiter, and moves its address and its connection to the end of the round-robin order. */
   private dequeue(address: string, connection: string, index: number): Waiter {
     const connections = this.addresses.get(address)!;
     const waiters = connections.get(connection)!;
@@ -86,8 +88,8 @@ export class FairTurns {
           if (waiters[i].claimant.cancelled) this.dequeue(address, connection, i).start(false);
   }
 
-  /** The latest of the connection where most waits, at the address where most waits. */
-  private refuseOne(): void {
+  /** Rejects the newest waiter of the busiest connection of the busiest address. */
+  private rejectOne(): void {
     const [address, connections] = largest(this.addresses, (one) =>
       [...one.values()].reduce((sum, { length }) => sum + length, 0),
     );

@@ -1,5 +1,6 @@
-// Keys and algorithms of JSON Web Signatures (RFC 7515, RFC 7518), as --auth-token names them. A token is accepted with the
-// configured algorithm alone: what its own header says is compared, never followed.
+// Loads the keys that --auth-token names, and signs and verifies JSON Web Signatures with them (RFC 7515, RFC
+// 7518). Only the configured algorithm is ever used. The algorithm in a token's header is compared with it,
+// but never trusted.
 
 import {
   constants,
@@ -21,9 +22,9 @@ export interface JwtKeyFiles {
 
 /** Signs and verifies with one algorithm and one key. */
 export interface JwtSigner {
-  /** As in the header of a token. */
+  /** The name in the `alg` field of a token's header. */
   readonly algorithm: string;
-  /** Undefined with a public key alone. */
+  /** Undefined if only a public key is configured. */
   readonly sign: ((data: string) => Buffer) | undefined;
   verify(data: string, signature: Uint8Array): boolean;
 }
@@ -55,7 +56,7 @@ const ALGORITHMS: Readonly<Record<string, Algorithm>> = {
 
 const HMAC_DIGESTS: Readonly<Record<string, string>> = { HS256: "sha256", HS384: "sha384", HS512: "sha512" };
 
-/** @throws Error with etcd's text for keys that are missing, of another kind, or no pair */
+/** @throws Error with etcd's message if keys are missing, have the wrong type, or do not match */
 export function createJwtSigner(algorithm: string, files: JwtKeyFiles): JwtSigner {
   if (Object.hasOwn(HMAC_DIGESTS, algorithm)) return hmacSigner(algorithm, files.privateKey);
   if (!Object.hasOwn(ALGORITHMS, algorithm)) throw new Error("auth: invalid auth options");

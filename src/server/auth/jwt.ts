@@ -1,15 +1,15 @@
-// Tokens that a member signs (JSON Web Tokens, RFC 7519). They hold the user, the auth revision of the login and an end, so no
-// member has to remember them: any that knows the public key can judge them. After a change of users or roles they are
-// old, and clients log in again.
+// Issues and verifies JSON Web Tokens (RFC 7519). A token contains the user, the auth revision at login and
+// an expiry time, so no member has to store it: any member with the public key can verify it. After a change
+// of users or roles its revision is outdated, and the client logs in again.
 //
-// Verifying a signature costs up to a tenth of a millisecond, so tokens that were found valid are remembered.
+// Verifying a signature costs up to 0.1 ms, so valid tokens are cached.
 
 import { Identity, type Login, type TokenProvider } from "#auth";
 import type { Clock } from "#base";
 import { ErrTokenVerifyOnly, type RpcError } from "#proto";
 import type { JwtSigner } from "./jwt-keys.js";
 
-/** A longer token is not looked at. */
+/** Longer tokens are rejected without being parsed. */
 const TOKEN_CHARS_MAX = 16 * 1024;
 /** Valid tokens that are cached; the oldest is dropped first. */
 const TOKENS_KEPT_MAX = 10_000;
@@ -73,7 +73,7 @@ export class JwtTokens implements TokenProvider {
 
 type Claims = Readonly<Record<string, unknown>>;
 
-/** A token that another program signed may leave out its end. */
+/** A token that another application has signed may have no expiry time. */
 function readClaims(claims: Claims | undefined): VerifiedToken | undefined {
   const { username, revision, nbf = 0, exp = Number.POSITIVE_INFINITY } = claims ?? {};
   if (typeof username !== "string" || typeof nbf !== "number" || typeof exp !== "number") return undefined;

@@ -1,10 +1,10 @@
-// Passwords are hashed and checked with bcrypt, which takes tens of milliseconds on purpose. That happens in libuv's thread
-// pool, which the log's writes need as well: only one or two passwords are worked on at a time, the others wait for their
-// turn, and what exceeds the queue is refused. A flood of logins therefore delays logins and nothing else, and mostly those of the client
-// that it comes from (fair-turns.ts).
+// Hashes and verifies passwords with bcrypt, which deliberately takes tens of milliseconds. It runs in
+// libuv's thread pool, which WAL writes need as well. So only one or two passwords are processed at a time,
+// the others wait, and those beyond the queue's limit are rejected. A flood of logins therefore delays only
+// logins, and mostly those of the client that causes it (fair-turns.ts).
 //
-// A password that was right is recognised without bcrypt. Programs share users, and all log in again when their cluster has restarted: one
-// hash for each of them would take longer than their leases last.
+// Successful verifications are cached. Many clients share one user, and all of them log in again after a
+// cluster restart. Running bcrypt for each would take longer than their leases last.
 
 import { createHmac, randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
@@ -17,24 +17,26 @@ export const BCRYPT_COST_DEFAULT = 10;
 const BCRYPT_COST_MIN = 4;
 const BCRYPT_COST_MAX = 31;
 
-/** bcrypt looks at no more. */
+/** bcrypt ignores any further bytes. */
 const PASSWORD_BYTES_MAX = 72;
 
-/** Passwords that wait. With the default cost the last of them waits for about as long as a request may take. */
+/** How many passwords may wait. At the default cost, the last one waits for about the request timeout. */
 export const PASSWORDS_WAITING_MAX = 64;
 
-/** Passwords that are recognised. */
+/** How many successful verifications are cached. */
 const KNOWN_MAX = 10_000;
 
-/** Whether `--bcrypt-cost` has a meaning; otherwise etcd warns and takes the default. */
+/** Whether a value of `--bcrypt-cost` is valid. For other values, etcd warns and uses the default. */
 export function isBcryptCost(cost: number): boolean {
   return cost >= BCRYPT_COST_MIN && cost <= BCRYPT_COST_MAX;
 }
 
-/** The first 72 bytes of a password, which are all that bcrypt uses, as a new string: a queue that kept long passwords would
- *  fill the memory. */
+/**
+ * Shortens a password to the part that bcrypt uses, as a new string. A queue that retained very long
+ * passwords could exhaust the memory.
+ */
 export function significantPart(password: string): string {
-  // One more, since the last character may have two places in the string.
+  // One extra code unit, because the last character may be a surrogate pair.
   const end = PASSWORD_BYTES_MAX + 1;
   return password.length <= end ? password : Buffer.from(password.slice(0, end)).toString();
 }
@@ -43,7 +45,9 @@ const NO_CLIENT: Claimant = { cancelled: false };
 
 type Bcrypt = typeof import("@node-rs/bcrypt");
 
-/** Loaded with the first password: its binary is an optional package, which a server without passwords does not need. */
+/**
+ * Loads bcrypt on first use. Its binary is an optional package that a server without passwords does not need.
+ */
 function loadBcrypt(): Bcrypt | undefined {
   try {
     return createRequire(import.meta.url)("@node-rs/bcrypt") as Bcrypt;
@@ -54,13 +58,16 @@ function loadBcrypt(): Bcrypt | undefined {
 
 export class PasswordHasher {
   private readonly turns: FairTurns;
-  /** Marks of hashes with their passwords. */
+  /** The HMACs of the pairs of hash and password that have been verified. */
   private readonly known = new Set<string>();
-  /** Without it a mark tells nothing about its password. Made with the first one, as a start loads no cryptography. */
+  /**
+   * The HMAC key, without which the cache reveals nothing about passwords. It is created on first use, so
+   * that startup does not load the crypto module.
+   */
   private key: Buffer | undefined;
   private bcrypt: Bcrypt | undefined;
 
-  /** @param cost the binary logarithm of the number of rounds, as `isBcryptCost` wants it */
+  /** @param cost the binary logarithm of the number of rounds; it must satisfy `isBcryptCost` */
   constructor(
     private readonly cost: number,
     atOnce = availableParallelism() > 4 ? 2 : 1,
@@ -68,7 +75,7 @@ export class PasswordHasher {
     this.turns = new FairTurns(atOnce, PASSWORDS_WAITING_MAX);
   }
 
-  /** @returns what a log entry holds as `hashedPassword`: base64 of the bcrypt text, or why there is none */
+  /** Returns the `hashedPassword` for a log entry, which is the bcrypt string in base64, or an error. */
   async hash(password: Secret, claimant = NO_CLIENT): Promise<string | RpcError> {
     if (Buffer.byteLength(password.reveal()) > PASSWORD_BYTES_MAX) return ErrPasswordTooLong;
     const text = await this.inTurn(claimant, ({ hash }) => hash(password.reveal(), this.cost));
@@ -76,11 +83,13 @@ export class PasswordHasher {
     return typeof text === "string" ? Buffer.from(text.replace(/^\$2.\$/, "$2a$")).toString("base64") : text;
   }
 
-  /** @param passwordHash the bcrypt text; an empty one matches nothing, and finding that out takes as long as for another
-   *  @returns whether the password is right. An empty password never is. */
+  /**
+   * @param passwordHash the bcrypt string. An empty one matches nothing, but takes equally long to check.
+   * @returns whether the password is correct. An empty password never is.
+   */
   async verify(password: Secret, passwordHash: Secret, claimant = NO_CLIENT): Promise<boolean | RpcError> {
     this.key ??= randomBytes(32);
-    // No hash contains the byte between the two, so no other password gives the same text.
+    // No hash contains the separator byte, so no other pair produces the same input.
     const mark = createHmac("sha256", this.key)
       .update(`${passwordHash.reveal()}\0${password.reveal()}`)
       .digest("base64");

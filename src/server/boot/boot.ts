@@ -1,4 +1,6 @@
-// Opens the files of a member; plan.ts decides how it starts with them. A start that fails leaves nothing open.
+// The first step of starting a member: locks its data directory, and opens its database and its WAL. plan.ts
+// decides whether this is a first start, a join or a restart. If any step fails, everything that was opened
+// is closed again.
 
 import type { Disk, Logger, Panic } from "#base";
 import type { Member } from "#cluster";
@@ -28,11 +30,11 @@ export interface BootOptions
   readonly ask: BootQuestions;
 }
 
-/** A member with its files open. */
+/** A member whose files are open, from which `openServer` creates a running server. */
 export interface Booted {
   readonly clusterId: bigint;
   readonly localId: MemberId;
-  /** The members of a running cluster that this one has just joined; none otherwise. */
+  /** The members of the running cluster that this member has just joined; otherwise empty. */
   readonly learned: readonly Member[];
   readonly origin: Origin;
   readonly files: OpenFiles;
@@ -46,7 +48,7 @@ export async function boot(options: BootOptions): Promise<Booted> {
     return await openMemberFiles(options, files);
   } catch (error) {
     await closeAll(files).catch((again: unknown) => {
-      // Why the start failed matters more.
+      // Only log this error, because the reason why the start failed matters more.
       options.logger.warn("failed to close files", { error: again });
     });
     throw error;
@@ -91,7 +93,7 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
   return { clusterId, localId, learned, files, origin, keptIndex, keptTokens };
 }
 
-/** --bootstrap-defrag-threshold-megabytes. */
+/** Implements --bootstrap-defrag-threshold-megabytes. */
 async function defragmentIfWorthwhile(
   backend: StorageBackend,
   thresholdMegabytes: number,

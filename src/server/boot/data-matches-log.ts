@@ -1,12 +1,13 @@
-// Whether database and log belong together. The database holds the effects of the log's entries up to its applied index; another log would
-// lose or repeat acknowledged writes. So a start is refused when
+// Verifies at startup that the database and the WAL belong together. The database holds the effects of the
+// WAL's entries up to its applied index, so starting with another WAL would lose or repeat acknowledged
+// writes. The member does not start if:
 //
-//   the log is empty or missing   but the database has applied entries
-//   the database ends too early   before the log snapshot that the log begins with
-//   the log ends too early        before the last entry that the database has applied
-//   the terms differ              at the last applied entry: the log is another member's or another cluster's
-//   the members differ            the database knows none of those that the log names: the log is another cluster's
-//   the log was not restored      with the database, but is from before
+// - the WAL is empty or missing, but the database has applied entries;
+// - the database ends before the Raft snapshot at which the WAL begins;
+// - the WAL ends before the last entry that the database has applied;
+// - the terms of that entry differ, so that the WAL is from another member or cluster;
+// - the database knows none of the members that the WAL names, so that the WAL is from another cluster;
+// - the database was restored from a backup, but the WAL is from before the restore.
 
 import { Membership } from "#cluster";
 import type { MemberId, Snapshot } from "#proto";
@@ -15,15 +16,18 @@ import { type DataDir, type StorageBackend, verifyWal, type WalContents, WalSnap
 import { type Named, replacementOf } from "../lost-data.js";
 import type { BootContext } from "./open-files.js";
 
-/** Of a database that has followed no leader since it was restored. */
+/** The term of a database that has not followed a leader since it was restored. */
 const RESTORED_TERM = 1;
 
-/** Thrown when database and log do not belong together. */
+/** Thrown when the database and the WAL do not belong together. */
 export class MismatchedFilesError extends Error {
   override readonly name = "MismatchedFilesError";
 }
 
-/** What helps when log or database are lost. @param self this member; without its log its id is not known */
+/**
+ * Returns the advice for an operator whose WAL or database is lost.
+ * @param self this member; its ID is unknown without the WAL
+ */
 function remedyFor(backend: StorageBackend, dataDir: DataDir, self: Partial<Named>): string {
   const membership = new Membership(backend);
   membership.restore();
@@ -47,7 +51,10 @@ export function checkNoDataWithoutLog(backend: StorageBackend, dataDir: DataDir,
   );
 }
 
-/** A restore without --wal-dir leaves its log beside the database. The entries of the one that --wal-dir names would change the restored keys. */
+/**
+ * A restore without --wal-dir puts its WAL next to the database. If the member then starts with --wal-dir,
+ * the old entries in that directory would modify the restored keys.
+ */
 export async function checkRestoredLog(
   { disk, dataDir, backend }: Pick<BootContext, "disk" | "dataDir" | "backend">,
   { hardState }: WalContents,
@@ -58,7 +65,7 @@ export async function checkRestoredLog(
   const names = (await disk.stat(restored)) === undefined ? [] : await disk.list(restored);
   if (!names.some((name) => name.endsWith(".wal"))) return;
   const { term, vote, commit } = await verifyWal(disk, restored, new WalSnapshot());
-  // Both may be names of one directory.
+  // The two paths may refer to the same directory.
   if (term === hardState.term && vote === hardState.vote && commit === hardState.commit) return;
   throw new MismatchedFilesError(
     `the database in ${snapDirectory} was restored with the log in ${restored}, but --wal-dir is ${walDirectory}, which has another one. ` +
@@ -103,7 +110,7 @@ export function checkDataMatchesLog(
     refuse(`${database} and ${log} have no member in common`);
 }
 
-/** The members that the log names up to an entry. */
+/** Returns the members that the snapshot and the entries up to `upToIndex` name. */
 function membersNamed(
   snapshot: Snapshot | undefined,
   { entries }: WalContents,

@@ -1,5 +1,6 @@
-// The cluster that a member joins: it runs, and has added this one. It is asked, at the peer URLs of the others, for the ids that it has for
-// the configured members.
+// Finds the running cluster that a new member joins (--initial-cluster-state=existing). The member must have
+// been added there already. This file fetches the member list from the other members' peer URLs, matches it
+// with --initial-cluster to learn the IDs, and checks that the versions are compatible.
 
 import { hexId, type Member, matchMembers, mayJoin, parseMembers, parseVersion } from "#cluster";
 import { ConfigError, type EtcdConfig, listedMembers } from "#config";
@@ -54,7 +55,10 @@ export async function findCluster(config: EtcdConfig, ask: BootQuestions): Promi
   return { clusterId, localId: own.id, members: matched.value, isNew: false };
 }
 
-/** What the first of `urls` says that knows its cluster. A member that is joining too has an empty list until the log reaches it. */
+/**
+ * Returns the member list from the first of `urls` that has one. A member that is also joining has an empty
+ * list until the log reaches it.
+ */
 async function runningCluster(
   urls: readonly string[],
   ask: BootQuestions,
@@ -67,7 +71,7 @@ async function runningCluster(
   return undefined;
 }
 
-/** Refuses a cluster whose version this server cannot work at. Members that cannot be asked do not count. */
+/** Throws if this server is incompatible with the cluster version. Unreachable members are ignored. */
 async function checkVersions(others: readonly Member[], ask: BootQuestions): Promise<void> {
   const answers = await Promise.all(others.map(({ peerUrls }) => ask.version(peerUrls)));
   const versions = answers.flatMap((answer) => {
@@ -86,7 +90,7 @@ async function checkVersions(others: readonly Member[], ask: BootQuestions): Pro
     );
 }
 
-/** A URL with its host name resolved; as it is if that fails. */
+/** Pairs a URL with its resolved form, or with itself if the DNS lookup fails. */
 async function resolvedUrl(url: string): Promise<readonly [string, string]> {
   return [url, await resolveUrl(url).catch(() => url)];
 }
@@ -95,7 +99,7 @@ function describe(members: readonly Member[]): string {
   return `[${members.flatMap(({ peerUrls }) => peerUrls).join(" ")}]`;
 }
 
-/** The members as --initial-cluster has them. A member gets its name in the cluster when it starts. */
+/** Formats the members as a value of --initial-cluster. A member has no name until it has started. */
 function listOf(members: readonly Member[], self: Member, ownName: string): string {
   return members
     .flatMap((member) => {

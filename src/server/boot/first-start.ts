@@ -1,5 +1,6 @@
-// The first start of a member. In a new cluster all members compute the same ids from the same --initial-cluster and
-// --initial-cluster-token. In a running one the log begins empty, and the leader sends everything, as entries or as a database image.
+// The first start of a member, which creates its WAL. In a new cluster, all members compute the same IDs from
+// the same --initial-cluster and --initial-cluster-token. A member that joins a running cluster begins with
+// an empty log, and the leader sends it everything, as entries or as a database snapshot.
 
 import { bootstrapContext, clusterIdOf, initialMembers, type Member, parseMembers } from "#cluster";
 import { ConfigError, type EtcdConfig, listedMembers } from "#config";
@@ -13,13 +14,13 @@ import { MismatchedFilesError } from "./data-matches-log.js";
 import type { BootContext, LocalMember } from "./open-files.js";
 import type { MemberLog } from "./restart.js";
 
-/** The cluster that a member without data begins in. */
+/** The cluster that a member without data creates or joins. */
 export interface FirstCluster {
   readonly clusterId: bigint;
   readonly localId: MemberId;
-  /** All members, this one too. */
+  /** All members, including this one. */
   readonly members: readonly Member[];
-  /** The log of every member of a new cluster begins with their additions. */
+  /** Whether the cluster is new. If so, every member's log begins with the entries that add the members. */
   readonly isNew: boolean;
 }
 
@@ -43,7 +44,7 @@ export async function firstStart(parts: BootContext, cluster: FirstCluster): Pro
   return emptyMember(cluster, wal);
 }
 
-/** The first start crashed before anything was logged: it is still the first start. */
+/** Continues a first start that crashed after creating the WAL, but before writing anything to it. */
 export function resumeFirstStart(
   { dataDir }: BootContext,
   cluster: FirstCluster,
@@ -62,9 +63,13 @@ function emptyMember({ clusterId, localId, members, isNew }: FirstCluster, wal: 
   return { clusterId, localId, wal, contents: undefined, snapshot: undefined, ...beginning };
 }
 
-// Before the first start of a member: asks the others whether they know it. voting/judge-first-start.ts decides.
+// Before its first start, a member asks the others whether they already know it, which would mean that it has
+// lost its data. voting/judge-first-start.ts makes the decision.
 
-/** A member that starts itself takes the connection, but answers later. */
+/**
+ * The timeout is short, because a member that is also starting accepts the connection but responds only
+ * later.
+ */
 const ANSWER_MS_MAX = 300;
 
 /** @param local as the configuration describes it @throws LostDataError or ConfigError */

@@ -1,9 +1,10 @@
-// --force-new-cluster: makes the member a cluster of one with its data, after the others are lost for good. Committed changes that remove
-// every other member are appended to the log, so that the member applies them like any others. Unsafe: a former member that still
-// runs would continue as another cluster.
+// Implements --force-new-cluster, which turns a member into a cluster of one after the others are permanently
+// lost. Committed configuration changes that remove every other member are appended to the WAL, and the
+// member applies them like any other entries. This is unsafe if a former member still runs, because it would
+// continue as a separate cluster.
 //
-// The end of the log counts as committed, as far as it changes no members. A follower hears only later that an entry is committed: the
-// last ones may have been acknowledged to clients, with this member in the majority that had them.
+// Uncommitted entries at the end of the log are kept, up to the first membership change. A follower learns of
+// commits with a delay, so these entries may have been acknowledged to clients by a quorum that included it.
 
 import { WireWriter } from "#base";
 import { changeContext, hexId, type Member, Membership } from "#cluster";
@@ -25,7 +26,10 @@ import type { MemberLog } from "./restart.js";
 
 const ANSWER_MS_MAX = 1000;
 
-/** A member that answers is not lost: it would continue with the same data as another cluster. @throws ConfigError */
+/**
+ * Rejects the flag if another member responds, because two clusters would continue with the same data.
+ * @throws ConfigError
+ */
 async function refuseBesideOthers(
   { ask, backend }: BootContext,
   { clusterId, localId }: MemberLog,
@@ -82,7 +86,7 @@ export async function forceNewCluster(
   return { ...log, contents: { ...contents, hardState, entries: [...kept, ...added] } };
 }
 
-/** The members after the last entry. */
+/** Returns the members that exist after the last entry is applied. */
 function idsAfter(backend: StorageBackend, entries: readonly Entry[], appliedIndex: number): Set<MemberId> {
   const { voters, learners } = readConfState(backend);
   const ids = new Set([...voters, ...learners]);
@@ -97,7 +101,7 @@ function idsAfter(backend: StorageBackend, entries: readonly Entry[], appliedInd
 
 function removals(ids: ReadonlySet<MemberId>, local: Member | undefined, localId: MemberId): ConfChange[] {
   const changes: ConfChange[] = [];
-  // A learner has to vote before the last voter goes.
+  // A learner must be promoted before the last voter is removed.
   if (local?.isLearner === true) {
     const promoted = { ...local, isLearner: false };
     changes.push(new ConfChange(0n, ConfChangeType.AddNode, localId, changeContext(promoted, true)));

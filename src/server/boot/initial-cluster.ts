@@ -1,16 +1,20 @@
-// Whether a new member finds itself in the initial cluster, under the URLs that it tells the others. URLs may have host names where others
-// have addresses.
+// Checks that --initial-cluster lists a new member under the peer URLs that it advertises. One of the two may
+// use a host name where the other uses an IP address, so URLs that differ are resolved and compared again.
 
 import { setTimeout as pause } from "node:timers/promises";
 import type { Logger } from "#base";
 import { checkOwnUrls, type InitialCluster, type OwnUrls, ownUrls } from "#config";
 import { resolveUrl } from "./resolve-url.js";
 
-/** A new host may get its name a little later than its processes start. */
+/** A new host's DNS record may appear a little after its processes have started. */
 const RESOLVE_MS_MAX = 30_000;
 const RETRY_MS = 1000;
 
-/** @param resolve replaces the look-up of names, for tests @throws ConfigError */
+/**
+ * Checks that the initial cluster lists this member under its advertised peer URLs.
+ * @param resolve replaces the DNS lookup, for tests
+ * @throws ConfigError
+ */
 export function checkInitialCluster(
   config: InitialCluster,
   logger: Logger,
@@ -24,10 +28,10 @@ export function checkInitialCluster(
   resolve = resolveUrl,
 ): Promise<void> | void {
   if (logger === undefined) return checkOwnUrls(config.name, ownUrls(config));
-  return checkResolved(config, (url) => resolvePatiently(url, resolve, logger));
+  return checkResolved(config, (url) => resolveWithRetries(url, resolve, logger));
 }
 
-/** Names are looked up only if the texts differ. */
+/** Host names are resolved only if the URLs differ as strings. */
 async function checkResolved(
   config: InitialCluster,
   resolve: (url: string) => Promise<string>,
@@ -42,7 +46,7 @@ async function checkResolved(
   checkOwnUrls(config.name, own, resolved);
 }
 
-async function resolvePatiently(url: string, resolve: typeof resolveUrl, logger: Logger): Promise<string> {
+async function resolveWithRetries(url: string, resolve: typeof resolveUrl, logger: Logger): Promise<string> {
   const end = performance.now() + RESOLVE_MS_MAX;
   for (;;) {
     try {

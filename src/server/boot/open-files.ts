@@ -1,4 +1,5 @@
-// The files that a server holds open. They are closed in the reverse order of their opening.
+// What the steps of a start share: their context, their result, and the list of files that have been opened.
+// The files are closed in reverse order, both after a failed start and when the server stops.
 
 import type { Clock, Disk, Logger } from "#base";
 import type { Member } from "#cluster";
@@ -7,15 +8,15 @@ import type { Origin } from "#replica";
 import type { DataDir, Snapshotter, StorageBackend, Wal } from "#storage";
 import type { Questions } from "../peers.js";
 
-/** How to close each file, in the order of their opening. */
+/** The functions that close each file, in the order in which the files were opened. */
 export type OpenFiles = (() => Promise<void>)[];
 
-/** Closes everything, also after a failure; then throws the first one. */
+/** Closes every file even if some fail, and then throws the first failure. */
 export function closeAll(files: OpenFiles): Promise<void> {
   return inTurn(files.splice(0).reverse());
 }
 
-/** Takes every step in order, also after one that failed; then throws the first failure. */
+/** Runs every step in order even if some fail, and then throws the first failure. */
 export async function inTurn(steps: readonly (() => Promise<void>)[]): Promise<void> {
   const failures: unknown[] = [];
   for (const step of steps) {
@@ -34,18 +35,18 @@ export interface BootContext {
   readonly config: EtcdConfig;
   readonly clock: Clock;
   readonly disk: Disk;
-  /** Closes what a start has opened, should it fail. */
+  /** Each step adds the files that it opens, so that they are closed if the start fails. */
   readonly files: OpenFiles;
   readonly dataDir: DataDir;
   readonly snapshotter: Snapshotter;
   readonly backend: StorageBackend;
   readonly walOptions: Parameters<typeof Wal.create>[3];
   readonly logger: Logger;
-  /** Asks other members whether they know this one, before its first start, and before a new cluster is forced. */
+  /** Queries other members, before a first start and before a new cluster is forced. */
   readonly ask: BootQuestions;
 }
 
-/** The member's ids and its log. */
+/** This member's IDs and its open WAL. */
 export interface LocalMember
   extends Pick<Origin, "clusterId" | "localId" | "wal" | "contents" | "snapshot" | "peers"> {
   /** The members of a running cluster that this one joins. */

@@ -1,9 +1,11 @@
-// Decides how a member starts; nothing else does:
+// Chooses how a member starts, depending on whether it has a WAL:
 //
-//   no log, or an empty one    first-start.ts     a new cluster, as the configuration or discovery describes it
-//                              find-cluster.ts    a running cluster that has added this member (--initial-cluster-state=existing)
-//   a log                      restart.ts         uses log and database; the configuration of a new cluster is ignored
-//                              force-new.ts       the same, but as a cluster of one (--force-new-cluster)
+//   no WAL, or an empty one   first-start.ts    creates a cluster from the configuration or by discovery
+//                             find-cluster.ts   joins a running cluster (--initial-cluster-state=existing)
+//   a WAL with content        restart.ts        continues with its data, and ignores --initial-cluster
+//                             force-new.ts      the same, but as a cluster of one (--force-new-cluster)
+//
+// Whether the member may then vote is a separate decision (../voting).
 
 import type { EtcdConfig } from "#config";
 import { checkNoDataWithoutLog } from "./data-matches-log.js";
@@ -14,11 +16,11 @@ import { checkInitialCluster } from "./initial-cluster.js";
 import type { BootContext, LocalMember } from "./open-files.js";
 import { isEmpty, openLog, restart } from "./restart.js";
 
-/** Where a member without data learns of its cluster. */
+/** Alternative ways for a member without data to learn its cluster. */
 export interface ClusterSources {
-  /** Finds the members of a new cluster if the configuration does not list them. Resolves to the configuration with them. */
+  /** Discovers the members of a new cluster, and resolves to a configuration that lists them. */
   readonly discover?: (config: EtcdConfig) => Promise<EtcdConfig>;
-  /** Gives the cluster without a question to other members: for simulations. */
+  /** Provides the cluster without querying other members. The simulation uses this. */
   readonly firstCluster?: () => Promise<FirstCluster>;
 }
 

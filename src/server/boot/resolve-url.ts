@@ -1,10 +1,14 @@
-// URLs of members may have host names where others have addresses: they are the same if the names lead there.
+// Resolves the host name in a member's URL, so that a URL with a name can be compared with one that has an IP
+// address.
 
 import { lookup } from "node:dns/promises";
 import { bracketed } from "#base";
 import { parseMemberUrl } from "#config";
 
-/** The URL with the address of its host in place of the name. Rejects when the name has none. A socket's path stays as it is. */
+/**
+ * Replaces the URL's host name by its address, and rejects if the lookup fails. The URL of a Unix socket is
+ * returned unchanged.
+ */
 export async function resolveUrl(url: string): Promise<string> {
   const { scheme, host, port, path } = parseMemberUrl(url);
   if (path !== "") return url;

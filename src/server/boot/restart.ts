@@ -1,4 +1,6 @@
-// The start of a member that has a log. It uses the log and the database; the configuration of a new cluster is ignored.
+// Restarts a member that has a WAL. It opens the WAL at the newest Raft snapshot, finishes a snapshot
+// installation that a crash has interrupted, and checks that the database matches the WAL. The flags that
+// describe a new cluster are ignored.
 
 import { WireReader } from "#base";
 import { ConfState, Snapshot } from "#proto";
@@ -8,7 +10,7 @@ import { checkDataMatchesLog, checkRestoredLog } from "./data-matches-log.js";
 import type { BootContext, LocalMember } from "./open-files.js";
 import { checkNoV2Keys } from "./v2-data.js";
 
-/** An open log, and whose it is. Without a snapshot it is there from its first entry. */
+/** An open WAL and the IDs of its owner. Without a snapshot, it contains all entries from the first one. */
 export interface MemberLog extends Omit<LocalMember, "peers" | "learned"> {
   readonly contents: WalContents;
 }
@@ -22,7 +24,7 @@ export async function openLog(parts: BootContext): Promise<MemberLog> {
   return { ...ownerOf(contents.metadata), wal, contents, snapshot };
 }
 
-/** Reads etcdserverpb.Metadata. With its schema every start would load the generated codecs. */
+/** Decodes etcdserverpb.Metadata by hand, so that startup does not load the generated codecs. */
 export function ownerOf(metadata: Uint8Array): Pick<MemberLog, "clusterId" | "localId"> {
   const reader = new WireReader(metadata);
   let [localId, clusterId] = [0n, 0n];
@@ -35,7 +37,10 @@ export function ownerOf(metadata: Uint8Array): Pick<MemberLog, "clusterId" | "lo
   return { clusterId, localId };
 }
 
-/** Whether nothing was ever saved. A loss of power may leave entries of the first write, without the state that ends it. */
+/**
+ * Whether no write was ever completed. A power loss may leave entries of the first write without the hard
+ * state that ends it.
+ */
 export function isEmpty({ snapshot, contents }: MemberLog): boolean {
   return snapshot === undefined && contents.hardState.term === 0;
 }
@@ -58,8 +63,9 @@ export async function restart(parts: BootContext, log: MemberLog): Promise<Local
 }
 
 /**
- * A log may begin after its first entries although there is no snapshot file: etcd 3.8 writes none, and one may be damaged. The database
- * is then the snapshot, from the newest mark in the log that it has reached.
+ * A WAL may lack its first entries even though there is no snapshot file: etcd 3.8 writes none, and a file
+ * may be corrupt. The database then serves as the snapshot, at the newest snapshot record in the WAL that it
+ * has reached.
  */
 async function snapshotInDatabase({ disk, dataDir, backend }: BootContext): Promise<Snapshot | undefined> {
   const applied = readApplied(backend);
@@ -69,7 +75,10 @@ async function snapshotInDatabase({ disk, dataDir, backend }: BootContext): Prom
   return new Snapshot(mark.index, mark.term, mark.confState ?? readConfState(backend));
 }
 
-/** A crash between the announcement of a received log snapshot and the end of its installation: its image is still there. */
+/**
+ * Finishes installing a received snapshot, if the member crashed after recording it in the WAL but before
+ * replacing the database.
+ */
 async function finishSnapshotInstall(
   { disk, snapshotter, backend }: BootContext,
   index: number,

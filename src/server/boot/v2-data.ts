@@ -7,7 +7,7 @@ import type { WalContents } from "#storage";
 import { findV2Keys, mayServeV2, v2KeysProblem } from "../v2-keys.js";
 import type { BootContext } from "./open-files.js";
 
-/** @throws ConfigError unless there are no such keys, or --discard-v2-keys gives them up */
+/** @throws ConfigError if there are such keys, unless --discard-v2-keys is set */
 export function checkNoV2Keys(
   { backend, clock, config, logger }: BootContext,
   { snapshot, contents }: { readonly snapshot: Snapshot | undefined; readonly contents: WalContents },

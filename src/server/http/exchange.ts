@@ -1,4 +1,4 @@
-// One HTTP request and its response, as the routes see them.
+// The types that all HTTP routes share, and helpers for sending a response or a plain-text error.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 
@@ -11,7 +11,7 @@ export interface Exchange {
 export interface Route {
   /** A path; one that ends in "/" matches everything below it. */
   readonly path: string;
-  /** The only method allowed; without it the route decides. */
+  /** The only allowed HTTP method. If it is unset, the route checks the method itself. */
   readonly method?: "GET" | "PUT";
   readonly readsBody?: true;
   readonly serve: (exchange: Exchange) => Promise<void> | void;
@@ -30,7 +30,7 @@ export function answer(
   response.end(body);
 }
 
-/** Answers with an error as plain text, marked so that a browser does not interpret it. */
+/** Responds with a plain-text error, marked so that a browser does not interpret it. */
 export function refuse(response: ServerResponse, status: number, text: string): void {
   response.setHeader("X-Content-Type-Options", "nosniff");
   answer(response, status, TEXT, `${text}\n`);

@@ -1,5 +1,6 @@
-// The checks behind the health endpoints. /health is the old form: alarms, then a leader, then a read. /livez asks whether this
-// process should be restarted, /readyz whether it should get traffic; both are lists of named checks.
+// The checks behind the HTTP health endpoints. /health is the legacy endpoint, which checks for alarms, then
+// for a leader, and then does a read. /livez reports whether the process should be restarted, and /readyz
+// whether it should receive traffic. Both consist of named checks.
 
 import { utf8 } from "#base";
 import { ErrStopped } from "#proto";
@@ -7,7 +8,7 @@ import type { Replica } from "#replica";
 import type { Alarms } from "#state";
 import { confirmed } from "../own-requests.js";
 
-/** A check's result: undefined when all is well, otherwise the reason. */
+/** Undefined if a check passed, and otherwise the reason why it failed. */
 export type CheckResult = string | undefined;
 export type Check = () => Promise<CheckResult>;
 
@@ -44,7 +45,7 @@ export class HealthChecks {
     this.totals.set(key, (this.totals.get(key) ?? 0) + 1);
   }
 
-  /** The reason why /health is false, or undefined. Order: alarms, leader, read. */
+  /** Returns why /health reports false, or undefined if the member is healthy. */
   async health(serializable: boolean, excludedAlarms: readonly string[]): Promise<CheckResult> {
     for (const alarm of this.alarms.names()) if (!excludedAlarms.includes(alarm)) return `ALARM ${alarm}`;
     const { hasLeader, isStopped } = this.replica;
@@ -58,7 +59,10 @@ export class HealthChecks {
     return error === undefined ? this.probe() : error.message;
   }
 
-  /** Reads a key from local state; a broken backend throws. A member that has failed may leave the process around it running. */
+  /**
+   * Reads a key from the database, which throws if that is broken. A member that has failed is reported too,
+   * because the process that embeds it may keep running.
+   */
   private probe(): CheckResult {
     if (this.replica.isStopped) return ErrStopped.message;
     this.replica.origin.backend.get("meta", PROBE_KEY);

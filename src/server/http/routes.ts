@@ -1,6 +1,7 @@
-// The HTTP side of a listener: a table of routes. Every answer to a client carries the CORS headers; a Host outside the whitelist is
-// refused, which keeps web pages from reaching a member through a name that they rebind. A listener for monitoring does neither, as in
-// etcd: probes and scrapers call a member by its address.
+// Routes the plain HTTP requests of a listener: /health, /livez, /readyz, /metrics, /version and the JSON
+// gateway. On client listeners, responses carry CORS headers, and a Host outside the whitelist is rejected to
+// prevent DNS rebinding attacks. As in etcd, metrics listeners do neither, because probes and scrapers call a
+// member by its address.
 
 import {
   createServer,
@@ -20,7 +21,7 @@ import { isWebSocket, onUpgrade } from "./upgrade.js";
 /** How long a connection may be idle between two requests. */
 const KEPT_CONNECTION_MS = 300_000;
 
-/** Answers requests below /v3/. */
+/** Serves the requests below /v3/. */
 interface JsonGateway {
   /** @param path what follows /v3/ */
   serve(request: IncomingMessage, response: ServerResponse, path: string): Promise<void>;
@@ -33,12 +34,12 @@ export interface HttpOptions {
   readonly versions: () => PeerVersions;
   readonly cors: readonly string[];
   readonly hostWhitelist: readonly string[];
-  /** Serves the JSON form of the API; without it there is none. */
+  /** Serves the API as JSON; undefined if the gateway is disabled. */
   readonly gateway?: JsonGateway | undefined;
-  /** Routes of the process around the server: for debugging, and the console. */
+  /** Additional routes of the embedding process, such as debugging endpoints and the console. */
   readonly more?: readonly Route[];
   readonly logger: Logger;
-  /** Told of a fault that the member must not live with. */
+  /** Called with an error that must stop the member. */
   readonly onPanic: (panic: Panic) => void;
 }
 
@@ -58,10 +59,13 @@ export class HttpApi {
     this.all = [...this.monitoring, ...clientRoutes(options)];
   }
 
-  /** A server to hand connections to. It listens on nothing. @param isMonitoring it has only metrics and health */
+  /**
+   * Creates an HTTP server that does not listen itself; the caller hands connections to it.
+   * @param isMonitoring serve only metrics and health checks
+   */
   createServer(isMonitoring = false): HttpServer {
     const routes = isMonitoring ? this.monitoring : this.all;
-    // A body may never end: that of a watch lasts as long as its client has requests.
+    // There is no request timeout, because the request body of a watch stays open as long as the watch.
     const options = {
       ...HTTP_LIMITS,
       keepAliveTimeout: KEPT_CONNECTION_MS,
@@ -76,7 +80,7 @@ export class HttpApi {
     return server.on("upgrade", (request, socket, head) => onUpgrade(server, request, socket, head));
   }
 
-  /** Without a client any error is one of the connection. With one, it is a defect. */
+  /** If the client has disconnected, the error is a consequence of that. Otherwise it is a bug. */
   private onFailure(request: IncomingMessage, response: ServerResponse, error: unknown): void {
     if (error instanceof Panic) this.options.onPanic(error);
     if (request.socket.destroyed) return;
@@ -112,7 +116,7 @@ export class HttpApi {
   }
 
   private isHostAllowed(request: IncomingMessage): boolean {
-    // A certificate proves the name already.
+    // Over TLS, the certificate already authenticates the host name.
     if ((request.socket as Partial<TLSSocket>).encrypted === true) return true;
     const allowed = this.options.hostWhitelist;
     if (allowed.length === 0 || allowed.includes("*")) return true;
@@ -134,7 +138,7 @@ export function routeOf(routes: readonly Route[], { pathname }: URL): Route | un
   return routes.find(({ path }) => (path.endsWith("/") ? pathname.startsWith(path) : pathname === path));
 }
 
-/** Clients that append a path to an endpoint with a trailing slash send `//health`. etcd redirects them too. */
+/** Clients that append a path to an endpoint with a trailing slash send `//health`. etcd redirects it too. */
 function redirectToCleanPath(response: ServerResponse, { pathname, search }: URL): void {
   response.writeHead(307, { Location: pathname.replaceAll(/\/+/g, "/") + search }).end();
 }
@@ -148,9 +152,9 @@ function refuseHost(request: IncomingMessage, response: ServerResponse): void {
   refuse(response, 421, text);
 }
 
-/** A letter of the path means the same when it is percent-encoded; a slash does not. */
+/** Parses a request target. Percent-encoded letters in the path are decoded, but encoded slashes are not. */
 function parseUrl(target: string): URL | undefined {
-  // URL takes an encoded dot for one that leads up, and the name behind two slashes for a host.
+  // `URL` would treat encoded dots as "..", and a name after two leading slashes as the host.
   const path = target.replace(/^[^?]*/, (encoded) => encoded.replace(/%2e/gi, "%252e"));
   const text = path.startsWith("/") ? `http://member${path}` : path;
   if (!URL.canParse(text)) return undefined;
@@ -178,7 +182,7 @@ function clientRoutes({ versions, gateway, more }: HttpOptions): Route[] {
       method: "GET",
       serve: ({ response }) => answer(response, 200, "application/json", JSON.stringify(versions())),
     },
-    // The second is the name that etcd 3.3 had for the first.
+    // /v3beta/ is etcd 3.3's name for /v3/.
     ...(gateway === undefined ? [] : ["/v3/", "/v3beta/"].map((path) => gatewayRoute(gateway, path))),
     ...(more ?? []),
   ];
@@ -209,7 +213,7 @@ async function health({ response, url }: Exchange, checks: HealthChecks): Promis
   if (healthy) checks.healthSuccess++;
   else checks.healthFailures++;
   const body = JSON.stringify({ health: String(healthy), reason: reason ?? "" });
-  // Text by type although it is JSON, and with a line end when it is an error: so etcd answers.
+  // As in etcd, the JSON is sent as text/plain, and ends with a newline only if it is an error.
   if (healthy) answer(response, 200, TEXT, body);
   else refuse(response, 503, body);
 }
@@ -233,7 +237,7 @@ async function runChecks(
     if (problem !== undefined) failed = true;
     lines.push(problem === undefined ? `[+]${name} ok` : `[-]${name} failed: ${problem}`);
   }
-  // Each check has a line end, and so has an error: the second is etcd's too.
+  // Each check ends with a newline, and the error response adds another one, as in etcd.
   if (failed) return refuse(response, 503, `${lines.join("\n")}\n`);
   const verbose = url.searchParams.has("verbose");
   answer(response, 200, TEXT, verbose ? `${[...lines, "ok"].join("\n")}\n` : "ok\n");

@@ -1,7 +1,10 @@
-// Requests that ask for another protocol. For the JSON gateway that is a WebSocket: each message in is one of the request body,
-// each line of the response is a message out. It becomes a request to the HTTP server itself, over a pair of streams in memory, so
-// that the gateway need not know. Other protocols (Java's client asks for HTTP/2 with its first request) are ignored, as HTTP
-// allows.
+// Handles HTTP requests with an Upgrade header. The JSON gateway can be used over a WebSocket: each incoming
+// message is a line of the request body, and each line of the response is an outgoing message. The WebSocket
+// is bridged to an ordinary request to the same HTTP server, over streams in memory, so the gateway needs no
+// support for it.
+//
+// Upgrades to other protocols are ignored, as HTTP allows. Java's client, for example, asks for HTTP/2 with
+// its first request.
 
 import {
   type IncomingMessage,
@@ -14,22 +17,30 @@ import { type WebSocket, WebSocketServer } from "ws";
 import { tiedPair } from "#rpc";
 
 const PATHS = /^\/v3(beta)?\//;
-/** Headers of the connection rather than of the request. */
+/** Headers that describe the connection rather than the request, and are not forwarded. */
 const OF_CONNECTION =
   /^(connection|upgrade|http2-settings|sec-websocket-.*|host|content-length|transfer-encoding)$/;
 
-/** Bytes of one message from a WebSocket, which is held in memory as a whole. */
+/** The size limit of a WebSocket message, which is held in memory as a whole. */
 const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Made for the first WebSocket: few members ever see one, and the package takes a tenth of a start to load. */
+/**
+ * Created for the first WebSocket. Few members ever see one, and loading the package would add a tenth to the
+ * startup time.
+ */
 let sockets: WebSocketServer | undefined;
 
-/** Whether a request with an Upgrade header gets what it asks for. Newer Nodes serve the others as usual, if they are told. */
+/**
+ * Whether an upgrade request is accepted. Newer versions of Node call this, and serve the rejected ones as
+ * ordinary requests.
+ */
 export function isWebSocket({ headers, url }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === "websocket" && PATHS.test(url ?? "");
 }
 
-/** Serves a request with an Upgrade header; `head` are bytes that came behind it. */
+/**
+ * Serves a request with an Upgrade header. `head` contains the bytes that were received after its headers.
+ */
 export function onUpgrade(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
   if (!isWebSocket(request)) return serveAsUsual(server, request, socket, head);
   sockets ??= new WebSocketServer({
@@ -71,13 +82,13 @@ function bridge(server: Server, request: IncomingMessage, client: WebSocket): vo
   outgoing.on("error", () => client.close());
   outgoing.on("response", (response) => {
     sendLines(response, client)
-      // Without an error the response is complete; with one, the client or the server has cut it.
+      // An error only means that the client or the server has aborted the response.
       .catch(() => {})
       .finally(() => client.close());
   });
 }
 
-/** Reads no faster than the client does. */
+/** Forwards the response line by line, with backpressure from the client. */
 async function sendLines(response: IncomingMessage, client: WebSocket): Promise<void> {
   let rest = "";
   for await (const text of response.setEncoding("utf8")) {
@@ -88,7 +99,7 @@ async function sendLines(response: IncomingMessage, client: WebSocket): Promise<
   if (rest !== "") client.send(rest);
 }
 
-/** A browser cannot send a header with the token; it names the protocols "Bearer" and the token instead. */
+/** A browser cannot set headers on a WebSocket, so it passes "Bearer" and the token as subprotocols. */
 function headersOf({ headers }: IncomingMessage): OutgoingHttpHeaders {
   const [scheme, token] = (headers["sec-websocket-protocol"] ?? "").split(/, */);
   const kept = Object.entries(headers).filter(([name]) => !OF_CONNECTION.test(name));

@@ -1,5 +1,5 @@
-// How long calls take: for the histograms, and for the log when a unary call takes longer than --warning-unary-request-
-// duration. One timer per method, so that a call looks nothing up.
+// Measures the latency of gRPC calls for the histograms, and logs unary calls that take longer than
+// --warning-unary-request-duration. Each method has its own timer, so that recording a call needs no lookup.
 
 import { exponentialBounds, Histogram, LimitedLog, type Logger } from "#base";
 import { STATUS_NAMES, StatusCode } from "#proto";
@@ -36,7 +36,7 @@ class Request {
 }
 
 export class CallTimes {
-  /** By method. */
+  /** One histogram per method. */
   readonly handling: HistogramSample[] = [];
   private readonly readOnlyTxn = new Request({ type: READONLY_TXN });
   private readonly all = [this.readOnlyTxn];
@@ -67,7 +67,7 @@ export class CallTimes {
       const seconds = tookMs / 1000;
       handling.observe(seconds);
       const isRead = type === RANGE || call.context === READONLY_TXN;
-      // A write that the cluster has agreed on is a success, whatever applying it gave: a lease that is not there, for example.
+      // A committed write counts as a success even if applying it returned an error, such as a missing lease.
       const outcome = code === StatusCode.OK || (!isRead && call.agreedMs !== 0) ? "succeeded" : "failed";
       const request = call.context === READONLY_TXN ? this.readOnlyTxn : own;
       request?.[outcome].observe(seconds);
@@ -93,7 +93,7 @@ export class CallTimes {
     });
   }
 
-  /** Requests by type and outcome, those that have occurred. */
+  /** Returns the histograms by request type and outcome, leaving out empty ones. */
   requests(): HistogramSample[] {
     return this.all.flatMap(occurred);
   }
@@ -103,7 +103,7 @@ export class CallTimes {
   }
 }
 
-/** Who asked for what, with the field names of etcd. Keys are logged, values never. */
+/** Describes the user and the request with etcd's field names. Keys are logged, but never values. */
 function detailsOf(call: ServerCall): Record<string, unknown> {
   const user = sessionOf(call)?.user ?? "";
   return {
@@ -114,7 +114,7 @@ function detailsOf(call: ServerCall): Record<string, unknown> {
   };
 }
 
-/** What etcd calls the requests of a method, if it measures them. */
+/** Returns etcd's `type` label for a method, or undefined if etcd does not measure it. */
 function requestType({ service, name }: Method): string | undefined {
   if (service === "etcdserverpb.Auth") return /^(?:User|Role)/.test(name) ? `Auth${name}` : name;
   if (!service.startsWith("etcdserverpb.") || !REQUESTS.includes(name)) return undefined;
@@ -125,7 +125,7 @@ function occurred({ samples }: Request): HistogramSample[] {
   return samples.filter(({ histogram }) => histogram.count > 0);
 }
 
-/** How long the cluster needed to agree on what is asked for, and how long the work after that took. */
+/** Splits a call's latency into the wait for consensus and the execution after it. */
 function stepsOf({ agreedMs, beganMs }: ServerCall, tookMs: number): string {
   const waited = Math.max(agreedMs - beganMs, 0);
   return `agreement ${waited.toFixed(3)}ms, execution ${Math.max(tookMs - waited, 0).toFixed(3)}ms`;

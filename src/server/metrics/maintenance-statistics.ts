@@ -1,4 +1,5 @@
-// Counters of maintenance and of membership changes: plain fields, which the metrics read.
+// Holds the counters and histograms of maintenance operations and learner promotions. The services update
+// these plain fields, and table.ts exposes them as metrics.
 
 import { exponentialBounds, Histogram } from "#base";
 
@@ -8,7 +9,7 @@ export class MaintenanceStatistics {
   readonly hashRevision = new Histogram(exponentialBounds(0.01, 2, 15));
   readonly defragment = new Histogram(exponentialBounds(0.1, 2, 13));
   defragmentsInFlight = 0;
-  /** Learners made voters, and attempts that were refused, by reason. */
+  /** The number of successful promotions, and the number of rejected ones by reason. */
   promotions = 0;
   readonly refusedPromotions = new Map<string, number>();
 

@@ -1,9 +1,9 @@
-// The metrics of a server. Everything hot is a plain field or a Histogram that its owner updates; the files of this folder only
-// name them and read them when they are asked for. Names, types, labels and the text are etcd's: families by name, labels by
-// name, numbers as Go prints them.
+// A small Prometheus registry that renders /metrics. Values on the hot path are plain fields or Histograms
+// that their owners update; the registry only reads them during a scrape. The output is formatted like
+// etcd's: families and labels sorted by name, and numbers as Go prints them.
 //
-// The text is made here, because a metrics library would take twenty times as long. Two thousand lines take half a millisecond, so even
-// fifty pollers delay no request.
+// A metrics library would take twenty times as long. Here two thousand lines take half a millisecond, so even
+// fifty scrapers do not delay requests.
 
 import type { Histogram } from "#base";
 import { NODE_CLOCK } from "#rpc";
@@ -12,7 +12,7 @@ export type LabelValues = Readonly<Record<string, string>>;
 
 /** One sample of a family. */
 export interface Sample {
-  /** Made once for samples that are always there: its text is remembered. */
+  /** Reuse this object for a sample that is always present, because its formatted text is cached. */
   readonly labels: LabelValues;
   readonly value: number;
 }
@@ -39,9 +39,9 @@ export interface MetricRows {
 
 interface Family {
   readonly name: string;
-  /** The lines that describe it. */
+  /** The HELP and TYPE lines. */
   readonly head: string;
-  /** Its samples as text; empty when there are none, and then the family is left out. */
+  /** Formats the samples. If the result is empty, the family is left out. */
   readonly print: () => string;
 }
 
@@ -59,13 +59,13 @@ export class Metrics {
     const labels = { code: "200" };
     const total = () => [{ labels, value: this.scrapes }];
     this.add({
-      // A scrape runs within one turn of the event loop, so no other one sees it in progress.
+      // A scrape runs synchronously, so it is always the only one in flight.
       gauges: [["promhttp_metric_handler_requests_in_flight", "Scrapes being served.", () => 1]],
       counters: [["promhttp_metric_handler_requests_total", "Scrapes by HTTP status.", total]],
     });
   }
 
-  /** The answer to a scrape. Scrapes that are read in the same turn of the event loop get the same one. */
+  /** Returns the body of a scrape. Scrapes in the same event-loop iteration share one result. */
   scrape(): Buffer {
     this.scrapes++;
     if (this.printed === undefined) {
@@ -149,12 +149,12 @@ function printLabels(labels: LabelValues): string {
   return text;
 }
 
-/** The format has three escapes. Every other character, also a tab that a client has sent in a header, stands for itself. */
+/** The format has three escapes. Every other character, even a tab from a client's header, stays as it is. */
 function escapeLabel(value: string): string {
   return value.replace(/[\\"\n]/g, (found) => (found === "\n" ? "\\n" : `\\${found}`));
 }
 
-/** As Go does: with an exponent from a million on, and below a ten-thousandth. The text of a bucket's bound has to be etcd's. */
+/** Formats like Go: with an exponent from 1e6 on and below 1e-4. Bucket labels must match etcd's exactly. */
 function printNumber(value: number): string {
   const size = Math.abs(value);
   if (size < 1e6 && (size >= 1e-4 || size === 0)) return String(value);

@@ -1,4 +1,5 @@
-// Everything that a server exposes at /metrics, under etcd's names: a line per metric.
+// Lists the metrics that a server exposes at /metrics, one per line, with their help text and the source of
+// their value. Metrics that etcd also has keep etcd's names, so that existing dashboards and alerts work.
 
 import { version as nodeVersion } from "node:process";
 import { exponentialBounds, Histogram, type Logger } from "#base";
@@ -19,7 +20,7 @@ import type { HistogramSample, MetricRows, Metrics, Sample } from "./registry.js
 
 type Peers = { statistics(): ReadonlyMap<MemberId, PeerStatistics> };
 
-/** @param rpc with all of its methods */
+/** @param rpc must already have all of its methods registered */
 export function registerMetrics(
   metrics: Metrics,
   config: EtcdConfig,
@@ -46,7 +47,7 @@ export function registerMetrics(
   for (const rows of all) metrics.add(rows);
 }
 
-/** What kind of server this is, in labels; and the promotions that it has seen to. */
+/** The server's version, ID, features and alarms, and its counters of learner promotions. */
 function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
   const { booted, replica, state } = server;
   const { statistics } = server.tasks;
@@ -67,7 +68,7 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
   return {
     gauges: [
       ["etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", () => replica.quota.reported],
-      ["etcd_server_go_version", "What runs this: Node.js.", () => one({ server_go_version: nodeVersion })],
+      ["etcd_server_go_version", "The version of Node.js.", () => one({ server_go_version: nodeVersion })],
       ["etcd_server_version", "Which version is running.", () => one({ server_version: ETCD_VERSION })],
       ["etcd_build_info", "Which build of etcd-ts is running.", () => one({ build: BUILD })],
       ["etcd_server_id", "Server or member ID in hexadecimal format.", () => one({ server_id: booted.localId.toString(16) })],
@@ -76,8 +77,8 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
       ["etcd_server_feature_enabled", "Whether a feature is enabled.", () => features],
     ],
     counters: [
-      ["etcd_server_learner_promote_successes", "Learners made voters by this leader.", () => statistics.promotions],
-      ["etcd_server_learner_promote_failures", "Promotions refused by this leader.", refused],
+      ["etcd_server_learner_promote_successes", "Learners promoted by this leader.", () => statistics.promotions],
+      ["etcd_server_learner_promote_failures", "Promotions rejected by this leader.", refused],
     ],
   };
 }
@@ -96,7 +97,7 @@ function replicaMetrics(replica: Replica): MetricRows {
       ["etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.", () => Number(replica.isLearner)],
       ["etcd_server_proposals_committed_total", "Consensus proposals committed.", () => replica.node.commitIndex],
       ["etcd_server_proposals_applied_total", "Consensus proposals applied.", () => replica.appliedIndex],
-      ["etcd_server_snapshot_apply_in_progress_total", "Whether a received database is becoming this member's state.", () => Number(statistics.isInstalling)],
+      ["etcd_server_snapshot_apply_in_progress_total", "Whether a snapshot from the leader is being installed.", () => Number(statistics.isInstalling)],
       ["etcd_server_proposals_pending", "Proposals waiting for their result.", () => replica.proposals.pending],
     ],
     counters: [
@@ -104,14 +105,14 @@ function replicaMetrics(replica: Replica): MetricRows {
       ["etcd_server_proposals_failed_total", "Proposals that failed.", () => statistics.proposalsFailed],
       ["etcd_server_slow_apply_total", "Applies over the warning threshold.", () => statistics.slowApplies],
       ["etcd_server_slow_read_indexes_total", "Read indexes that took too long.", () => reads.slowReads],
-      ["etcd_server_read_indexes_failed_total", "Read indexes that a change of the leader ended.", () => reads.failedReads],
+      ["etcd_server_read_indexes_failed_total", "Read indexes that failed because the leader changed.", () => reads.failedReads],
       ["etcd_server_heartbeat_send_failures_total", "Ticks of a leader that came too late.", () => replica.driver.lateTicks],
     ],
     histograms: [["etcd_server_apply_duration_seconds", "Time taken to apply, by operation.", () => applyDurations(replica)]],
   };
 }
 
-/** Apply durations by operation and outcome, those that have occurred. */
+/** Returns the apply durations by operation and outcome, leaving out empty histograms. */
 function applyDurations(replica: Replica): HistogramSample[] {
   return replica.statistics.applies.all().flatMap(([field, outcomes]) => samplesOf(field, outcomes));
 }
@@ -163,7 +164,7 @@ function storeMetrics({ store, watch, leases, auth }: State, compact: Compact): 
   };
 }
 
-/** Log, database, snapshots, and work over the whole of them. */
+/** The WAL, the database, snapshots and maintenance operations. */
 function diskMetrics(replica: Replica, maintenance: MaintenanceStatistics): MetricRows {
   const { backend, wal, statistics } = replica.origin;
   const { walFsync, walWrite, backendCommit, snapSave, receivedSnapshotSave, receivedSnapshotFsync } =
@@ -175,32 +176,32 @@ function diskMetrics(replica: Replica, maintenance: MaintenanceStatistics): Metr
       ["etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the database in use.", () => backend.sizeInUse()],
       ["etcd_mvcc_db_open_read_transactions", "Views of the database that are open.", () => backend.viewCount()],
       ["etcd_disk_defrag_inflight", "Whether a defragmentation is under way.", () => maintenance.defragmentsInFlight],
-      ["etcd_disk_full", "Whether the log or the database has no room on its disk.", () => Number((wal.spaceProblem ?? replica.spaceProblem) !== undefined)],
-      ["etcd_disk_wal_write_bytes_total", "Bytes written to the log.", () => wal.bytesWritten],
+      ["etcd_disk_full", "Whether the disk of the WAL or the database is full.", () => Number((wal.spaceProblem ?? replica.spaceProblem) !== undefined)],
+      ["etcd_disk_wal_write_bytes_total", "Bytes written to the WAL.", () => wal.bytesWritten],
       ["etcd_disk_wal_write_pending_seconds", "Age of the oldest WAL write that is not durable yet; 0 if there is none.", () => replica.driver.appends.pendingMs / 1000],
       ["etcd_disk_backend_commit_pending_seconds", "Age of the database commit in flight; 0 if there is none.", () => replica.committer.pendingMs / 1000],
       ["etcd_disk_backlog_bytes", "Memory held by writes that are not yet durable in the WAL or the database.", () => replica.driver.backlog.bytes],
-      ["etcd_disk_wal_fsync_recent_seconds", "Median of the last nine log syncs.", () => walFsync.recent],
+      ["etcd_disk_wal_fsync_recent_seconds", "Median of the last nine WAL fsyncs.", () => walFsync.recent],
       ["etcd_disk_backend_commit_recent_seconds", "Median of the last nine backend commits.", () => backendCommit.recent],
     ],
     histograms: [
       ["etcd_disk_wal_fsync_duration_seconds", "Latency of WAL writes, including their fsync.", walFsync],
-      ["etcd_disk_wal_write_duration_seconds", "Latency of log writes without their sync.", walWrite],
+      ["etcd_disk_wal_write_duration_seconds", "Latency of WAL writes without their fsync.", walWrite],
       ["etcd_disk_backend_commit_duration_seconds", "Latency of backend commits.", backendCommit],
       ["etcd_disk_backend_defrag_duration_seconds", "Latency of defragmentations.", maintenance.defragment],
-      ["etcd_disk_backend_snapshot_duration_seconds", "Time to send snapshots.", maintenance.snapshot],
+      ["etcd_disk_backend_snapshot_duration_seconds", "Time taken to send snapshots to clients.", maintenance.snapshot],
       ["etcd_mvcc_hash_duration_seconds", "Time taken to hash the database.", maintenance.hash],
       ["etcd_mvcc_hash_rev_duration_seconds", "Time taken to hash a revision.", maintenance.hashRevision],
-      // A snapshot file is some hundred bytes: saving it is its sync.
-      ["etcd_snap_fsync_duration_seconds", "Latency of snapshot syncs.", snapSave],
+      // A snapshot file has only a few hundred bytes, so the time to save it is essentially its fsync.
+      ["etcd_snap_fsync_duration_seconds", "Latency of fsyncs of Raft snapshot files.", snapSave],
       ["etcd_debugging_snap_save_total_duration_seconds", "Time taken to save snapshots.", snapSave],
-      ["etcd_snap_db_fsync_duration_seconds", "Latency of syncs of received databases.", receivedSnapshotFsync],
-      ["etcd_snap_db_save_total_duration_seconds", "Time taken to store received databases.", receivedSnapshotSave],
+      ["etcd_snap_db_fsync_duration_seconds", "Latency of fsyncs of received database snapshots.", receivedSnapshotFsync],
+      ["etcd_snap_db_save_total_duration_seconds", "Time taken to store received database snapshots.", receivedSnapshotSave],
     ],
   };
 }
 
-/** Traffic with other members. Members are named by their ids in hexadecimal, as everywhere in etcd. */
+/** Traffic with other members, which are identified by their IDs in hexadecimal, as everywhere in etcd. */
 function networkMetrics({ booted, state }: Server, peers: Peers): MetricRows {
   const Local = booted.localId.toString(16);
   const each =
@@ -235,7 +236,7 @@ function networkMetrics({ booted, state }: Server, peers: Peers): MetricRows {
       ["etcd_network_snapshot_send_success", "Snapshots sent.", to((peer) => peer.snapshotsSent.successes)],
       ["etcd_network_snapshot_send_failures", "Snapshots that could not be sent.", to((peer) => peer.snapshotsSent.failures)],
       ["etcd_network_snapshot_receive_success", "Snapshots received.", from((peer) => peer.snapshotsReceived.successes)],
-      ["etcd_network_snapshot_receive_failures", "Snapshots that broke off.", from((peer) => peer.snapshotsReceived.failures)],
+      ["etcd_network_snapshot_receive_failures", "Snapshots that could not be received.", from((peer) => peer.snapshotsReceived.failures)],
     ],
     histograms: [
       ["etcd_network_peer_round_trip_time_seconds", "Round-trip time to peers.", each((To, peer) => ({ labels: { To }, histogram: peer.roundTripSeconds }))],
@@ -245,9 +246,9 @@ function networkMetrics({ booted, state }: Server, peers: Peers): MetricRows {
   };
 }
 
-/** @param extensive with a histogram for each method, as --metrics=extensive asks for */
+/** @param extensive adds a histogram for each method (--metrics=extensive) */
 function rpcMetrics(server: RpcServer, times: CallTimes, extensive: boolean): MetricRows {
-  // The labels are made here, once, and not at each scrape.
+  // The labels are created once here instead of at each scrape.
   const all = [...server.allMethods()].map((method) => ({ labels: labelsOf(method), stats: method.stats }));
   const byCode = all.flatMap(({ labels, stats }) =>
     STATUS_NAMES.map((grpc_code, code) => ({ labels: { ...labels, grpc_code }, stats, code })),
@@ -283,13 +284,13 @@ function requestMetrics({ admission, watch, lease }: Services, times: CallTimes)
   // biome-ignore format: a table, one metric a line
   return {
     counters: [
-      ["etcd_server_client_requests_total", "Calls by the version that clients name.", requests],
+      ["etcd_server_client_requests_total", "Calls by client API version.", requests],
       ["etcd_network_server_stream_failures_total", "Streams that the member ended with an error.", failures],
     ],
     histograms: [
       ["etcd_server_request_duration_seconds", "Duration of requests by type.", () => times.requests()],
       ["etcd_server_range_duration_seconds", "Duration of ranges.", () => times.ranges()],
-      ["etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds", "Time taken to hand a watch stream what it has.", watch.pumps],
+      ["etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds", "Time taken to send the queued responses of a watch stream.", watch.pumps],
     ],
   };
 }
@@ -310,8 +311,11 @@ function healthMetrics(health: HealthChecks): MetricRows {
   };
 }
 
-/** Metrics of etcd without a counterpart in a member: phases of bbolt's commit, the store of the second API version, and the gRPC proxy,
- *  which has its own at /proxy/metrics. Dashboards and alerts query them, so they are there and stay at zero. */
+/**
+ * etcd's metrics that have no counterpart here: the phases of bbolt's commit, the v2 store, and the gRPC
+ * proxy, which has its own at /proxy/metrics. Dashboards and alerts query them, so they exist and stay at
+ * zero.
+ */
 const ABSENT_HELP = "Always zero: a member of etcd-ts has nothing of the kind.";
 
 const GAUGES = [
@@ -326,7 +330,7 @@ const COUNTERS = [
   "etcd_debugging_store_watch_requests_total",
   "etcd_grpc_proxy_events_coalescing_total",
 ];
-/** Names, and the first bucket. */
+/** The name and the first bucket of each histogram. */
 const HISTOGRAMS: readonly (readonly [name: string, start: number])[] = [
   ["etcd_debugging_disk_backend_commit_rebalance_duration_seconds", 0.001],
   ["etcd_debugging_disk_backend_commit_spill_duration_seconds", 0.001],

@@ -23,7 +23,7 @@ export interface Sample {
   readonly commitIndex: number;
   /** The leader's own WAL has the entries up to here. */
   readonly durableIndex: number;
-  /** The leader takes no proposals, because too much waits for its disk. */
+  /** The leader accepts no proposals, because too much is waiting for its disk. */
   readonly isBacklogFull: boolean;
   /** The other voters that are connected and may be chosen. */
   readonly followers: readonly Follower[];

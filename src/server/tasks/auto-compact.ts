@@ -1,6 +1,7 @@
-// Automatic compaction, on the leader only. Mode revision keeps the newest N revisions. Mode periodic keeps a span of time:
-// revisions are sampled ten times a period, every six minutes for longer ones, and what was current a period ago is
-// compacted to: first after a whole period, then once a period, or every hour if that is shorter.
+// Proposes automatic compactions, on the leader only. The mode "revision" retains the newest N revisions. The
+// mode "periodic" retains a span of time: it samples the current revision ten times per period (every six
+// minutes for periods above an hour), and compacts to the revision that was current one period ago. The first
+// compaction happens after a whole period, and later ones once per period or per hour, whichever is shorter.
 
 import { formatDuration, type Timer } from "#base";
 import type { Environment } from "#config";
@@ -25,7 +26,7 @@ export function autoCompact(
   const isPeriodic = mode === "periodic";
   const intervalMs = isPeriodic ? Math.min(retention, HOUR_MS) / STEPS : REVISION_INTERVAL_MS;
   const stepsOfPeriod = Math.max(1, Math.floor(retention / intervalMs));
-  /** For the log, as are the messages: under etcd's names. */
+  /** The log fields and messages are etcd's. */
   const kept = isPeriodic
     ? { "compact-period": formatDuration(retention * 1e6) }
     : { "revision-compaction-retention": retention };
@@ -37,7 +38,7 @@ export function autoCompact(
   let lastRevision = 0;
   let isUnderWay = false;
 
-  /** The revision to compact to now; 0 for none. After a failure it is the next step's turn. */
+  /** Returns the revision to compact to now, or 0 for none. After a failure, the next step retries. */
   const target = (): number => {
     const { currentRevision } = store;
     if (!isPeriodic) return Math.max(0, currentRevision - retention);

@@ -1,20 +1,25 @@
-// The background tasks of a server: one file per duty in this folder. The replica tells them of its events.
+// The interface of a server's background tasks, such as expiring leases or compacting. Each task has one file
+// in this directory. The server forwards the replica's events to all of them, and a task implements only the
+// callbacks that it needs.
 
-/** One background task. The replica calls these methods within its turns. */
+/** One background task. Its callbacks are called synchronously by the replica, so they must not block. */
 export interface BackgroundTask {
   start?(): void;
   stop?(): void;
-  /** Entries were applied that change more than keys, or that begin a term; or a database image replaced the state. */
+  /**
+   * Called after applying entries that change more than keys or that begin a term, and after installing a
+   * snapshot.
+   */
   onApplied?(): void;
-  /** Leader, role or term changed. */
+  /** Called when the leader, the role or the term has changed. */
   onLeadership?(): void;
-  /** Every 100 ms. */
+  /** Called every 100 ms. */
   onTick?(nowMs: number): void;
 }
 
-/** Several duties as one, which get each event in this order. */
+/** Combines several tasks into one, which passes each event to them in the given order. */
 export function together(tasks: readonly BackgroundTask[]): Required<BackgroundTask> {
-  const each = (tell: (task: BackgroundTask) => void) => (): void => tasks.forEach(tell);
+  const each = (notify: (task: BackgroundTask) => void) => (): void => tasks.forEach(notify);
   return {
     start: each((task) => task.start?.()),
     stop: each((task) => task.stop?.()),

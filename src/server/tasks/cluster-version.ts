@@ -1,10 +1,11 @@
-// Keeps the version of the cluster: the lowest one among its members. The leader asks the others for theirs once it has committed
-// in its term, and then every 4 seconds. The same rounds carry out a downgrade: its target becomes the cluster's version while the
-// members are still newer. Once all of them run the target the downgrade is over; --downgrade-check-time says how often the leader
-// looks for that.
+// Maintains the cluster version, which is the lowest version among the members. The leader polls the others
+// once it has committed an entry in its term, and then every 4 seconds. The same polls carry out a downgrade:
+// its target becomes the cluster version while the members still run the newer one, and it is complete once
+// all of them run the target. --downgrade-check-time sets how often the leader checks for that.
 //
-// The log still has the entry that had raised the cluster to the version before. An etcd of the target would read it at its start, and end
-// with "invalid downgrade". So each member takes a log snapshot behind the entry that lowers the version, as etcd does.
+// After a downgrade, the WAL still contains the entry that had raised the cluster version. An etcd of the
+// target version would read it at startup and exit with "invalid downgrade". So, as in etcd, each member
+// takes a Raft snapshot after the entry that lowers the version.
 
 import {
   compareVersions,
@@ -27,12 +28,12 @@ import type { BackgroundTask } from "./background-task.js";
 const INTERVAL_MS = 4000;
 
 export class ClusterVersion implements BackgroundTask {
-  /** The term of the last round, so that a new leader begins at once. */
+  /** The term of the last poll, so that a new leader polls immediately. */
   private term = 0;
   private nextAt = 0;
   private nextDowngradeCheckAt: number;
   private isAsking = false;
-  /** The cluster version and the downgrade of which the log has a line. */
+  /** The cluster version and the downgrade target that were last logged. */
   private logged: string;
   private readyFor = "";
 
@@ -64,7 +65,10 @@ export class ClusterVersion implements BackgroundTask {
       this.begin();
   }
 
-  /** The lines by which tools follow a downgrade: it begins and is cancelled with a change of the cluster version. */
+  /**
+   * Logs the lines by which tools follow a downgrade. Its start and its cancellation both change the cluster
+   * version.
+   */
   private logChange(): void {
     const { replica } = this;
     const { logger } = this.environment;
@@ -137,7 +141,7 @@ export function askVersions(
   return Promise.all(versions);
 }
 
-/** X.Y of a version X.Y.Z, as log lines have it. */
+/** Shortens a version X.Y.Z to X.Y, the form used in log lines. */
 function shortOf(version: string): string {
   return version.split(".").slice(0, 2).join(".");
 }

@@ -1,30 +1,35 @@
-// Executes the compactions in the log. Each member deletes at its own pace; only the decision is replicated.
+// Deletes the old revisions after a compaction entry has been applied. Only the decision to compact is
+// replicated; each member deletes at its own pace.
 //
-// The pace is one batch per sleep interval, as configured, unless that would delay requests. It is kept in slices as small as a
-// timer allows, not in whole batches: a request passes through several turns of the event loop, and would meet a slice of the
-// same batch in each. How much fits into a slice is learned from the last ones, since a record costs ten times as much while
-// the code is cold, or its page is not in memory. (bench: puts during compaction, scale section of `npm run bench`)
+// The pace is one batch per sleep interval, as configured, unless that would delay requests. The work is
+// split into slices as small as a timer allows, rather than whole batches, because a request passes through
+// several event-loop iterations and would wait in each of them. The size of a slice adapts to the duration of
+// recent ones, since a record costs ten times as much while the code is cold or its page is not cached.
+// (Benchmark: puts during compaction, in the scale section of `npm run bench`.)
 
 import { exponentialBounds, Histogram, type Timer } from "#base";
 import type { Environment } from "#config";
 import { CompactionProgress, type Store } from "#mvcc";
 import type { BackgroundTask } from "./background-task.js";
 
-/** The shortest rest between two slices. */
+/** The shortest sleep between two slices. */
 const REST_MS_MIN = 1;
-/** Milliseconds that a slice may take, and the share of the pause before it that it may take in addition. */
+/** A slice may take this many milliseconds, plus this fraction of the sleep before it. */
 const SLICE_MS = 0.5;
 const SLICE_SHARE = 0.1;
-/** The slices of compactions that are behind the configured pace grow by a time for each LAG_MS, up to GROWTH_MAX, and later by a time for each
- *  LONG_LAG_MS: those that never kept up with the writes would let the database grow without end. */
+/**
+ * When compaction falls behind the configured pace, the slice's time grows by a factor of one for each LAG_MS
+ * of lag, up to GROWTH_MAX, and beyond that for each LONG_LAG_MS. A compaction that never kept up with the
+ * writes would let the database grow without bound.
+ */
 const LAG_MS = 2_000;
 const GROWTH_MAX = 8;
 const LONG_LAG_MS = 15_000;
-/** A slice makes some progress whatever a record costs. */
+/** The minimum number of records per slice, however slow they are. */
 const SLICE_MIN = 16;
 /** Keys or records per slice when the configured pause is 0. */
 const RESTLESS_SLICE = 200;
-/** Milliseconds that a record is taken to cost before the first one was measured. */
+/** The assumed cost of a record in milliseconds, until one has been measured. */
 const COLD_MS = 0.02;
 
 export class Compact implements BackgroundTask {
@@ -35,18 +40,18 @@ export class Compact implements BackgroundTask {
   private timer: Timer | undefined;
   private running = false;
   private stopped = false;
-  /** Since when there was always something to delete. */
+  /** Since when there has continuously been something to delete. */
   private busySince = 0;
-  /** Keys and records looked at since then. */
+  /** The number of keys and records visited since then. */
   private visited = 0;
-  /** Of the present compaction. */
+  /** When the current compaction began. */
   private began = 0;
   private sliceEndedAt = 0;
   /** Milliseconds that a key or record took in the last slices. */
   private costMs = COLD_MS;
-  /** Unix seconds; 0 before the first. */
+  /** When the last compaction finished, in Unix seconds; 0 before the first. */
   lastFinishedAt = 0;
-  /** Waiting for a physical compaction: callbacks by revision. */
+  /** The callbacks of physical compaction requests, with the revision that each waits for. */
   private waiting: { readonly revision: number; readonly callback: () => void }[] = [];
   readonly pauses = new Histogram(exponentialBounds(1, 2, 13));
   readonly totals = new Histogram(exponentialBounds(100, 2, 14));
@@ -61,7 +66,7 @@ export class Compact implements BackgroundTask {
     this.pauseMs = compactionSleepIntervalMs;
   }
 
-  /** Goes on with what a restart interrupted. */
+  /** Resumes a compaction that a restart has interrupted. */
   start(): void {
     this.wake();
   }
@@ -73,7 +78,7 @@ export class Compact implements BackgroundTask {
   }
 
   onApplied(): void {
-    // A database image may have brought what a client waits for.
+    // An installed snapshot may already contain the compaction that a client is waiting for.
     this.callBack();
     if (this.store.finishedCompactRevision !== this.store.compactedRevision) this.wake();
   }

@@ -1,10 +1,11 @@
-// Compares the members' data. Members that have applied the same entries have the same hash of the same revision; one that differs
-// is damaged, and must stop answering. The leader asks the others for their hashes, and raises the alarm CORRUPT for those
-// that differ from a majority. Without a majority the alarm is raised for member 0: the cluster cannot say which data is right.
+// Detects data corruption by comparing hashes between members. Members that have applied the same entries
+// have the same hash at the same revision, so one that differs is corrupt and must stop serving. The CORRUPT
+// alarm is raised for the members that differ from a majority. If no hash has a majority, it is raised for
+// member 0, because the cluster cannot tell which data is right. There are three checks:
 //
-//   at start             before a member serves: against every member that answers   (feature gate InitialCorruptCheck)
-//   after a compaction   by the leader, for the revisions whose hashes all keep        (feature gate CompactHashCheck)
-//   periodically         by the leader, for the current revision                       (--corrupt-check-time)
+// - At startup, before serving, a member compares itself with all that respond (gate InitialCorruptCheck).
+// - After compactions, the leader compares the hashes that they recorded (gate CompactHashCheck).
+// - Periodically, the leader compares the current revision (--corrupt-check-time).
 
 import { sleep } from "#base";
 import type { Member } from "#cluster";
@@ -19,16 +20,25 @@ import type { Questions } from "../peers.js";
 import type { HashKvOf } from "../store-hashes.js";
 import type { BackgroundTask } from "./background-task.js";
 
-/** At a start, if hashes differ and none has a majority yet: how long to wait for members that do not answer, and how often to ask them. */
-const PATIENCE_MS = 30_000;
+/**
+ * If hashes differ at startup and none has a majority yet: how long to wait for members that do not respond,
+ * and how often to retry.
+ */
+const STARTUP_WAIT_MS = 30_000;
 const ASK_AGAIN_MS = 500;
-/** In place of the hash of a member that has applied as much as this one and does not reach the revision. Hashes are not negative. */
+/**
+ * Stands in for the hash of a member that has applied the same entries but lacks the revision. Real hashes
+ * are never negative.
+ */
 const TOO_SHORT = -1;
 
-/** Incomplete: a member has not answered, and those that have agree. */
+/** "incomplete" means that some member has not responded, and that all others agree. */
 type Comparison = "equal" | "different" | "incomplete";
 
-/** The answers of members; undefined: the member has no such revision, although it has applied as much as this one. */
+/**
+ * The responses by member. Undefined means that it lacks the revision, although it has applied the same
+ * entries.
+ */
 type Answers = Map<MemberId, HashKv | undefined>;
 
 /** This member's data differs from what the others have. */
@@ -45,9 +55,9 @@ export class CorruptDataError extends Error {
 }
 
 export class CorruptionCheck implements BackgroundTask {
-  /** Between two checks of the current revision. */
+  /** The interval between checks of the current revision. */
   private readonly intervalMs: number;
-  /** Between two checks of the hashes that compactions leave. */
+  /** The interval between checks of the hashes that compactions record. */
   private readonly compactionIntervalMs: number;
   private nextAt: number;
   private nextCompactionAt: number;
@@ -71,12 +81,15 @@ export class CorruptionCheck implements BackgroundTask {
     this.nextCompactionAt = clock.now() + this.compactionIntervalMs;
   }
 
-  /** With InitialCorruptCheck: compares this member with every other one that answers. All compute their hashes at the same time: each reads all of its
-   *  keys, and this member does not serve before. @throws CorruptDataError unless a majority has the same data */
+  /**
+   * With InitialCorruptCheck, compares this member with every other one that responds. All hashes are
+   * computed in parallel, because each reads all keys and this member does not serve until then.
+   * @throws CorruptDataError if this member's data differs from the majority's, or no hash has a majority
+   */
   async checkAtStart(): Promise<void> {
     const { clock, config } = this.environment;
     if (!featureEnabled(config, "InitialCorruptCheck")) return;
-    // An image that has just come from the leader is its data, and was checked on arrival.
+    // A snapshot that has just come from the leader is the leader's data, and was verified on arrival.
     if (this.replica.hasInstalledSnapshot) return;
     const others = this.others();
     if (others.length === 0) return;
@@ -89,13 +102,14 @@ export class CorruptionCheck implements BackgroundTask {
     const own = await this.hashOf(revision);
     await asked;
     if (own === undefined) return;
-    const latest = clock.now() + PATIENCE_MS;
+    const latest = clock.now() + STARTUP_WAIT_MS;
     for (;;) {
       const hashes = await this.comparableHashes(own, answers);
-      const guilty = differingFromMajority(hashes, this.voters());
-      const isUndecided = guilty.includes(NO_MEMBER);
-      if (!isUndecided && !guilty.includes(localId)) return this.accuse(guilty, own, hashes);
-      // After a power cut the healthy members need each other's answers: none may give up while another one is still starting.
+      const corrupt = differingFromMajority(hashes, this.voters());
+      const isUndecided = corrupt.includes(NO_MEMBER);
+      if (!isUndecided && !corrupt.includes(localId)) return this.reportCorrupt(corrupt, own, hashes);
+      // After a power outage the healthy members need each other's hashes, so none may give up while another
+      // one is still starting.
       const mayWait = isUndecided && answers.size < others.length && clock.now() < latest;
       if (!mayWait || replica.isStopped) {
         const differing = others.filter(({ id }) => (hashes.get(id) ?? own.hash) !== own.hash);
@@ -128,8 +142,10 @@ export class CorruptionCheck implements BackgroundTask {
       });
   }
 
-  /** From the newest hash down to the first that says whether all data agrees: it covers what the older ones do. One that differs is compared
-   *  again the next time, so that an alarm which is disarmed too early comes back. */
+  /**
+   * Compares from the newest hash backwards until one is conclusive, since it covers the older ones. A hash
+   * that differs is compared again next time, so an alarm that is disarmed too early is raised again.
+   */
   private async checkCompactions(): Promise<void> {
     const hashes = this.state.store
       .compactionHashes()
@@ -159,21 +175,21 @@ export class CorruptionCheck implements BackgroundTask {
     const answers: Answers = new Map();
     for (const member of others) await this.askMember(member, own.revision, answers);
     const hashes = await this.comparableHashes(own, answers);
-    const guilty = differingFromMajority(hashes, this.voters());
-    this.accuse(guilty, own, hashes);
-    if (guilty.length === 0 && hashes.size > 1)
+    const corrupt = differingFromMajority(hashes, this.voters());
+    this.reportCorrupt(corrupt, own, hashes);
+    if (corrupt.length === 0 && hashes.size > 1)
       logger.info("finished a check of the members' data", { revision: own.revision, members: hashes.size });
-    if (guilty.length > 0) return "different";
+    if (corrupt.length > 0) return "different";
     return hashes.size === others.length + 1 ? "equal" : "incomplete";
   }
 
-  /** Raises the alarm for damaged members. */
-  private accuse(
-    guilty: readonly MemberId[],
+  /** Logs the mismatch, and raises the alarm for the corrupt members. */
+  private reportCorrupt(
+    corrupt: readonly MemberId[],
     { revision, compactRevision }: RevisionHash,
     hashes: ReadonlyMap<MemberId, number>,
   ): void {
-    for (const id of guilty) {
+    for (const id of corrupt) {
       this.environment.logger.error("the data of members differs", {
         revision,
         "compact-revision": compactRevision,
@@ -184,13 +200,14 @@ export class CorruptionCheck implements BackgroundTask {
     }
   }
 
-  /** Adds the answer of a member that has not given one yet. */
+  /** Fetches the hash of a member that has not responded yet. */
   private async askMember({ id, peerUrls }: Member, revision: number, answers: Answers): Promise<void> {
     if (answers.has(id)) return;
     const hash = (): Promise<Outcome<HashKv>> =>
       this.ask.hashKv(peerUrls, this.replica.origin.clusterId, revision);
     let answer = await hash();
-    // It may lag. The other question is answered by a member that has applied what is committed, and so all that this one has.
+    // The member may just lag. The downgrade query is a linearizable read, so once it has responded to that,
+    // it has applied everything that this member has.
     if (isTooShort(answer) && (await this.ask.isDowngradeEnabled(peerUrls)).ok) {
       answer = await hash();
       if (isTooShort(answer)) answers.set(id, undefined);
@@ -199,15 +216,17 @@ export class CorruptionCheck implements BackgroundTask {
   }
 
   /**
-   * This member's hash and those of the others, without the ones whose data was compacted at another revision. Members whose snapshots were
-   * made at different times agree in all that both have, so the revisions count too.
+   * Returns this member's hash and those of the others, except for members that have compacted at another
+   * revision. Members that were restored from different snapshots can agree on the revisions that both have,
+   * so their current revisions are compared too.
    */
   private async comparableHashes(own: RevisionHash, answers: Answers): Promise<Map<MemberId, number>> {
     const { replica, state } = this;
     const hashes = new Map([[replica.localId, own.hash]]);
     const isAhead = (answer: HashKv | undefined): boolean =>
       answer !== undefined && answer.revision > state.store.currentRevision;
-    // What a member had applied when it answered is committed. After this read it is applied here as well.
+    // Whatever a member had applied when it responded is committed, so after this read it is applied here
+    // too.
     const hasAll = [...answers.values()].some(isAhead) && (await confirmed(replica)) === undefined;
     for (const [id, answer] of answers) {
       if (answer === undefined) hashes.set(id, TOO_SHORT);
@@ -233,7 +252,7 @@ export class CorruptionCheck implements BackgroundTask {
   private raise(memberID: MemberId): void {
     if (this.state.alarms.isActive(memberID, AlarmType.CORRUPT)) return;
     const action = rpcpb.AlarmRequest_AlarmAction.ACTIVATE;
-    // What is lost is found again by the next check.
+    // If the proposal is lost, the next check raises the alarm again.
     proposeOwn(this.replica, Operation.Alarm, { memberID, action, alarm: AlarmType.CORRUPT });
   }
 }
@@ -243,8 +262,8 @@ function isTooShort(answer: Outcome<HashKv>): boolean {
 }
 
 /**
- * The members, learners included, whose hash is not that of a majority of the voters.
- * @param voters all, those without a hash included
+ * Returns the members, including learners, whose hash differs from that of a majority of the voters.
+ * @param voters all voters, including those without a hash
  * @returns member 0 if hashes differ and none has a majority
  */
 export function differingFromMajority(

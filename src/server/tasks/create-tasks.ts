@@ -1,4 +1,5 @@
-// Creates the duties of a server, in the order in which they get events.
+// Creates the background tasks of a server and connects them to each other. The list passed to `together` is
+// the order in which they receive events.
 
 import { type Environment, requestTimeoutMs } from "#config";
 import type { Replica } from "#replica";
@@ -7,9 +8,9 @@ import type { Booted } from "../boot/boot.js";
 import { Leader } from "../leader.js";
 import { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
 import type { OtherMembers } from "../peers.js";
-import { hasherOf } from "../store-hashes.js";
+import { type HashKvOf, hasherOf } from "../store-hashes.js";
 import { autoCompact } from "./auto-compact.js";
-import { together } from "./background-task.js";
+import { type BackgroundTask, together } from "./background-task.js";
 import { ClusterVersion } from "./cluster-version.js";
 import { Compact } from "./compact.js";
 import { CorruptionCheck } from "./corruption-check.js";
@@ -26,8 +27,22 @@ import { RevokeLeases } from "./revoke-leases.js";
 import { TransferLeadership } from "./transfer-leadership.js";
 import { VotingRight } from "./voting-right.js";
 
-/** All duties as one, those that the services use, and what they share with them. */
-export type BackgroundTasks = ReturnType<typeof createBackgroundTasks>;
+/** The tasks that the services use directly, and what they share with them. */
+export interface BackgroundTasks {
+  /** Passes each event to every task. */
+  readonly all: Required<BackgroundTask>;
+  readonly compact: Compact;
+  readonly defragment: Defragment;
+  readonly fullDisk: FullDisk;
+  readonly hashKv: HashKvOf;
+  readonly leader: Leader;
+  readonly noSpace: NoSpace;
+  readonly readiness: Readiness;
+  readonly revokeLeases: RevokeLeases;
+  readonly statistics: MaintenanceStatistics;
+  readonly transferLeadership: TransferLeadership;
+  readonly votingRight: VotingRight;
+}
 
 export function createBackgroundTasks(
   booted: Booted,
@@ -35,7 +50,7 @@ export function createBackgroundTasks(
   replica: Replica,
   { ask, links }: OtherMembers,
   environment: Environment,
-) {
+): BackgroundTasks {
   const { auth, leases, members, store } = state;
   const { backend, keptHeads, wal } = booted.origin;
   const statistics = new MaintenanceStatistics();

@@ -1,8 +1,11 @@
-// Gives space back to the file system. A compaction frees pages inside the database file. Commits move the last pages of the file into
-// free ones, but a member without writes has no commits. So each member compares its file with the most that its records would have
-// taken in a new one during the last minutes, and has the backend shrink a much larger one. It waits, because history grows until the next
-// compaction and needs the space again; only a member that is out of space shrinks its file as soon as that helps. Requests are served
-// meanwhile, and clients and other members see no difference. Maintenance.Defragment does the same work on request.
+// Defragments the database automatically, to return free space to the file system. A compaction only frees
+// pages inside the file. Commits then move the last pages into free ones, but a member without writes has no
+// commits. So each member compares its file with the most space that its records needed during the last
+// minutes, and shrinks a file that is much larger. It waits that long because history grows until the next
+// compaction, and needs the space again. Only a member under the NOSPACE alarm shrinks its file as soon as
+// that helps.
+//
+// Requests are served meanwhile. Maintenance.Defragment does the same work on demand.
 
 import { errorText, Panic } from "#base";
 import type { Environment } from "#config";
@@ -14,22 +17,29 @@ import type { NoSpace } from "./no-space.js";
 
 /** A smaller file is left alone. */
 const FILE_BYTES_MIN = 64 * 1024 * 1024;
-/** A file is too large when it is larger by this factor than a new one would have been at any time in the present period and the one
- *  before. */
+/**
+ * A file is too large if it exceeds by this factor the most that its records needed in the current and the
+ * previous period.
+ */
 const GROWTH_MAX = 1.25;
 const PERIOD_MS = 60_000;
-/** After that the duty rests for this multiple of the time that it took. */
+/** After a defragmentation, the task waits for this multiple of its duration. */
 const REST_FACTOR = 4;
 
 export class Defragment implements BackgroundTask {
   private running: Promise<void> | undefined;
   /** When the present period ends; undefined before the first. */
   private periodEnd: number | undefined;
-  /** The most that the records would have taken in a new file, in the present period and in the one before. */
+  /**
+   * The most space that the records would have needed in a new file, in this period and in the previous one.
+   */
   private needed = 0;
   private neededBefore = Number.POSITIVE_INFINITY;
   private restUntil = 0;
-  /** What the records took at the last rewrite of this period: another one gives space back only if they take less. */
+  /**
+   * The space that the records needed at the last rewrite of this period. Another helps only if they need
+   * less.
+   */
   private neededAtRewrite = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -59,12 +69,12 @@ export class Defragment implements BackgroundTask {
 
   private rewriteIfPossible(nowMs: number): void {
     if (nowMs < this.restUntil) return;
-    // While a snapshot, a backup or a hash reads old pages, their space would not come back.
+    // While a snapshot, a backup or a hash still reads old pages, their space cannot be freed.
     if (this.running !== undefined || this.backend.viewCount() > 0) return;
     this.run().catch((error: unknown) => this.report(error));
   }
 
-  /** Rewrites the file. Calls that come while this is being done share it. */
+  /** Rewrites the file. Calls that arrive during a rewrite share it. */
   run(): Promise<void> {
     this.running ??= this.rewrite().finally(() => {
       this.running = undefined;
@@ -96,7 +106,7 @@ export class Defragment implements BackgroundTask {
     });
   }
 
-  /** The file is as it was. */
+  /** Logs a failed rewrite, which leaves the database as it was. */
   private report(error: unknown): void {
     const { logger, failure } = this.environment;
     logger.warn("failed to defragment", { error: errorText(error) });

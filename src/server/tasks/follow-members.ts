@@ -1,4 +1,5 @@
-// Opens and closes the connections to other members as the membership changes.
+// A background task that tells the peer transport when the membership has changed, so that it opens
+// connections to new members and closes those to removed ones.
 
 import type { Membership } from "#cluster";
 import type { PeerLinks } from "../peers.js";

@@ -16,30 +16,40 @@ import { proposeOwn } from "../own-requests.js";
 import type { BackgroundTask } from "./background-task.js";
 import type { FullDisk } from "./full-disk.js";
 
-/** What this duty needs of the write-ahead log. */
+/** The part of the WAL that this task uses. */
 export interface LogSpace {
-  /** Why no next segment could be prepared. */
+  /** Why the next segment could not be preallocated. */
   readonly spaceProblem: unknown;
-  /** Tries again to prepare it. @param needsReserve only if the disk has room for two */
+  /**
+   * Retries the preallocation.
+   * @param needsReserve only if the disk has space for two segments
+   */
   retrySpace(needsReserve: boolean): void;
 }
 
-/** Time for which there is room before the alarm ends by itself. Operators compact, defragment and disarm it, as etcd asks them to, and scripts
- *  read in the answer to the last command which alarm that has ended. */
+/**
+ * How long there must be free space before the alarm is cleared automatically. Operators compact, defragment
+ * and disarm, as etcd's guide says, and their scripts expect the last command to list the alarm that it
+ * cleared.
+ */
 const ROOM_MS = 2000;
-/** Time with room before an alarm ends by itself that was raised although there was room: by a single large write, or by an operator. */
+/**
+ * The same delay for an alarm that was raised although there was space, by one large write or by an operator.
+ */
 const DOUBTFUL_ROOM_MS = 60_000;
 
 export class NoSpace implements BackgroundTask {
   private proposed = false;
-  /** The problem of the log that the alarm was last raised for. Another attempt that fails is another problem. */
+  /** The WAL error for which the alarm was last raised. Each failed attempt produces a new error object. */
   private reported: unknown;
-  /** Since when there is room again under an alarm of this member. */
+  /** Since when there has been free space again under this member's alarm. */
   private roomSince: number | undefined;
-  /** Whether there has been no room under the present alarm of this member. One from before the start counts as such: what it was raised for
-   *  is not known any more. */
+  /**
+   * Whether space really ran out under this member's current alarm. That is assumed for an alarm from before
+   * the start, whose cause is no longer known.
+   */
   private wasFull = false;
-  /** The entries from before the start are applied, and an alarm among them with them. */
+  /** Whether the entries from before the start are applied, including any alarm among them. */
   private hasCaughtUp = false;
   /** Puts that had been applied at the last tick. */
   private puts = 0;
@@ -53,10 +63,11 @@ export class NoSpace implements BackgroundTask {
   ) {}
 
   /**
-   * Why a write is refused: it would pass the quota, or it is malformed, or the alarm is on. No member would apply it then, but it would stand in
-   * the log of all, and clients that try again would fill what a full disk has left for deletions and compactions.
-   * @param cost estimated bytes that the write adds
-   * @param fault what is wrong with the request itself
+   * Returns why a write is rejected: it would exceed the quota, it is malformed, or the alarm is active. No
+   * member would apply it under the alarm, but it would still be written to every WAL. Retrying clients would
+   * then use up the space that a full disk has left for deletions and compactions.
+   * @param cost the estimated number of bytes that the write adds
+   * @param fault the validation error of the request, if any
    */
   refusal(cost: number, fault?: RpcError): RpcError | undefined {
     if (this.replica.quota.exceededBy(cost)) {
@@ -85,7 +96,7 @@ export class NoSpace implements BackgroundTask {
     this.reportFull("no room for the next segment of the log", problem);
   }
 
-  /** The database grows later than the log, and may be on another disk. */
+  /** The database grows later than the WAL, and may be on another disk. */
   private watchDatabase(): void {
     const { spaceProblem } = this.replica;
     if (spaceProblem !== undefined && !this.isKnown && this.fullDisk.verdict === "needed")
@@ -98,7 +109,9 @@ export class NoSpace implements BackgroundTask {
     this.raise();
   }
 
-  /** The member that a client asks refuses what passes its own quota. The others apply what it accepts, and may have less room. */
+  /**
+   * The member that receives a write checks only its own quota. The others apply it, and may have less space.
+   */
   private watchQuota(): void {
     const { puts } = this.state.store.counters;
     if (puts !== this.puts && this.replica.quota.exceededBy(1)) this.raise();
@@ -124,7 +137,7 @@ export class NoSpace implements BackgroundTask {
     this.propose(rpcpb.AlarmRequest_AlarmAction.DEACTIVATE);
   }
 
-  /** A member that was replaced because its disk was full cannot end its alarm. */
+  /** Clears the alarm of a removed member, which cannot do that itself. */
   private watchRemoved(): void {
     const { replica } = this;
     const { alarms, members } = this.state;
@@ -135,7 +148,7 @@ export class NoSpace implements BackgroundTask {
     this.propose(rpcpb.AlarmRequest_AlarmAction.DEACTIVATE, alarm.memberId);
   }
 
-  /** Whether the alarm is on for this member. */
+  /** Whether the alarm is active for this member. */
   get hasAlarm(): boolean {
     const { replica } = this;
     const { alarms } = this.state;
@@ -147,7 +160,7 @@ export class NoSpace implements BackgroundTask {
     return this.proposed || this.state.alarms.noSpace;
   }
 
-  /** Once at a time: many writes may run into the quota before the alarm is applied. */
+  /** Proposes the alarm only once, although many writes may hit the quota before it is applied. */
   private raise(): void {
     if (this.isKnown) return;
     this.logger.warn("no space; raising NOSPACE alarm", {
@@ -161,7 +174,8 @@ export class NoSpace implements BackgroundTask {
     const { replica } = this;
     const fields = { memberID, action, alarm: AlarmType.NOSPACE };
     this.proposed = true;
-    // After a failure the next write that runs into the quota raises the alarm again, or the alarm ends after more time with room.
+    // If the proposal fails, the next write that hits the quota raises the alarm again, or a later tick
+    // clears it.
     proposeOwn(replica, Operation.Alarm, fields, () => {
       this.proposed = false;
     });

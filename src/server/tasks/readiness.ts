@@ -1,5 +1,6 @@
-// A server is ready when it has a leader, has applied its log, its data agrees with that of the other members, and the cluster knows its
-// name and its client URLs.
+// Brings a server that has just started to the point where it may serve clients. It is ready once it has a
+// leader, has applied the committed log, has passed the initial corruption check, and has published its name
+// and client URLs to the cluster.
 
 import { sleep } from "#base";
 import type { Membership } from "#cluster";
@@ -17,7 +18,7 @@ import type { VotingRight } from "./voting-right.js";
 const RETRY_MS = 500;
 
 export class Readiness implements BackgroundTask {
-  /** Ends `wait`; without effect if the server has become ready before. */
+  /** Rejects `wait`, unless the server is already ready. */
   stop = (): void => {};
   private onLeader = (): void => {};
   /** This member has published itself by a v2 request, which a member of etcd 3.7 that joins later would skip. */
@@ -32,8 +33,10 @@ export class Readiness implements BackgroundTask {
     private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {}
 
-  /** Resolves once the server is ready, however long the first election takes; rejects when it stops before. To be called
-   *  once. */
+  /**
+   * Resolves once the server is ready, however long the first election takes, and rejects if it stops first.
+   * Call it only once.
+   */
   wait(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.stop = () => reject(new Error(ErrStopped.message));
@@ -55,15 +58,15 @@ export class Readiness implements BackgroundTask {
 
   private async becomeReady(): Promise<void> {
     const { replica } = this;
-    // A read that is asked for before that would fail, and count as one that did.
+    // A read before there is a leader would fail, and be counted as a failure in the metrics.
     if (!replica.hasLeader) await new Promise<void>((resolve) => (this.onLeader = resolve));
     await this.untilDone(() => confirmed(replica));
     // A member that has published must find a leader's entries in its WAL after a crash, or it counts as one that
     // has lost its disk (voting/DESIGN.md).
     await replica.whenDurable(replica.appliedIndex);
     await this.corruptionCheck.checkAtStart();
-    // With other voters the entry is proposed in any case: when it is applied here, the leader's log and this one agree, so the cluster has
-    // confirmed this member's data.
+    // With other voters, the entry is always proposed. Once it is applied here, this log is known to match
+    // the leader's, so the cluster has confirmed this member's data.
     if (!replica.isOnlyVoter || !this.isKnown()) {
       if (!this.members.isVersionDecided) await this.lookForOldMembers();
       await this.untilDone(() => this.publish());
@@ -75,7 +78,10 @@ export class Readiness implements BackgroundTask {
     this.votingRight.onConfirmed();
   }
 
-  /** Only the members themselves can say whether one of them runs etcd 3.4. A silent one must not delay the start much. */
+  /**
+   * Asks the members whether any of them runs etcd 3.4. One that does not respond must not delay the start
+   * for long.
+   */
   private async lookForOldMembers(): Promise<void> {
     const { ask, environment, members, replica } = this;
     members.noteServerVersions(
@@ -83,7 +89,7 @@ export class Readiness implements BackgroundTask {
     );
   }
 
-  /** Repeats what may fail while the cluster has no leader. */
+  /** Retries an attempt that may fail while the cluster has no leader. */
   private async untilDone(attempt: () => Promise<RpcError | undefined>): Promise<void> {
     while ((await attempt()) !== undefined) {
       if (this.replica.isStopped) throw new Error(ErrStopped.message);

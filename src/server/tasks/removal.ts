@@ -1,6 +1,6 @@
-// Stops a member that was removed from its cluster. It keeps running for one second, so that the other members learn that the change
-// is committed. A removed leader would otherwise continue to lead them. When it is started again, it stops again. etcd 3.5 waits as
-// long.
+// Stops a member that was removed from its cluster, also when it is started again later. Without this, a
+// removed leader would continue to lead. Like etcd 3.5, the member keeps running for one more second, so that
+// the others learn that the change is committed.
 
 import type { Timer } from "#base";
 import type { Membership } from "#cluster";
@@ -10,7 +10,7 @@ import type { BackgroundTask } from "./background-task.js";
 
 const DELAY_MS = 1000;
 
-/** Ends a server whose member was removed. There is nothing to repair: the data may be deleted. */
+/** Stops a server whose member was removed. There is nothing to repair, and its data may be deleted. */
 export class RemovedError extends Error {
   override readonly name = "RemovedError";
 
@@ -25,9 +25,9 @@ export function stopWhenRemoved(
   { clock, failure }: Pick<Environment, "clock" | "failure">,
 ): BackgroundTask {
   let timer: Timer | undefined;
-  const look = (): void => {
+  const check = (): void => {
     if (members.isRemoved(localId))
       timer ??= clock.setTimer(DELAY_MS, () => failure.report(new RemovedError()));
   };
-  return { start: look, onApplied: look, stop: () => clock.clearTimer(timer) };
+  return { start: check, onApplied: check, stop: () => clock.clearTimer(timer) };
 }

@@ -1,6 +1,7 @@
-// Ends expired leases. Only the leader judges a lease expired, and it does so by proposing a revocation like any other write:
-// the entry carries the proposer's term through raft, so a leader that was deposed meanwhile revokes nothing. The same duty
-// proposes the checkpoints of long leases, and lets renewals wait for a revocation that is under way.
+// Revokes expired leases. Only the leader decides that a lease has expired, and it proposes the revocation
+// like any other write. The proposal is tied to the leader's term, so a leader that has been deposed
+// meanwhile revokes nothing. This task also proposes the checkpoints of long leases, and lets renewals wait
+// for a revocation that is in progress.
 
 import type { Auth } from "#auth";
 import type { Environment } from "#config";
@@ -21,7 +22,10 @@ export class RevokeLeases implements BackgroundTask {
     private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {}
 
-  /** Calls back once a lease that has expired is revoked, or once this member no longer leads; at once if it is gone. */
+  /**
+   * Calls back once an expired lease is revoked, or once this member is no longer the leader. If the lease
+   * does not exist, it calls back immediately.
+   */
   onceGone(id: LeaseId, callback: () => void): void {
     if (!this.leases.exists(id)) return callback();
     const callbacks = this.waiting.get(id);
@@ -29,7 +33,7 @@ export class RevokeLeases implements BackgroundTask {
     else callbacks.push(callback);
   }
 
-  /** A new leader knows every lease that there is once it has applied an entry of its own term. */
+  /** A new leader knows all leases once it has applied an entry of its own term. */
   onApplied(): void {
     const { leases, replica } = this;
     const { clock, config } = this.environment;
@@ -40,7 +44,7 @@ export class RevokeLeases implements BackgroundTask {
 
   onLeadership(): void {
     if (this.replica.isLeader) return;
-    // The lessor is not primary any more if the news came with a database image.
+    // The lessor is already demoted if the change of leader came together with a snapshot.
     if (this.leases.isPrimary) this.leases.demote();
     // Renewals that waited for a revocation by this member must ask the new leader.
     this.callBack(() => true);
@@ -62,7 +66,8 @@ export class RevokeLeases implements BackgroundTask {
   private revokeExpired(): void {
     for (const id of this.leases.expired(this.environment.clock.now(), REVOKES_IN_FLIGHT_MAX)) {
       const revocation = new OutcomeCallbacks(
-        // The lease is gone, by this revocation or, if that was refused, by a client's. More may have been waiting for a place.
+        // The lease is gone, through this revocation or a client's. Others may have been waiting for a free
+        // slot.
         () => this.revokeExpired(),
         (error) => this.onRefused(id, error),
       );
@@ -72,13 +77,18 @@ export class RevokeLeases implements BackgroundTask {
     }
   }
 
-  /** The lessor lists the lease again after a while; trying the next one at once would only meet the same refusal. */
+  /**
+   * The lessor lists the lease again after a while. Trying the next one now would only fail in the same way.
+   */
   private onRefused(id: LeaseId, error: RpcError): void {
     this.leases.revocationRefused(id, this.environment.clock.now());
     this.environment.logger.warn("failed to revoke lease", { "lease-id": id, error: error.message });
   }
 
-  /** Tells the other members how much is left of long leases, if checkpoints are on. A lost one is repeated when next due. */
+  /**
+   * Replicates the remaining TTLs of long leases, if checkpoints are enabled. A lost checkpoint is proposed
+   * again when it is next due.
+   */
   private proposeCheckpoints(): void {
     const due = this.leases.dueCheckpoints(this.environment.clock.now());
     if (due.length === 0) return;

@@ -1,5 +1,5 @@
-// Hands leadership to another voter: when an operator asks for it, and before a leader stops, so that the cluster need not wait for
-// an election. The transfer ends when this member sees the new leader.
+// Transfers leadership to another voter, either at an operator's request or before the leader stops, so that
+// the cluster need not wait for an election. A transfer is complete when this member sees the new leader.
 
 import type { Timer } from "#base";
 import type { Environment } from "#config";
@@ -27,8 +27,8 @@ export class TransferLeadership implements BackgroundTask {
     private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {}
 
-  /** Resolves to the refusal, or to undefined once the other member leads. */
-  transfer(to: MemberId, patienceMs = REQUEST_TIMEOUT_MS): Promise<RpcError | undefined> {
+  /** Resolves to undefined once the other member is the leader, or to an error. */
+  transfer(to: MemberId, timeoutMs = REQUEST_TIMEOUT_MS): Promise<RpcError | undefined> {
     const { replica } = this;
     const { clock, logger } = this.environment;
     const { localId } = replica;
@@ -40,15 +40,15 @@ export class TransferLeadership implements BackgroundTask {
       "transferee-member-id": to,
     });
     return new Promise((resolve) => {
-      const timer = clock.setTimer(patienceMs, () => this.end(to, ErrLeaderTransferTooLong));
+      const timer = clock.setTimer(timeoutMs, () => this.end(to, ErrLeaderTransferTooLong));
       this.waiting.push({ to, resolve, timer });
       replica.driver.report((node) => node.transferLeader(to));
     });
   }
 
   /**
-   * Before this member stops: hands over to the voter that it has been connected to for longest, if there is one. Raft gives up after one
-   * election timeout, because that voter has gone too.
+   * Before this member stops, transfers leadership to the voter with the oldest connection, if there is one.
+   * Raft gives up after one election timeout, in case that voter is down too.
    */
   async handOver(): Promise<void> {
     const { replica } = this;

@@ -1,4 +1,6 @@
-// Asks the other members whether this one may vote after its start, and does what voting/judge.ts decides. Until then it abstains.
+// Keeps a member that has just started from voting until it is known not to have lost data. This task polls
+// the other members for what they know about it, and carries out the decision of voting/judge.ts: vote, keep
+// waiting, or stop with an error. voting/DESIGN.md explains why.
 
 import { hexId, type Member, type Membership, parseMembers } from "#cluster";
 import type { Environment } from "#config";
@@ -21,23 +23,26 @@ import {
 } from "../voting/judge.js";
 import type { BackgroundTask } from "./background-task.js";
 
-/** Time between two questions to a member that has not answered. None waits for the one before: a question to a machine that is still
- *  booting may hang for as long as this member waits for answers. */
+/**
+ * The polling interval for a member that has not responded. A poll does not wait for the previous one,
+ * because a request to a machine that is still booting can hang for a long time.
+ */
 const ASK_AGAIN_MS = 250;
 /**
- * Election timeouts without a leader, during which no log counts without the last entry of every log that was heard of. The last
- * committed entries are among those that no log calls committed yet. A member with a longer log wins an election within a few
- * timeouts; if it is gone, the others must go on without what it had alone.
+ * For this many election timeouts without a leader, this member votes only for a log that contains the last
+ * entry of every log that it has heard of. Those entries may be committed although no member knows it yet. A
+ * member with a longer log wins an election within a few timeouts. If it is gone, the others must continue
+ * without the entries that only it had.
  */
 const WHOLE_LOG_TIMEOUTS = 10;
-/** Senders whose URLs are kept: more than a cluster has members. */
+/** How many senders' URLs are remembered. This is more than a cluster has members. */
 const SENDERS_MAX = 16;
 
 type AtStart = Pick<Evidence, "lastAtStart" | "wasRestored" | "hadPublished" | "isOnlyVoter">;
 
 export class VotingRight implements BackgroundTask {
   private readonly answers = new Map<MemberId, Standing>();
-  /** Where members say that they can be reached. */
+  /** The peer URLs that other members have announced for themselves. */
   private readonly senders = new Map<MemberId, readonly string[]>();
   private isDecided = false;
   private atStart: AtStart = {
@@ -48,7 +53,7 @@ export class VotingRight implements BackgroundTask {
   };
   private startedAt = 0;
   private askedAt = Number.NEGATIVE_INFINITY;
-  private hasComplained = false;
+  private hasWarned = false;
   private requiredWithoutLeader: LogPosition | undefined;
   private leaderlessSince = 0;
 
@@ -73,7 +78,7 @@ export class VotingRight implements BackgroundTask {
       isOnlyVoter: replica.isOnlyVoter && !hasUnappliedChange(replica),
     };
     this.startedAt = clock.now();
-    // The operator has said that the others do not count.
+    // With --force-new-cluster, the operator has declared the other members lost.
     if (config.forceNewCluster) this.isDecided = true;
     else replica.abstain();
     this.onTick(this.startedAt);
@@ -100,8 +105,9 @@ export class VotingRight implements BackgroundTask {
   }
 
   /**
-   * An entry that this member has proposed since its start is committed and applied here, so its log is complete. Answers of other members are
-   * no longer needed. Those from before may have named entries that were lost, so they no longer count either.
+   * Called when an entry that this member has proposed since its start is applied here, which proves that its
+   * log is complete. The other members' responses are no longer needed. Earlier ones may have named entries
+   * that were lost, so their requirements are dropped too.
    */
   onConfirmed(): void {
     this.isDecided = true;
@@ -109,18 +115,22 @@ export class VotingRight implements BackgroundTask {
     this.replica.takePart(0, NOTHING);
   }
 
-  /** The members and their URLs may have changed while this one was down. Those that want its vote can be asked all the same. */
+  /**
+   * Records the sender of a message. The members and their URLs may have changed while this one was down, and
+   * this lets it poll those that ask for its vote anyway.
+   */
   onSender(address: PeerAddress): void {
     const { id, peerUrls } = address;
-    // A removed member that still runs knows nothing of the cluster.
+    // A removed member that is still running has outdated information.
     if (this.members.isRemoved(id)) return;
     if (this.isDecided) return this.suspect(address);
     if (this.senders.has(id) || this.senders.size < SENDERS_MAX) this.senders.set(id, peerUrls);
   }
 
   /**
-   * A member that an only voter does not know shows that its data is from before that one was added, or new: it leads a cluster of one,
-   * while the others have no majority without it and cannot contradict.
+   * Investigates a message from a member that this sole voter does not know. It suggests that this member's
+   * data is new, or from before the sender was added. It would then lead a cluster of one, while the others
+   * have no quorum without it and cannot overrule it.
    */
   private suspect({ id, peerUrls }: PeerAddress): void {
     const { replica, ask } = this;
@@ -141,7 +151,7 @@ export class VotingRight implements BackgroundTask {
     );
   }
 
-  /** Election timeouts since the start. */
+  /** The number of election timeouts since the start. */
   private get timeouts(): number {
     const { clock, config } = this.environment;
     return (clock.now() - this.startedAt) / config.electionTimeoutMs;
@@ -192,7 +202,7 @@ export class VotingRight implements BackgroundTask {
     const decision = judge(this.evidence, this.answers, this.timeouts);
     if (decision.do === "vote") return this.grant(decision);
     if (decision.do === "refuse") return this.refuse(decision, this.known);
-    if (this.timeouts >= 1 && !this.hasComplained) this.complain();
+    if (this.timeouts >= 1 && !this.hasWarned) this.warnOfWaiting();
   }
 
   private grant({ term, required, requiredWithoutLeader, rank }: Vote): void {
@@ -203,7 +213,7 @@ export class VotingRight implements BackgroundTask {
     if (rank !== undefined) this.replica.onAllStarted(rank);
   }
 
-  /** @param members of the cluster, as far as they are known */
+  /** @param members all known members of the cluster */
   private refuse(refusal: Refusal, members: readonly Member[]): void {
     const { localId } = this.replica;
     this.isDecided = true;
@@ -220,8 +230,8 @@ export class VotingRight implements BackgroundTask {
     replica.takePart(0, requiredWithoutLeader);
   }
 
-  private complain(): void {
-    this.hasComplained = true;
+  private warnOfWaiting(): void {
+    this.hasWarned = true;
     if (this.replica.hasLeader) return;
     const silent = this.others().filter(({ id }) => !this.answers.has(id));
     this.environment.logger.warn("waiting for other members before this one votes", {
@@ -233,7 +243,7 @@ export class VotingRight implements BackgroundTask {
   }
 }
 
-/** Whether the log has changes of the members that the state lacks. */
+/** Whether the log contains membership changes that are not applied yet. */
 function hasUnappliedChange({ appliedIndex, driver: { storage } }: Replica): boolean {
   const unapplied = storage.entries(appliedIndex + 1, storage.lastIndex() + 1, Number.POSITIVE_INFINITY);
   return unapplied === undefined || unapplied.some(({ type }) => type !== EntryType.Normal);

@@ -1,5 +1,6 @@
-// The answer to a Range. Up to WHOLE_ANSWER_BYTES are built in memory. A longer one is read twice, because a gRPC message begins with its
-// length: here the lengths are added up, then a PiecesAnswer sends it.
+// Builds and sends the response to a Range request. A response of up to WHOLE_ANSWER_BYTES is built in
+// memory. A longer one is read twice, because a gRPC message begins with its length: MessageAnswer measures
+// it, and PiecesAnswer then sends it in chunks.
 
 import { assert, type Timer, WireWriter } from "#base";
 import type { RangeReader } from "#mvcc";
@@ -17,10 +18,10 @@ import type { Ranges } from "./ranges.js";
 
 const NO_BUFFER = new WireWriter(0);
 
-/** A shorter answer is copied: that costs less than what lending it takes. */
+/** Shorter responses are copied, which is cheaper than lending their buffer to the transport. */
 const LENT_BYTES_MIN = 64 * 1024;
 
-/** Answers a call that is permitted: at once if one slice is enough. */
+/** Serves an authorized Range, synchronously if it fits into one slice. */
 export function answerRange(ranges: Ranges, call: UnaryCall, request: RangeRequest): void {
   const answer = new MessageAnswer(ranges, call, request);
   if (!answer.advance(RANGE_SLICE_KEYS)) return;
@@ -32,7 +33,7 @@ class MessageAnswer extends RangeAnswer {
   private reader: RangeReader | undefined = undefined;
   private out = NO_BUFFER;
   private headerBytes = 0;
-  /** Bytes measured so far, without the header. 0 while the answer is still whole in `out`. */
+  /** Bytes measured so far, without the header. It is 0 while `out` still holds the whole response. */
   private measured = 0;
 
   /** @param request may be a view of the client's message: the first step copies it */
@@ -58,7 +59,7 @@ class MessageAnswer extends RangeAnswer {
     const { headerBytes, out } = this;
     if (this.measured === 0 && out.length <= WHOLE_ANSWER_BYTES) {
       if (isLast) this.reply();
-      // Memory that stays untouched costs nothing, while each doubling copies all that is there into fresh pages.
+      // Reserve the maximum at once: untouched memory costs nothing, whereas each doubling copies everything.
       else if (out.length >= RANGE_SLICE_BYTES) out.reserve(WHOLE_ANSWER_BYTES - out.length);
       return true;
     }
@@ -70,7 +71,7 @@ class MessageAnswer extends RangeAnswer {
 
   override giveUp(): void {
     super.giveUp();
-    // Compaction waits for the reader.
+    // An open reader would block compaction.
     this.reader?.close();
     if (this.out !== NO_BUFFER) this.ranges.buffers.giveBack(this.out);
     this.out = NO_BUFFER;
@@ -92,10 +93,12 @@ class MessageAnswer extends RangeAnswer {
 }
 
 /**
- * The answer to a Range that is too long for memory. Its length is known, and it is read again in pieces as the transport takes them.
+ * The response to a Range that is too long for memory. Its length is already known, and it is read again in
+ * chunks as the transport accepts them.
  *
- * A message cannot be cut short cleanly: Go's client reports "unexpected EOF" and does not retry. So compaction
- * waits for the response, and fails it only if the client needs more than `RANGE_HOLDS_COMPACTION_MS`.
+ * A message cannot be cut short cleanly: Go's client reports "unexpected EOF" and does not retry. So
+ * compaction waits for the response, and fails it only if the client needs more than
+ * `RANGE_HOLDS_COMPACTION_MS`.
  */
 export class PiecesAnswer extends RangeAnswer {
   private bytesLeft: number;
@@ -103,8 +106,8 @@ export class PiecesAnswer extends RangeAnswer {
 
   /**
    * @param reader reads into `slice`, at the revision at which the range was measured
-   * @param epoch the rights by which it was permitted
-   * @param length bytes after the header
+   * @param epoch the auth revision at which the range was authorized
+   * @param length the number of bytes after the header
    */
   constructor(
     ranges: Ranges,

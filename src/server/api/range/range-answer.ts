@@ -1,11 +1,11 @@
-// The answer to a range that may take more than one turn of the event loop. Each step reads one slice, and writes it to one of three
-// outputs:
+// The base class for range responses that may take more than one event-loop iteration. Each step reads one
+// slice of keys and passes it to a subclass:
 //
-//   MessageAnswer   a message that is built in memory, and only measured once it has become too long for that
-//   PiecesAnswer    such a long message, read again and sent in pieces at the pace of its client
-//   StreamAnswer    the messages of a RangeStream, at the pace of its client
+//   MessageAnswer   builds one message in memory, or only measures it once it is too long for that
+//   PiecesAnswer    reads such a long message again, and sends it in chunks at the client's pace
+//   StreamAnswer    sends the messages of a RangeStream at the client's pace
 //
-// All of an answer shows one revision.
+// The whole response reflects a single revision.
 
 import { type Task, WireWriter } from "#base";
 import type { RangeSource } from "#mvcc";
@@ -15,11 +15,11 @@ import { RANGE_PIECE_BYTES } from "../../limits.js";
 import { failWith, type Unauthorized } from "../call.js";
 import type { Ranges } from "./ranges.js";
 
-/** What a step has read of an answer that is sent at once. It is empty between steps, so all such answers share it. */
+/** Holds what one step has read until it is sent. It is empty between steps, so all responses share it. */
 export const slice = new WireWriter(2 * RANGE_PIECE_BYTES);
 
 export abstract class RangeAnswer implements Task, CallObserver {
-  /** The rights by which the range was permitted. */
+  /** The auth revision at which the range was authorized. */
   protected epoch: number;
   private source: RangeSource | undefined = undefined;
   private isOver = false;
@@ -37,12 +37,12 @@ export abstract class RangeAnswer implements Task, CallObserver {
     return this.client.connectionSlot;
   }
 
-  /** Begins to read. What is read goes where `write` finds it. */
+  /** Opens the reader. It must write into the buffer that `write` consumes. */
   protected abstract open(): RangeSource;
-  /** Takes the slice that was read. @returns whether the client has room for another one */
+  /** Consumes the slice that was just read, and returns whether the client can accept another one. */
   protected abstract write(isLast: boolean): boolean;
 
-  /** A step in a later event-loop iteration, whose time nobody else charges to the client. */
+  /** Runs a step in a later event-loop iteration, and charges its CPU time to the client. */
   step(keysMax: number): boolean {
     const { clock } = this.ranges;
     const beganMs = clock.now();
@@ -51,7 +51,7 @@ export abstract class RangeAnswer implements Task, CallObserver {
     return hasMore;
   }
 
-  /** Reads and writes one slice. @returns whether more can be done now */
+  /** Reads and writes one slice, and returns whether another step can follow immediately. */
   advance(keysMax: number): boolean {
     if (this.isOver || this.client.cancelled) return this.end();
     this.source ??= this.open();
@@ -66,7 +66,7 @@ export abstract class RangeAnswer implements Task, CallObserver {
     return isLast ? this.end() : hasRoom;
   }
 
-  /** Gives up what was read. The next step begins again, at a newer revision. */
+  /** Discards what was read. The next step starts over, at a newer revision. */
   giveUp(): void {
     this.source = undefined;
   }

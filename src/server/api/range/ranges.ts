@@ -1,6 +1,7 @@
-// What the answers to all ranges share. At most RANGES_AT_ONCE answers are built at a time, and as many again for
-// connections that have no other; the others wait, and hold nothing but their
-// request. Those that are sent hold one slice in turn, however many clients read slowly.
+// The queues and buffers that all range responses share, which bound the memory that long ranges use. At most
+// RANGES_AT_ONCE responses are built at a time, and as many again for connections that have no other. The
+// rest wait and hold only their request. Responses that are being sent take turns with one shared slice,
+// however many clients read slowly.
 
 import { type Clock, Lane, Pool, WireWriter } from "#base";
 import type { Store } from "#mvcc";
@@ -9,9 +10,9 @@ import type { Responder } from "../responder.js";
 
 export class Ranges {
   readonly buffers: AnswerBuffers;
-  /** Answers that are built, or measured. */
+  /** Responses that are being built or measured. */
   readonly building: Lane;
-  /** Answers whose clients take more. The transport bounds them: a connection has at most `callsInFlight` calls. */
+  /** Responses whose clients can accept more. Each connection has at most `callsInFlight` of them. */
   readonly sending: Lane;
 
   constructor(
@@ -25,27 +26,33 @@ export class Ranges {
   }
 }
 
-// Buffers in which long answers are built. One is lent to the transport with its answer, and comes back when the client has it. A new
-// one would have to grow by copying, which costs more than the range itself; those that a burst has left behind are soon freed.
+// Long responses are built in pooled buffers. A buffer is lent to the transport, and returns once it has been
+// sent. A new buffer would have to grow by copying, which costs more than the range itself. Buffers that are
+// left over after a burst are freed soon.
 
 const SMALLEST_BYTES = 64 * 1024;
 const TRIM_MS = 500;
 
 export class AnswerBuffers {
   private readonly free = new Pool(() => this.create(), ANSWER_BUFFERS_MAX);
-  /** How many there are, lent ones included. Those that were lost with a connection count until no range has been read for a while. */
+  /**
+   * The number of buffers, including lent ones. Those that were lost with a connection are counted until no
+   * range has been read for a while.
+   */
   private count = 0;
   private isUsed = false;
   private isTrimScheduled = false;
 
   constructor(private readonly clock: Clock) {}
 
-  /** Whether a buffer may go to the transport: if not, its answer is copied, and the buffer is there for the next range. */
+  /**
+   * Whether a buffer may be lent to the transport. If not, the response is copied and the buffer is reused.
+   */
   get mayLend(): boolean {
     return this.free.length > 0 || this.count < ANSWER_BUFFERS_MAX;
   }
 
-  /** An empty buffer. */
+  /** Returns an empty buffer. */
   acquire(): WireWriter {
     const out = this.free.acquire();
     this.isUsed = true;

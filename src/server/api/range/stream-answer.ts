@@ -1,7 +1,9 @@
-// KV.RangeStream (etcd 3.7): a range in messages of bounded size. Each is made when the transport has room for it, so a scan of everything
-// holds one message in memory. The last one has the header.
+// Serves KV.RangeStream (etcd 3.7), which returns a range in messages of bounded size. Each message is built
+// when the transport can accept it, so even a scan of all keys holds only one in memory. The last message
+// carries the response header.
 //
-// In the order of the keys the messages are cut as etcd cuts them. With a sort target and no order they show what Range answers.
+// In key order, the messages are split at the same places as in etcd. With a sort target but no sort order,
+// they contain the same result as Range.
 
 import { WireWriter } from "#base";
 import type { RangeSource } from "#mvcc";
@@ -13,17 +15,17 @@ import type { Ranges } from "./ranges.js";
 
 const TAG_RANGE_RESPONSE = 0x0a;
 
-/** Scratch of `write`. */
+/** Scratch buffers for `write`. */
 const header = new WireWriter(64);
 const message = new WireWriter(4096);
 
 export class StreamAnswer extends RangeAnswer {
-  /** There once the range is permitted, which is before the first step. */
+  /** Set once the range is authorized, which happens before the first step. */
   private call: StreamCall | undefined = undefined;
   /** The newest revision when the range was opened. */
   private revision = 0;
 
-  /** @param messageBytes the size that messages should have */
+  /** @param messageBytes the target size of a message */
   constructor(
     ranges: Ranges,
     private readonly asked: Unauthorized<StreamCall>,
@@ -34,7 +36,7 @@ export class StreamAnswer extends RangeAnswer {
     super(ranges, asked, request, messageBytes / 2);
   }
 
-  /** This member may answer from its own state now. */
+  /** Starts the response. Called once this member may serve it from local state. */
   begin(): void {
     const { authorizer } = this.ranges.responder;
     this.call = authorizer.authorize(this.asked, this.request);
@@ -53,7 +55,7 @@ export class StreamAnswer extends RangeAnswer {
   }
 
   protected write(isLast: boolean): boolean {
-    // Keys that have to be sorted are all looked at before the first is written.
+    // A sorted range visits all of its keys before the first one is written.
     if (slice.length === 0 && !isLast) return true;
     header.reset();
     if (isLast) this.ranges.responder.begin(this.revision, header);
