@@ -26,3 +26,9 @@ export const S3_MODULES = join(
 export const PYTHON = process.env.INTEROP_PYTHON ?? "/usr/bin/python3";
 /** Python's etcd3 has generated code that is older than today's protobuf library allows, hence the first variable. */
 export const PYTHON_ENV = { PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION: "python", GRPC_VERBOSITY: "ERROR" };
+
+/** The directory with kubeadm, kubectl and kube-apiserver, whether or not it exists. */
+export function kubernetesBin(): string {
+  const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
+  return process.env.KUBE_BIN ?? join(cache, "etcd-test-kubernetes", "bin");
+}

@@ -1,0 +1,43 @@
+// Runs the commands of docs/kubernetes.md on the nodes, as a reader would paste them into a shell. A block of the
+// kind `sh` is a step; the test runs no block of the kind `shell`.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import type { Machine, Variables } from "./machine.js";
+
+/** @param variables those that the guide tells the reader to set */
+export type Step = (node: Machine, variables?: Variables) => Promise<string>;
+
+export class Guide {
+  private readonly sections: string[];
+  /** The variables that "Before you start" has left in each node's shell. */
+  private readonly shells = new Map<Machine, Variables>();
+
+  constructor(file: string) {
+    this.sections = readFileSync(file, "utf8").split(/^#{2,} /m);
+  }
+
+  async openShell(node: Machine): Promise<void> {
+    const [script] = this.scriptsOf("Before you start", 1);
+    const lines = (await node.run(`set -a\n${script}\nenv -0`)).split("\0").filter(Boolean);
+    this.shells.set(node, Object.fromEntries(lines.map((line) => line.split(/=(.*)/s, 2))));
+  }
+
+  /** @param count how many steps the caller knows, so that a step that is added to the guide fails the test */
+  steps(heading: string, count: number): Step[] {
+    return this.scriptsOf(heading, count).map(
+      (script) => (node, variables) => this.run(node, script, variables),
+    );
+  }
+
+  run(node: Machine, script: string, variables: Variables = {}): Promise<string> {
+    return node.run(script, { ...this.shells.get(node), ...variables });
+  }
+
+  private scriptsOf(heading: string, count: number): string[] {
+    const section = this.sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
+    const blocks = [...section.matchAll(/^( *)```sh\n(.*?)^ *```$/gms)];
+    assert.equal(blocks.length, count, `the number of steps under "${heading}"`);
+    return blocks.map(([, indent, text]) => text.replace(new RegExp(`^${indent}`, "gm"), ""));
+  }
+}

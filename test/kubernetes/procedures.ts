@@ -1,0 +1,96 @@
+// The procedures of docs/kubernetes.md: which step runs on which node and in which order, and what is checked
+// after it. The commands themselves are only in the guide.
+
+import assert from "node:assert/strict";
+import { copyFileSync, readFileSync } from "node:fs";
+import type { Checks } from "./checks.js";
+import type { Cluster, ImageName } from "./cluster.js";
+import type { Guide } from "./guide.js";
+import type { Machine, Variables } from "./machine.js";
+import type { Writers } from "./writers.js";
+
+/** The guide's --bump-revision. The test writes far fewer revisions, so all below it were written before a restore. */
+const REVISION_BUMP = 1_000_000_000;
+
+function variablesOf({ repository, tag }: ImageName): Variables {
+  return { REPOSITORY: repository, TAG: tag };
+}
+
+export class Procedures {
+  private readonly nodes: readonly Machine[];
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly guide: Guide,
+    private readonly writers: Writers,
+    private readonly checks: Checks,
+  ) {
+    this.nodes = cluster.nodes;
+  }
+
+  /** A takeover, and likewise an upgrade. */
+  async takeOver(image: ImageName, nodes = this.nodes): Promise<void> {
+    const [saveSnapshot, , replace] = this.guide.steps("Take over", 3);
+    await saveSnapshot(nodes[0]);
+    await this.setImage(image);
+    for (const node of nodes) {
+      await replace(node);
+      await this.checks.runs(node, image);
+      assert.match(readFileSync(node.path("/etc/kubernetes/manifests/etcd.yaml"), "utf8"), /memory: 256Mi/);
+    }
+  }
+
+  async goBackInTurn(image: ImageName, nodes = this.nodes): Promise<void> {
+    await this.prepareToGoBack(image, nodes);
+    const [replace] = this.guide.steps("One node at a time", 1);
+    for (const node of nodes) {
+      await replace(node, variablesOf(image));
+      await this.checks.runs(node, image);
+    }
+  }
+
+  async goBackTo36(image: ImageName): Promise<void> {
+    const [enableDowngrade] = this.guide.steps("To etcd 3.6", 1);
+    await enableDowngrade(this.nodes[0]);
+    await this.goBackInTurn(image);
+  }
+
+  async goBackTo35(image: ImageName): Promise<void> {
+    await this.prepareToGoBack(image, this.nodes);
+    const [migrate, start] = this.guide.steps("To etcd 3.5", 2);
+    // The API server that is left longest writes what the member that stops first has to catch up on.
+    for (const node of this.nodes.toReversed()) await migrate(node);
+    await Promise.all(this.nodes.map((node) => start(node)));
+    for (const node of this.nodes) await this.checks.runs(node, image);
+  }
+
+  /** Exactly the writes after the snapshot have to be missing. That also shows that the checks notice a loss. */
+  async restore(image: ImageName): Promise<void> {
+    const [first, ...others] = this.nodes;
+    const [saveSnapshot] = this.guide.steps("Take over", 3);
+    await saveSnapshot(first);
+    for (const node of others) copyFileSync(first.path("root/snapshot.db"), node.path("root/snapshot.db"));
+    const status = JSON.parse(await first.run("etcdutl snapshot status snapshot.db -w json"));
+    await this.writers.untilProgress();
+
+    const [stop, restore, start] = this.guide.steps("Restore", 3);
+    await Promise.all(this.nodes.map((node) => stop(node)));
+    for (const node of this.nodes) await restore(node, { PEERS: this.cluster.peers });
+    await Promise.all(this.nodes.map((node) => start(node)));
+    for (const node of this.nodes) await this.checks.runs(node, image);
+    const undone = await this.checks.hasAllWrites((at) => at > status.revision && at < REVISION_BUMP);
+    assert(undone.length > 0, "nothing was written between the snapshot and the restore");
+    for (const name of undone) this.writers.acknowledged.delete(name);
+  }
+
+  private async setImage(image: ImageName): Promise<void> {
+    const [, setImage] = this.guide.steps("Take over", 3);
+    await setImage(this.nodes[0], variablesOf(image));
+  }
+
+  private async prepareToGoBack(image: ImageName, nodes: readonly Machine[]): Promise<void> {
+    await this.setImage(image);
+    const [saveConfig] = this.guide.steps("Go back", 1);
+    for (const node of nodes) await saveConfig(node);
+  }
+}
