@@ -1,11 +1,13 @@
-// Limits on useless work. Each connection has three token buckets:
+// Rate-limits the useless work that a peer can cause on an HTTP/2 connection. Each connection has three token
+// buckets, and is closed when it empties one:
 //
-//   resets      streams that end by RST_STREAM of either side (rapid reset, MadeYouReset)
+//   resets      streams that either side resets with RST_STREAM (the Rapid Reset and MadeYouReset attacks)
 //   idleFrames  frames that carry no work: empty, unknown, PING, SETTINGS, PRIORITY, tiny DATA
 //   inflation   bytes of gzip messages beyond `inflationRatio` times their compressed size
 //
-// Every message received and every DATA frame sent gives tokens back, so normal traffic never empties a bucket. Time is the
-// count of the sweeps, one a second; no bucket reads a clock.
+// Every message received and every DATA frame sent refunds idle-frame tokens, so normal traffic never empties
+// that bucket. The buckets never read a clock. Their time is the number of sweeps (connection-group.ts),
+// which run once a second.
 
 import { BUDGETS } from "./budgets.js";
 
@@ -13,7 +15,7 @@ export class TokenBucket {
   private tokens: number;
   private refilledAt: number;
 
-  /** @param second the current second, by any clock that `take` is then also called with */
+  /** @param second the current second, on the same clock that later calls of `consume` use */
   constructor(
     private readonly burst: number,
     private readonly perSecond: number,
@@ -23,10 +25,10 @@ export class TokenBucket {
     this.refilledAt = second;
   }
 
-  /** Takes `count` tokens; false when there were not enough, and then the bucket is empty. */
-  take(count: number, second: number): boolean {
+  /** Removes `count` tokens. Returns false if there were not enough, which leaves the bucket empty. */
+  consume(count: number, second: number): boolean {
     if (second > this.refilledAt) {
-      this.give((second - this.refilledAt) * this.perSecond);
+      this.refill((second - this.refilledAt) * this.perSecond);
       this.refilledAt = second;
     }
     this.tokens -= count;
@@ -35,12 +37,12 @@ export class TokenBucket {
     return false;
   }
 
-  give(count: number): void {
+  refill(count: number): void {
     this.tokens = Math.min(this.burst, this.tokens + count);
   }
 }
 
-/** Why a connection was cut: the label of the counter and the `reason` of the log line. */
+/** Why a connection was closed. It is the label of the metric and the `reason` field of the log line. */
 export type CutReason =
   | "protocol-error"
   | "stream-resets"
@@ -54,14 +56,14 @@ export type CutReason =
   | "keepalive-timeout"
   | "queued-bytes";
 
-/** The buckets of one connection. */
+/** The token buckets of one connection. */
 export class AbuseMeter {
   readonly resets: TokenBucket;
   readonly idleFrames: TokenBucket;
   readonly inflation: TokenBucket;
-  /** Messages received and DATA frames sent since the last idle frame. */
+  /** The number of messages received and DATA frames sent since the last idle frame. */
   units = 0;
-  /** The second of the last reset by the peer, the resets in it, and the most streams that were open before one of them. */
+  /** The second of the peer's last reset, its resets in that second, and the peak of open streams in it. */
   private resetAt = -1;
   private resetCount = 0;
   private openBefore = 0;
@@ -72,8 +74,11 @@ export class AbuseMeter {
     this.inflation = new TokenBucket(BUDGETS.inflationBurst, BUDGETS.inflationPerSecond, second);
   }
 
-  /** Counts a reset by the peer of one of `open` streams. @returns true when the peer has reset no more in this second than it had open at
-   *  once. Otherwise it opens new ones in their place, which makes resets rapid. */
+  /**
+   * Counts a reset by the peer while `open` streams are open. Returns true as long as the peer has reset no
+   * more streams in this second than it had open at once. Beyond that, it must be opening new streams to
+   * replace the ones that it resets, which is the Rapid Reset pattern.
+   */
   noteReset(open: number, second: number): boolean {
     if (second !== this.resetAt) {
       this.resetAt = second;

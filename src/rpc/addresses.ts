@@ -1,9 +1,12 @@
-// Addresses of host names. The system's look-up runs in the thread pool that files use too, two at a time, and a name whose server does not
-// answer holds its thread for many seconds. A member that dialled a dead one again and again kept the living ones from being found.
+// Resolves host names for outgoing connections, without letting a slow DNS server starve the process.
+// getaddrinfo runs in the libuv thread pool, which file I/O shares, and at most two lookups run at a time. A
+// name whose DNS server does not respond blocks a thread for many seconds, so a member that keeps dialing a
+// dead peer could prevent the live ones from being resolved.
 //
-// So each name is looked up once at a time, however many callers wait. While that takes long, or when it fails, the last addresses of the name
-// count, unless the answer is that there is no such name. For a name that had none the name servers are asked past the thread pool. The
-// system's look-up stays the first, because it alone knows /etc/hosts and all else that the machine is configured to ask.
+// Each name therefore has at most one lookup in flight, however many callers wait for it. If that lookup is
+// slow or fails, the name's last known addresses are used, unless the response is that the name does not
+// exist. If there are none, the DNS servers are queried directly, bypassing the thread pool. getaddrinfo is
+// always tried first, because only it honors /etc/hosts and the rest of the system's configuration.
 
 import { promises as dns, type LookupAddress, type LookupOptions } from "node:dns";
 import type { LookupFunction } from "node:net";
@@ -11,21 +14,24 @@ import { type Clock, errorCode } from "#base";
 import { BACKGROUND_CLOCK } from "./node-clock.js";
 import { resolverConfig, searchedNames } from "./search-list.js";
 
-/** A look-up that has not ended by then is slow. */
-const PATIENCE_MS = 500;
-/** Of several addresses, Node gives up each but the last one when it has not connected in this time. Its own 250 ms are less than some round
- *  trips between continents take, and a program may be busy for longer. Members dial for 2 s, which has to do for a few addresses. */
+/** A lookup that takes longer than this counts as slow. */
+const SLOW_LOOKUP_MS = 500;
+/**
+ * How long Node tries each address of a name, except the last, before it moves on. Its default of 250 ms is
+ * shorter than some intercontinental round trips, and than the time for which an application may be busy. A
+ * member's dial timeout of 2 s must still suffice for a few addresses.
+ */
 const ATTEMPT_MS = 500;
-/** Names that are remembered; the one that was asked for first goes. */
+/** How many names are cached. The oldest entry is evicted first. */
 const NAMES_MAX = 1000;
 
-/** @returns all addresses of a name, in the order of preference. Rejects when there are none. */
+/** Returns all addresses of a name in order of preference, and rejects if there are none. */
 export type FindAddresses = (name: string) => Promise<LookupAddress[]>;
 
 interface Name {
-  /** What the last look-up with an answer has found. */
+  /** The result of the last successful lookup. */
   last: LookupAddress[] | undefined;
-  /** The system's look-up, while it runs. */
+  /** The getaddrinfo call in flight. */
   running: Promise<LookupAddress[]> | undefined;
 }
 
@@ -38,7 +44,7 @@ export class AddressBook {
     private readonly clock: Clock = BACKGROUND_CLOCK,
   ) {}
 
-  /** For the option `lookup` of sockets. */
+  /** A function for the `lookup` option of sockets. */
   readonly lookup: LookupFunction = (host, options, callback) => {
     this.find(host).then(
       (found) => {
@@ -51,17 +57,17 @@ export class AddressBook {
     );
   };
 
-  /** Options of sockets that connect to a name. */
+  /** The options for sockets that connect to a host name. */
   readonly socketOptions = { lookup: this.lookup, autoSelectFamilyAttemptTimeout: ATTEMPT_MS } as const;
 
-  /** All addresses of a name. Rejects when none was ever found. */
+  /** Returns all addresses of a name. Rejects if the lookup fails and no earlier result is cached. */
   find(host: string): Promise<LookupAddress[]> {
     const name = this.entryOf(host);
     name.running ??= this.run(host, name);
     const { running } = name;
     return new Promise((resolve, reject) => {
-      const timer = this.clock.setTimer(PATIENCE_MS, () => {
-        // If the name servers do not know it either, the system's answer is waited for.
+      const timer = this.clock.setTimer(SLOW_LOOKUP_MS, () => {
+        // If the direct query fails too, keep waiting for getaddrinfo.
         if (name.last !== undefined) resolve(name.last);
         else this.network(host).then(resolve, () => {});
       });
@@ -76,7 +82,8 @@ export class AddressBook {
       name.last = await this.system(host);
       return name.last;
     } catch (error) {
-      // The name is gone. What had it may have left its address to something else, such as a member of another cluster.
+      // The name no longer exists. Its old address may have been reassigned, for example to a member of
+      // another cluster.
       if (errorCode(error) === "ENOTFOUND") name.last = undefined;
       throw error;
     } finally {
@@ -107,32 +114,35 @@ function notFound(host: string): NodeJS.ErrnoException {
   });
 }
 
-/** The answers that mean that a name has no address of a family. */
+/** The error codes that mean that a name has no address of the requested family. */
 const ABSENT: ReadonlySet<string> = new Set(["ENOTFOUND", "ENODATA"]);
 
-/** Asks the name servers for the names that the system would try, in its order. A short name alone could lead elsewhere: the service
- *  `etcd.dev` of Kubernetes is not the host of that name on the internet.
- *  @param config text of resolv.conf(5) */
+/**
+ * Queries the DNS servers directly, trying the names of the search list in the system's order. The short name
+ * alone could resolve to something else: the Kubernetes service `etcd.dev` is not the internet host of that
+ * name.
+ * @param config the contents of resolv.conf(5)
+ */
 export async function askNetwork(
   name: string,
   config = resolverConfig(),
   resolver: Pick<dns.Resolver, "resolve4" | "resolve6"> = new dns.Resolver({ timeout: 1000, tries: 2 }),
 ): Promise<LookupAddress[]> {
   for (const tried of searchedNames(name, config)) {
-    const answers = await Promise.allSettled([resolver.resolve4(tried), resolver.resolve6(tried)]);
-    const found = answers.flatMap((answer, i) =>
-      answer.status === "rejected"
+    const results = await Promise.allSettled([resolver.resolve4(tried), resolver.resolve6(tried)]);
+    const found = results.flatMap((result, i) =>
+      result.status === "rejected"
         ? []
-        : answer.value.map((address) => ({ address, family: i === 0 ? 4 : 6 })),
+        : result.value.map((address) => ({ address, family: i === 0 ? 4 : 6 })),
     );
     if (found.length > 0) return found;
-    const isAbsent = answers.every(
-      (answer) => answer.status === "fulfilled" || ABSENT.has(errorCode(answer.reason) ?? ""),
+    const isAbsent = results.every(
+      (result) => result.status === "fulfilled" || ABSENT.has(errorCode(result.reason) ?? ""),
     );
     if (!isAbsent) break;
   }
   throw notFound(name);
 }
 
-/** One for the whole process, as the thread pool is. */
+/** There is one address book per process, as there is one thread pool. */
 export const ADDRESSES = new AddressBook();

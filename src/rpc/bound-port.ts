@@ -1,5 +1,6 @@
-// An address that is bound before there is anything to serve on it. Connections wait, unread, until `serve` is called. So a
-// client of a member that is still starting waits instead of being refused.
+// A listening socket that is bound before there is anything to serve on it. Accepted connections are held,
+// unread, until `serve` is called, so a client of a member that is still starting waits instead of getting
+// "connection refused".
 
 import { lookup } from "node:dns/promises";
 import { createServer, isIP, type ListenOptions, type Server, type Socket } from "node:net";
@@ -10,8 +11,10 @@ export type ListenAddress =
   | {
       readonly host: string;
       readonly port: number;
-      /** Lets other sockets with this option listen on the same port; the system spreads the connections. Node 22.12 and 23.1
-       *  have it, older ones pass it over. */
+      /**
+       * Sets SO_REUSEPORT, so that several sockets can listen on the same port and the kernel distributes the
+       * connections. It needs Node 22.12 or 23.1; older versions ignore it.
+       */
       readonly reusePort?: boolean;
     }
   | { readonly path: string };
@@ -19,14 +22,17 @@ export type ListenAddress =
 export class BoundPort {
   private readonly server: Server;
   private readonly early = new Set<Socket>();
-  private take: (socket: Socket) => void = (socket) => this.hold(socket);
+  private onConnection: (socket: Socket) => void = (socket) => this.hold(socket);
 
   private constructor() {
     this.server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 });
-    this.server.on("connection", (socket: Socket) => this.take(socket));
+    this.server.on("connection", (socket: Socket) => this.onConnection(socket));
   }
 
-  /** Rejects when the address cannot be had. @param connectionsMax further ones are closed at once */
+  /**
+   * Binds the address, and rejects if that fails.
+   * @param connectionsMax connections beyond this number are closed at once
+   */
   static async bind(
     address: ListenAddress,
     logger: Logger = SILENT,
@@ -39,29 +45,29 @@ export class BoundPort {
     return bound;
   }
 
-  /** The port in use, for addresses that asked for port 0; 0 for a unix socket. */
+  /** The actual port, which is useful if port 0 was requested. It is 0 for a Unix socket. */
   get port(): number {
     const address = this.server.address();
     return address !== null && typeof address === "object" ? address.port : 0;
   }
 
-  /** Gives every connection to `take`, those that have waited first. */
-  serve(take: (socket: Socket) => void): void {
-    this.take = take;
+  /** Passes every connection to `onConnection`, beginning with those that were held. */
+  serve(onConnection: (socket: Socket) => void): void {
+    this.onConnection = onConnection;
     for (const socket of this.early) {
       socket.removeListener("error", ignore);
-      take(socket);
+      onConnection(socket);
     }
     this.early.clear();
   }
 
-  /** Stops listening. Connections that were taken live on with their servers. */
+  /** Stops listening. Connections that were already passed on stay open. */
   close(): Promise<void> {
     for (const socket of this.early) socket.destroy();
     return new Promise((resolve) => {
       this.server.close(() => resolve());
-      // `close` waits for every connection ever accepted; their servers end them. Only the end of listening is waited for
-      // here.
+      // The callback of `close` waits for all accepted connections, which their servers close later. Here we
+      // only wait until the socket no longer listens.
       this.server.unref();
       if (!this.server.listening) resolve();
     });
@@ -69,7 +75,7 @@ export class BoundPort {
 
   private hold(socket: Socket): void {
     if (this.early.size >= BUDGETS.earlyConnections) {
-      // Most likely its client has given up: that does not show while nothing is read.
+      // The oldest client has probably given up, which we cannot see while we do not read.
       const [oldest] = this.early;
       this.early.delete(oldest);
       oldest.destroy();
@@ -80,18 +86,19 @@ export class BoundPort {
   }
 }
 
-/** A connection that breaks while it waits is closed by its socket: nothing depends on it yet. */
+/** A held connection that fails is closed by its socket, and nothing depends on it yet. */
 function ignore(): void {}
 
-// Listens on the addresses that etcd listens on. A name means its first IPv4 address: that is where clients look for `localhost`,
-// and a hosts file may name ::1 first. A wildcard of either family serves both.
+// The functions below choose the same addresses as etcd. A host name means its first IPv4 address, because
+// that is where clients look for `localhost`, even if the hosts file lists ::1 first. A wildcard of either
+// family listens on both.
 
-/** Finds the addresses of a name. */
+/** Resolves a name to its addresses. */
 export type LookUp = (
   name: string,
 ) => Promise<readonly { readonly address: string; readonly family: number }[]>;
 
-/** Rejects with the system's error when the address cannot be had. `lookUp` replaces the system's, for tests. */
+/** Rejects with the system's error if the address cannot be bound. Tests pass `lookUp` to replace DNS. */
 export async function listenOn(server: Server, options: ListenOptions, lookUp?: LookUp): Promise<void> {
   if (options.path !== undefined) return listen(server, options);
   const host = options.host ?? "";
@@ -104,7 +111,7 @@ export async function listenOn(server: Server, options: ListenOptions, lookUp?: 
   }
 }
 
-/** What a system without IPv6 says to `::`. */
+/** The errors that a system without IPv6 returns for `::`. */
 const WITHOUT_IPV6: ReadonlySet<string> = new Set(["EAFNOSUPPORT", "EADDRNOTAVAIL", "EINVAL"]);
 
 function isWildcard(host: string): boolean {
@@ -120,7 +127,7 @@ async function addressOf(
   return (found.find(({ family }) => family === 4) ?? found[0]).address;
 }
 
-/** Alone: the workers of Node's module `cluster` would otherwise share the port, and each would get calls for the others. */
+/** Listens exclusively. Otherwise `node:cluster` workers would share the port, and get each other's calls. */
 function listen(server: Server, options: ListenOptions): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once("error", reject);

@@ -1,14 +1,16 @@
-// The calls of one connection between their last byte and their handler, and the calls that their handlers have not
-// answered yet. A connection may have a bounded number and size of calls with the handlers; the others wait here.
+// Queues the fully received calls of one connection until their handlers may run. Each connection may have
+// only a bounded number and total size of calls in flight, meaning dispatched but not yet responded to; its
+// other calls wait here.
 //
-// So a client that floods the server fills the queue of its connection only. The server has room left for other clients.
+// A client that floods the server therefore fills only its own connection's queue, and the server keeps
+// capacity for other clients.
 
 import { copyBytes, isAlone, Ring } from "#base";
 import { BUDGETS } from "./budgets.js";
 import type { CallMeter } from "./call-meter.js";
 import type { ConnectionGroup } from "./connection-group.js";
 
-/** What the queue needs of a call. */
+/** The part of `ServerCall` that the queue uses. */
 interface QueuedCall {
   pending: Uint8Array | undefined;
   readonly messageBytes: number;
@@ -20,22 +22,24 @@ interface QueuedCall {
 
 export class CallQueue {
   readonly calls = new Ring<QueuedCall>(4);
-  /** Calls of the chunk being read that overtake `calls`. */
+  /** The urgent calls in the chunk that is being read, which overtake `calls`. */
   urgent: QueuedCall[] = [];
-  /** Bytes of the messages that wait, and how many calls at the front own their message. */
+  /** The total size of the queued messages, and how many calls at the front have their own copy of theirs. */
   private bytes = 0;
   private owned = 0;
-  /** Calls with the handlers, and the bytes of their messages. */
+  /** The number of calls in flight, and the total size of their messages. */
   private callsInFlight = 0;
   private bytesInFlight = 0;
   private urgentInFlight = 0;
 
-  /** True when the connection should not be read from, and gets no new window, until calls have left the queue. */
+  /** While true, the connection is not read and its flow-control window is not replenished. */
   isFull = false;
 
   constructor(private readonly group: ConnectionGroup) {}
 
-  /** True when one more call may go to its handler. A connection with few small calls does not depend on the totals. */
+  /**
+   * Whether another call may be dispatched. A few small calls are always allowed, whatever the server's load.
+   */
   get hasRoom(): boolean {
     return (
       (this.callsInFlight < BUDGETS.callsReserved && this.bytesInFlight < BUDGETS.callBytesReserved) ||
@@ -51,20 +55,20 @@ export class CallQueue {
     else this.append(call);
   }
 
-  /** Urgent calls have an allowance of their own. A flood of them queues like any other. */
+  /** Urgent calls have a small allowance of their own. Beyond it, they queue like any other call. */
   private mayOvertake({ messageBytes }: QueuedCall): boolean {
     if (messageBytes > BUDGETS.urgentCallBytes) return false;
     return this.urgentInFlight + this.urgent.length < BUDGETS.urgentCalls;
   }
 
-  /** Puts a call at the end of the queue, urgent or not. */
+  /** Puts a call at the end of the queue, even if it is urgent. */
   append(call: QueuedCall): void {
     this.calls.push(call);
     this.bytes += call.messageBytes;
     this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
   }
 
-  /** The next call that has not been cancelled. */
+  /** Removes and returns the next call that has not been cancelled. */
   shift(): QueuedCall | undefined {
     for (;;) {
       const call = this.calls.shift();
@@ -76,7 +80,9 @@ export class CallQueue {
     }
   }
 
-  /** The chunk is over: messages that are views of it are copied, so that they do not keep all of it in memory. */
+  /**
+   * Copies the queued messages that are views of the chunk just read, so that they do not pin it in memory.
+   */
   ownMessages(): void {
     for (; this.owned < this.calls.length; this.owned++) {
       const call = this.calls.peek(this.owned)!;
@@ -84,7 +90,7 @@ export class CallQueue {
     }
   }
 
-  /** A call goes to its handler (`by` 1), or one that did is over (-1). */
+  /** Counts a call as dispatched (`by` is 1) or as finished (`by` is -1). */
   countInFlight(by: 1 | -1, { messageBytes, method }: QueuedCall): void {
     if (method.isUrgent) this.urgentInFlight += by;
     this.callsInFlight += by;

@@ -1,4 +1,5 @@
-// The status of a call at its client.
+// The final gRPC status of a call as the client sees it, the error that carries it, and the mapping from
+// HTTP/2 stream resets to statuses.
 
 import { StatusCode } from "#proto";
 import type { Metadata } from "./metadata.js";
@@ -8,18 +9,18 @@ export class CallStatus {
   constructor(
     readonly code: StatusCode,
     readonly message: string,
-    /** The trailers, when the server sent any. */
+    /** The trailers, if the server sent any. */
     readonly trailers?: Metadata,
-    /** True when no handler has run, so that the call may be repeated. */
+    /** True if no handler has run, so that the call is safe to retry. */
     readonly unprocessed = false,
   ) {}
 }
 
-/** The error of a failed call. `message` is the server's text alone. */
+/** The error of a failed call. `message` is the server's message, without any prefix. */
 export class RpcStatusError extends Error {
   override readonly name = "RpcStatusError";
 
-  /** @param cause the error of the socket, when a connection could not be made */
+  /** @param cause the socket's error, if the connection could not be established */
   constructor(
     readonly status: CallStatus,
     cause?: Error,
@@ -32,12 +33,12 @@ export class RpcStatusError extends Error {
   }
 }
 
-/** The server could not be reached, so it has done nothing. */
+/** Creates the error for a server that could not be reached, and therefore has not processed the call. */
 export function unavailable(text: string, cause?: Error): RpcStatusError {
   return new RpcStatusError(new CallStatus(StatusCode.Unavailable, text, undefined, true), cause);
 }
 
-/** The status behind an RST_STREAM (gRPC over HTTP/2, "Errors"). */
+/** Maps the error code of an RST_STREAM to a status (gRPC over HTTP/2, "Errors"). */
 export function statusOfReset(errorCode: number): CallStatus {
   const text = `stream terminated by RST_STREAM with error code: ${errorName(errorCode)}`;
   switch (errorCode) {

@@ -1,4 +1,5 @@
-// One call at the client: the stream, its messages, and the status at its end. `onEnd` of the observer is called exactly once,
+// The client side of one gRPC call. It sends the request messages on an HTTP/2 stream, and passes the
+// response messages and the final status to an observer. The observer's `onEnd` is called exactly once,
 // however the call ends.
 
 import { copyBytes } from "#base";
@@ -11,18 +12,18 @@ import { ErrorCode } from "./protocol.js";
 import type { ResponseHead } from "./response-head.js";
 
 export interface ClientObserver {
-  /** A message; the view is valid only during the call. */
+  /** Receives a message. The view is valid only until this method returns. */
   onMessage(message: Uint8Array): void;
   /** The last callback of a call. */
   onEnd(status: CallStatus): void;
-  /** Called when there is room again after `send` returned false. */
+  /** Called when the send queue has drained after `send` returned false. */
   onDrain?(): void;
 }
 
 export class ClientCall extends GrpcStream {
   private head: ResponseHead | undefined = undefined;
   private onOver: (() => void) | undefined = undefined;
-  /** While true the receive window is not granted again, so messages wait at the server. */
+  /** While true, the receive window is not replenished, which applies backpressure to the server. */
   private held = false;
 
   constructor(
@@ -34,8 +35,11 @@ export class ClientCall extends GrpcStream {
     super(owner, id, maxReceiveBytes);
   }
 
-  /** Sends a message; the bytes are copied before this returns.
-   *  @returns false when the caller should wait for onDrain (further messages are queued), or when the call is over */
+  /**
+   * Sends a message. The bytes are copied before this returns.
+   * @returns false if the call is over, or if the caller should wait for `onDrain`. Further messages are
+   *   still queued in the latter case.
+   */
   send(message: Uint8Array, start = 0, end = message.length): boolean {
     if (this.ended || this.localClosed || this.closed) return false;
     if (end - start > this.owner.maxSendBytes) {
@@ -50,7 +54,7 @@ export class ClientCall extends GrpcStream {
     return false;
   }
 
-  /** Half-closes: no message follows. */
+  /** Half-closes the call: no more messages will be sent. */
   end(): void {
     if (this.localClosed || this.closed) return;
     this.localClosed = true;
@@ -58,18 +62,18 @@ export class ClientCall extends GrpcStream {
     this.owner.touch();
   }
 
-  /** Cancels the call: resets the stream and ends the call with Canceled. */
+  /** Resets the stream, and ends the call with the status Canceled. */
   cancel(): void {
     this.abort(StatusCode.Canceled, "context canceled");
   }
 
-  /** Calls `callback` when the call is over, just before `onEnd`. */
+  /** Calls `callback` when the call ends, just before `onEnd`. */
   whenOver(callback: () => void): void {
     if (this.ended) callback();
     else this.onOver = callback;
   }
 
-  /** Stops the flow of messages until `release`. Messages of up to one window may still arrive. */
+  /** Pauses incoming messages until `release`. Up to one flow-control window of them may still arrive. */
   hold(): void {
     this.held = true;
   }
@@ -79,9 +83,9 @@ export class ClientCall extends GrpcStream {
     this.owner.replenishStreamWindow(this);
   }
 
-  // -- for the transport -----------------------------------------------------------------------------------------------
+  // -- for the transport --------------------------------------------------------------------------------
 
-  /** Response headers or trailers. */
+  /** Handles the response headers or the trailers. */
   onHead(head: ResponseHead, last: boolean): void {
     if (head.malformed !== undefined) {
       return this.owner.streamError(this, ErrorCode.ProtocolError, head.malformed);
@@ -118,7 +122,7 @@ export class ClientCall extends GrpcStream {
     else this.conclude(statusOfReset(code));
   }
 
-  /** GOAWAY excludes this stream: the server has not worked on it. */
+  /** Called when a GOAWAY excludes this stream, which means that the server has not processed it. */
   onUnprocessed(reason: string): void {
     this.owner.resetStream(this, ErrorCode.Cancel);
     this.conclude(new CallStatus(StatusCode.Unavailable, reason, undefined, true));
@@ -148,14 +152,14 @@ export class ClientCall extends GrpcStream {
     this.abort(code, text);
   }
 
-  /** Resets the stream and ends the call with a status of this side. */
+  /** Resets the stream, and ends the call with a status that the client generated. */
   private abort(code: StatusCode, text: string): void {
     if (this.ended) return;
     this.owner.resetStream(this, ErrorCode.Cancel);
     this.conclude(new CallStatus(code, text));
   }
 
-  /** The server has ended its side. Bytes that were not sent yet are dropped. */
+  /** Ends the call because the server has finished. Request bytes that are still queued are dropped. */
   private finish(status: CallStatus): void {
     if (!this.closed) {
       if (this.localClosed && !this.hasQueued && this.remoteClosed) this.owner.forget(this);
@@ -172,7 +176,7 @@ export class ClientCall extends GrpcStream {
   }
 }
 
-/** Collects the one message of a unary call. */
+/** Collects the single response message of a unary call. */
 export class UnaryObserver implements ClientObserver {
   private message: Uint8Array | undefined = undefined;
   private count = 0;

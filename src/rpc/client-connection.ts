@@ -1,5 +1,6 @@
-// The client's side of a connection: opens calls, lets those wait that the server does not allow yet, reads response headers, sends
-// keepalive pings. There is no retry: only the caller knows which calls may be repeated.
+// The client side of an HTTP/2 connection. It opens gRPC calls, queues those that exceed the server's limit
+// on concurrent streams, parses response headers, and sends keepalive pings. It never retries, because only
+// the caller knows which calls are idempotent.
 
 import type { Socket } from "node:net";
 import { listenForAbort } from "#base";
@@ -25,17 +26,17 @@ export interface ClientConnectionOptions {
   readonly scheme: "http" | "https";
   readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
-  /** Interval of keepalive pings; 0 turns them off. */
+  /** The interval between keepalive pings; 0 disables them. */
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
 }
 
-/** Metadata of a call; names are lower case, binary values belong to -bin names. */
+/** The metadata of a call. Names are lowercase, and binary values need a name that ends in -bin. */
 export type CallMetadata = readonly (readonly [name: string, value: string | Uint8Array])[];
 
 export interface CallOptions {
   readonly metadata?: CallMetadata | undefined;
-  /** The deadline, from now. */
+  /** The time from now until the call's deadline. */
   readonly timeoutMs?: number | undefined;
   /** Cancels the call. */
   readonly signal?: AbortSignal | undefined;
@@ -48,17 +49,22 @@ export class ClientConnection extends Http2Connection {
   readonly maxSendBytes: number;
   /** Called once the server's SETTINGS have arrived. */
   onUsable: (() => void) | undefined = undefined;
-  /** Called once when no further call may be opened: GOAWAY has arrived, or the connection is lost. */
+  /** Called once when no more calls can be opened, because a GOAWAY has arrived or the connection is lost. */
   onUnusable: ((reason: string) => void) | undefined = undefined;
   private readonly keepalive: Keepalive;
   private nextStreamId = 1;
   private maxStreams = Number.POSITIVE_INFINITY;
-  /** Called in turn when the server may allow one more stream, and all when the connection has become unusable. */
+  /**
+   * Callbacks of the calls that wait for a stream. They are woken one at a time as streams become available,
+   * and all at once when the connection becomes unusable.
+   */
   private readonly waiting = new Set<() => void>();
-  /** Where the last one was found that was woken in turn. To begin at the front again would pass the places of all that have left, which are
-   *  many when a hundred thousand calls wait. */
+  /**
+   * The position of the next call to wake. Restarting from the front of the set would skip over all deleted
+   * entries each time, which is slow when a hundred thousand calls are waiting.
+   */
   private nextWaiting = this.waiting.values();
-  /** Only open calls keep the process running. */
+  /** If true, the connection keeps the process alive only while calls are open. */
   private isBackground = false;
 
   constructor(
@@ -75,14 +81,14 @@ export class ClientConnection extends Http2Connection {
     this.flush();
   }
 
-  /** False when no further call may be opened. */
+  /** False once no more calls can be opened. */
   get usable(): boolean {
     return !this.stopped && !this.peerGone && this.nextStreamId < STREAM_ID_MAX;
   }
 
-  /** A unary call. Resolves with an owned message; rejects with RpcStatusError. */
+  /** Makes a unary call. Resolves with a copy of the response, or rejects with RpcStatusError. */
   unary(path: string, message: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    if (!this.isReady) return this.later(options, (left) => this.unary(path, message, left));
+    if (!this.isReady) return this.whenStreamIsFree(options, (left) => this.unary(path, message, left));
     return new Promise((resolve, reject) => {
       const call = this.begin(path, new UnaryObserver(resolve, reject), options);
       call.send(message);
@@ -90,56 +96,64 @@ export class ClientConnection extends Http2Connection {
     });
   }
 
-  /** Opens a streaming call. Rejects with RpcStatusError when that is no longer possible; the observer is not called then. */
+  /**
+   * Opens a streaming call. If that is impossible, it rejects with RpcStatusError and never calls the
+   * observer.
+   */
   async stream(path: string, observer: ClientObserver, options: CallOptions = {}): Promise<ClientCall> {
-    if (!this.isReady) return this.later(options, (left) => this.stream(path, observer, left));
+    if (!this.isReady) return this.whenStreamIsFree(options, (left) => this.stream(path, observer, left));
     return this.begin(path, observer, options);
   }
 
-  /** From now on the connection keeps the process running only while a call is open. */
+  /** From now on, the connection keeps the process alive only while a call is open. */
   moveToBackground(): void {
     this.isBackground = true;
     if (this.streams.size === 0) this.socket.unref();
   }
 
-  /** Ends the connection; open calls end with Unavailable. */
+  /** Closes the connection. Open calls fail with Unavailable. */
   close(): void {
     this.onUnusable = undefined;
     this.shutdown(ErrorCode.NoError, "the connection was closed here");
   }
 
-  /** True while one more call may be opened. */
+  /** Whether a call can be opened right now. */
   private get isReady(): boolean {
     return this.usable && this.hasRoom;
   }
 
-  /** True while the server allows one more stream. */
+  /** Whether the server's limit allows another stream. */
   private get hasRoom(): boolean {
     return this.streams.size < this.maxStreams;
   }
 
-  /** Starts a call when the server may allow it. @param start gets the options with the time that is left */
-  private async later<T>(options: CallOptions, start: (options: CallOptions) => Promise<T>): Promise<T> {
+  /** Waits for a free stream, and then calls `start` with the remaining timeout. */
+  private async whenStreamIsFree<T>(
+    options: CallOptions,
+    start: (options: CallOptions) => Promise<T>,
+  ): Promise<T> {
     const { timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
     const { clock } = this.group;
     const deadline = clock.now() + timeoutMs;
-    await this.room(timeoutMs, signal);
+    await this.waitForStream(timeoutMs, signal);
     return start({ ...options, timeoutMs: Math.max(0, deadline - clock.now()) });
   }
 
-  /** Waits until the connection may allow one more call, for as long as this one is wanted. */
-  private room(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+  /**
+   * Waits until a stream may be free. Rejects on timeout, on cancellation, or if the connection is unusable.
+   */
+  private waitForStream(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     const { clock } = this.group;
     return new Promise((resolve, reject) => {
-      const go = (): void => {
+      const wake = (): void => {
         clock.clearTimer(timer);
         stopListening?.();
-        this.waiting.delete(go);
+        this.waiting.delete(wake);
         resolve();
       };
       const giveUp = (code: StatusCode, text: string): void => {
         reject(new RpcStatusError(new CallStatus(code, text, undefined, true)));
-        go();
+        wake();
       };
       const cancel = (): void => giveUp(StatusCode.Canceled, "context canceled");
       const expire = (): void => giveUp(StatusCode.DeadlineExceeded, "context deadline exceeded");
@@ -147,19 +161,22 @@ export class ClientConnection extends Http2Connection {
       const timer = isLimited ? clock.setTimer(timeoutMs, expire) : undefined;
       const stopListening = signal && listenForAbort(signal, cancel);
       if (signal?.aborted === true) cancel();
-      else if (this.usable) this.waiting.add(go);
+      else if (this.usable) this.waiting.add(wake);
       else giveUp(StatusCode.Unavailable, "the connection was lost");
     });
   }
 
-  /** Begins a call on the connection, which is ready. A finite timeout is sent to the server and also enforced here. */
+  /**
+   * Opens a call; the connection must be ready. A finite timeout is sent to the server and enforced here too.
+   */
   private begin(path: string, observer: ClientObserver, options: CallOptions): ClientCall {
     const { metadata = NO_METADATA, timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
     let head: Buffer;
     try {
       head = this.encodeHead(path, metadata, timeoutMs);
     } catch (error) {
-      // The metadata is neither text nor bytes. The place that this call may have waited for is the next one's.
+      // The metadata is neither strings nor bytes. Pass the stream that this call may have waited for to the
+      // next one.
       this.wakeNext();
       throw error;
     }
@@ -210,18 +227,22 @@ export class ClientConnection extends Http2Connection {
     (stream as ClientCall).onHead(head, endStream);
   }
 
-  /** Who dials limits the time to connect: a server that stands still for a while is waited for. */
+  /** There is no handshake timeout here, because the caller of `dial` sets the connect timeout. */
   protected override get handshakeSweeps(): number {
     return Number.POSITIVE_INFINITY;
   }
 
-  /** No limit over all calls: a client limits the size of each message, and opens the calls itself. */
+  /**
+   * A client needs no total limit on partial messages: it limits each message, and opens the calls itself.
+   */
   override countAssembly(): boolean {
     return true;
   }
 
-  /** The server may still send on streams that were cancelled long ago. That is no error, and costs it nothing: the answers to
-   *  thousands of calls may be on their way when all are given up at once. */
+  /**
+   * The server may still send frames for streams that were cancelled long ago. That is neither an error nor
+   * charged as abuse, because thousands of responses may be in flight when all calls are cancelled at once.
+   */
   override onFrameForClosed(streamId: number, what: string): void {
     if (this.isIdle(streamId)) super.onFrameForClosed(streamId, what);
   }
@@ -263,7 +284,7 @@ export class ClientConnection extends Http2Connection {
     if (!this.usable) this.shutdown(ErrorCode.NoError, "");
   }
 
-  /** The socket closes later: until then nobody must take this connection for one that can be used. */
+  /** Marks the connection as unusable at once, because the socket only closes later. */
   override shutdown(code: number, detail: string): void {
     if (!this.stopped) this.becomeUnusable(detail);
     super.shutdown(code, detail);
@@ -292,7 +313,7 @@ export class ClientConnection extends Http2Connection {
     onUnusable?.(reason);
   }
 
-  /** Lets the call that has waited longest try, if the server allows one more stream. */
+  /** Wakes the call that has waited longest, if the server allows another stream. */
   private wakeNext(): void {
     if (this.waiting.size === 0 || !this.hasRoom) return;
     let next = this.nextWaiting.next();

@@ -1,28 +1,29 @@
-// How the last streams ended. Frames for a closed stream mean different things (RFC 9113 §5.1): after a reset by this side they
-// were already on their way and are ignored; after END_STREAM or a reset by the peer they are errors.
+// Remembers how recent streams were closed, because that decides how late frames are handled (RFC 9113 §5.1).
+// After we reset a stream, frames for it may still be in flight and are ignored. After END_STREAM or a reset
+// by the peer, they are protocol errors.
 //
-// 64 streams are kept that ended normally. For resets the list grows to 4,096, because a member that steps down resets all of
-// its streams at once.
+// The last 64 streams that closed normally are remembered. For resets the history grows to 4,096, because a
+// member that steps down resets all of its streams at once.
 
 export const CLOSED_UNKNOWN = 0;
-/** Both sides ended it. */
+/** Both sides sent END_STREAM. */
 export const CLOSED_ENDED = 1;
-/** The peer reset it. */
+/** The peer reset the stream. */
 export const CLOSED_BY_PEER = 2;
-/** This side reset it: frames that still arrive were sent before the peer knew. */
+/** We reset the stream. Frames that still arrive were sent before the peer learned of it. */
 export const CLOSED_BY_US = 3;
 
 const FIRST_SLOTS = 64;
 const RESET_SLOTS_MAX = 4_096;
 
-/** The last stream ids of one kind, in a ring that doubles up to a limit. */
+/** The most recent stream IDs of one kind, in a ring buffer that doubles up to a limit. */
 interface RecentIds {
   ids: Int32Array;
   next: number;
 }
 
 export class ClosedStreams {
-  /** By how the streams have ended. */
+  /** Indexed by the CLOSED_ constants. */
   private readonly recent: (RecentIds | undefined)[] = [];
 
   note(streamId: number, how: number): void {

@@ -1,6 +1,9 @@
-// What all connections of one server share, and each connection of a client has for itself: the clock, the deadlines, the counters, the totals of
-// buffered bytes, the flush at the end of a turn of the event loop, and the sweep. The sweep checks every connection once a
-// second for anything that has waited too long.
+// The state that all connections of one server share: the clock, the deadline timer, the counters, the totals
+// of buffered bytes, and the flush at the end of each event-loop iteration. On the client side, every
+// connection has a group of its own.
+//
+// The group also runs the sweep, a timer that fires once a second and checks every connection for timeouts
+// and stalls.
 
 import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
 import type { CutReason } from "./abuse.js";
@@ -10,19 +13,19 @@ import { Dispatcher } from "./dispatcher.js";
 import { clearOutputPools, trimOutputPools } from "./output-buffer.js";
 import type { Sender } from "./sender.js";
 
-/** Counters for /metrics, and for tests. */
+/** Counters for /metrics and for tests. */
 export class TransportCounters {
   connectionsOpened = 0;
-  /** Bytes of gRPC messages, without their five-byte prefix. */
+  /** The size of gRPC messages, without their five-byte prefix. */
   messageBytesReceived = 0;
   messageBytesSent = 0;
   streamsOpened = 0;
-  /** Connections cut, by reason. */
+  /** The connections that were closed for misbehavior, by reason. */
   readonly cuts = new Map<CutReason, number>();
 }
 
-/** What the group, and who looks into it, needs of a connection. */
-export interface Member {
+/** The part of a connection that the group and the metrics use. */
+export interface GroupedConnection {
   readonly sender: Sender;
   readonly unread: boolean;
   flush(): void;
@@ -34,20 +37,24 @@ export interface Member {
 export class ConnectionGroup {
   readonly deadlines: DeadlineWheel;
   readonly counters = new TransportCounters();
-  /** Number of sweeps: a clock in seconds. */
+  /** The number of sweeps so far, which serves as a clock in seconds. */
   second = 0;
-  /** Over all connections: bytes of the headers of open streams, of half-received messages, and queued for sending. */
+  /**
+   * Totals over all connections: bytes of open streams' headers, of partial messages, and of queued output.
+   */
   headBytes = 0;
   assemblyBytes = 0;
   queuedBytes = 0;
-  /** Over all connections: calls whose handlers have not answered, and the bytes of their messages. */
+  /** Totals over all connections: the calls in flight, and the size of their messages. */
   callsInFlight = 0;
   callBytesInFlight = 0;
   readonly dispatcher: Dispatcher;
-  readonly members = new Set<Member>();
-  /** To be flushed at the end of this turn of the event loop, or at the next `flush` if that comes first. */
-  dirty: Member[] = [];
-  private flushing: Member[] = [];
+  readonly members = new Set<GroupedConnection>();
+  /**
+   * The connections with output to flush, at the end of this event-loop iteration or at an earlier `flush`.
+   */
+  dirty: GroupedConnection[] = [];
+  private flushing: GroupedConnection[] = [];
   private timer: Timer | undefined = undefined;
   private readonly cutLog: LimitedLog;
 
@@ -65,52 +72,54 @@ export class ConnectionGroup {
     this.cutLog = new LimitedLog(logger, clock);
   }
 
-  add(member: Member): void {
-    this.members.add(member);
+  add(connection: GroupedConnection): void {
+    this.members.add(connection);
     this.counters.connectionsOpened++;
     if (this.timer === undefined) this.timer = this.clock.setTimer(BUDGETS.sweepMs, this.onSweep);
   }
 
-  remove(member: Member): void {
-    if (!this.members.delete(member) || this.members.size > 0) return;
-    // No sweep follows that would do it bit by bit.
+  remove(connection: GroupedConnection): void {
+    if (!this.members.delete(connection) || this.members.size > 0) return;
+    // No more sweeps will run to trim the pools gradually.
     clearOutputPools();
     this.clock.clearTimer(this.timer);
     this.timer = undefined;
     this.deadlines.stop();
   }
 
-  /** Writes the gathered output of all connections. Call it after answering many calls at once. */
+  /** Writes the buffered output of all connections. Call it after responding to many calls at once. */
   readonly flush = (): void => {
     const dirty = this.dirty;
     if (dirty.length === 0) return;
-    // A flush may ask for another one, which belongs to the next turn.
+    // A connection may request another flush while it is flushed. That one belongs to the next iteration.
     this.dirty = this.flushing;
     for (let i = 0; i < dirty.length; i++) dirty[i].flush();
     dirty.length = 0;
     this.flushing = dirty;
   };
 
-  /** Counts and logs a cut connection. */
+  /** Counts and logs a connection that was closed for misbehavior. */
   noteCut(remote: string, reason: CutReason, detail: string): void {
     this.counters.cuts.set(reason, (this.counters.cuts.get(reason) ?? 0) + 1);
     this.cutLog.warn("closed a misbehaving connection", () => ({ "remote-addr": remote, reason, detail }));
   }
 
-  /** Too many bytes wait to be sent: cuts connections that have stopped reading, the largest queue first. Those that
-   *  read keep what they were promised, however much it is. */
+  /**
+   * Frees memory when too much output is queued, by closing the connections that have stopped reading,
+   * largest queue first. Connections that are reading are never closed, however much is queued for them.
+   */
   private cutUnread(): void {
-    const unread = [...this.members].filter((member) => member.unread);
+    const unread = [...this.members].filter((connection) => connection.unread);
     unread.sort((a, b) => b.sender.queuedBytes - a.sender.queuedBytes);
-    for (const member of unread) {
+    for (const connection of unread) {
       if (this.queuedBytes <= BUDGETS.queuedBytesTotal) return;
-      member.cut("queued-bytes", "the connection does not read what the server holds for it");
+      connection.cut("queued-bytes", "the connection does not read what the server holds for it");
     }
   }
 
   private sweep(): void {
     this.second++;
-    for (const member of this.members) member.sweep(this.second);
+    for (const connection of this.members) connection.sweep(this.second);
     if (this.queuedBytes > BUDGETS.queuedBytesTotal) this.cutUnread();
     trimOutputPools();
     if (this.members.size > 0 && this.timer === undefined) {
@@ -119,7 +128,7 @@ export class ConnectionGroup {
   }
 }
 
-/** A budget in milliseconds as a count of sweeps. */
+/** Converts a timeout in milliseconds to a number of sweeps. */
 export function sweeps(ms: number): number {
   return Math.ceil(ms / BUDGETS.sweepMs);
 }

@@ -1,9 +1,10 @@
-// One HTTP/2 connection (RFC 9113), of either role, over a net or tls socket: its streams, the budgets, the output of a turn, the end of
-// the connection, and the sweep. incoming-frames.ts says what the peer's frames mean for it.
+// The base class of an HTTP/2 connection (RFC 9113) over a TCP or TLS socket, shared by client and server. It
+// owns the streams, flow control, the output buffer, the abuse limits, the timeouts and the shutdown.
+// incoming-frames.ts interprets the frames that the peer sends.
 //
-// Output is gathered in one buffer. It is flushed at the end of the chunk that caused it, or at the end of the turn of the event
-// loop (`touch`). Useless work is charged to a budget (budgets.ts, abuse.ts). Every event of the socket has a handler, so a peer
-// cannot cause an exception.
+// Output is collected in one buffer, which is flushed at the end of the input chunk that caused it, or
+// otherwise at the end of the event-loop iteration (`touch`). Useless work is charged to token buckets
+// (budgets.ts, abuse.ts). Every socket event has a handler, so a peer cannot cause an uncaught exception.
 
 import type { Socket } from "node:net";
 import { bracketed } from "#base";
@@ -26,10 +27,10 @@ const STREAM_STALL_SWEEPS = sweeps(BUDGETS.streamStallMs);
 const HANDSHAKE_SWEEPS = sweeps(BUDGETS.handshakeMs);
 const LINGER_SWEEPS = sweeps(BUDGETS.lingerMs);
 
-/** host:port; "@" for a unix socket, as Go names a peer without a name. */
+/** Returns the peer's host:port, or "@" for a Unix socket, which is what Go prints for an unnamed peer. */
 export function remoteName(socket: Socket): string {
   if (socket.remoteAddress === undefined) return "@";
-  // A listener for both families sees IPv4 addresses in the form of IPv6.
+  // A dual-stack listener reports IPv4 addresses as IPv4-mapped IPv6 addresses.
   const host = socket.remoteAddress.replace(/^::ffff:(?=\d+\.)/, "");
   return `${bracketed(host)}:${socket.remotePort}`;
 }
@@ -42,41 +43,44 @@ export abstract class Http2Connection {
   readonly abuse: AbuseMeter;
   readonly streams = new StreamTable();
   protected readonly closedStreams = new ClosedStreams();
-  /** Server: highest stream id that the peer has opened. Client: highest id that this side has opened. */
+  /** The highest stream ID that the client has opened. */
   lastStreamId = 0;
   /** The peer has sent GOAWAY. */
   peerGone = false;
-  /** The peer's first SETTINGS have arrived: it speaks HTTP/2. */
+  /** The peer's first SETTINGS frame has arrived, which proves that it speaks HTTP/2. */
   hasSettings = false;
-  /** Whole frames that have arrived, and the header block that is not whole yet. */
+  /** The number of complete frames received. */
   frames = 0;
   readonly headers = new HeaderAssembler();
-  /** Bytes of DATA that the peer may still send. */
+  /** The connection's flow-control window: how many bytes of DATA the peer may still send. */
   receiveWindow: number = BUDGETS.connectionWindowBytes;
-  /** The second in which the last byte came in. */
+  /** The second in which the last byte arrived. */
   protected receivedAt: number;
-  /** When the last chunk came, on the group's clock. */
+  /** When the last chunk arrived, on the group's clock. */
   receivedMs = 0;
-  /** Size of the last chunk. */
+  /** The size of the last chunk. */
   protected chunkBytes = 0;
-  /** The last GOAWAY is sent, and what still arrives is dropped; or the socket is closed. */
+  /** The final GOAWAY has been sent and further input is discarded, or the socket is closed. */
   stopped = false;
   private closed = false;
-  /** A chunk is being processed. Its end flushes the output. */
+  /** A chunk is being processed. The output is flushed when that is done. */
   private processing = false;
   private flushScheduled = false;
-  /** The connection has written `turnBytes`. The next flush, a turn later, continues. */
+  /** Sending stopped at `turnBytes`, and resumes at the flush in the next event-loop iteration. */
   private unspentAtFlush = false;
-  /** Streams that this side has ended, less the resets that came for such streams. At most as many as can have been open at once. */
+  /**
+   * How many RST_STREAM frames for closed streams the peer may send free of charge: one for each stream that
+   * was not closed by its own reset, up to the limit on concurrent streams.
+   */
   private endedHere = 0;
-  /** Streams that were reset since the connection last rested from reading. */
+  /** The number of streams that were reset since reading was last paused. */
   private resetsInTurn = 0;
-  /** The socket is not read until the next turn, and more resets may wait there. */
+  /** Reading is paused until the next event-loop iteration. More resets may be waiting in the socket. */
   protected restsFromReading = false;
   protected readonly openedAt: number;
   private closingAt = 0;
   private discarded = 0;
-  /** Bytes of half-received messages on all streams. */
+  /** The total size of the partial messages on all streams. */
   private assemblyBytes = 0;
   private readonly writeWatch = new StallWatch(BUDGETS.socketStallMs);
   private readonly readWatch = new StallWatch(BUDGETS.partialFrameMs);
@@ -102,46 +106,51 @@ export abstract class Http2Connection {
     socket.on("close", () => this.onSocketClosed("the connection was closed"));
   }
 
-  // -- what the roles add ----------------------------------------------------------------------------------------------
+  // -- implemented by the client and the server ---------------------------------------------------------
 
-  /** Finds the peer's frames for an `IncomingFrames`. */
+  /** Splits the input into frames, and passes them to an `IncomingFrames`. */
   protected abstract readonly reader: FrameReader;
-  /** A decoded header block for a stream; the role opens the stream, or takes response headers or trailers. */
+  /** Handles a decoded header block: a server opens a stream, and a client reads headers or trailers. */
   abstract onHeaders(streamId: number, block: HeaderBlock, endStream: boolean): void;
-  /** True when a stream with this id was never opened (RFC 9113 §5.1.1). */
+  /** Whether the stream with this ID has never been opened (RFC 9113 §5.1.1). */
   abstract isIdle(streamId: number): boolean;
-  /** A PING that is not an answer; false when it breaks the keepalive policy. */
+  /** Handles a PING that is not an ACK. Returns false if it violates the keepalive policy. */
   abstract onPing(): boolean;
   abstract onPingAck(buf: Buffer, start: number): void;
   abstract onGoaway(lastStreamId: number, code: number, debug: string): void;
-  /** The peer's first SETTINGS have arrived, so it speaks HTTP/2. */
+  /** Called when the peer's first SETTINGS frame has arrived. */
   onReady(): void {}
-  /** How many streams the peer allows. A server opens none. */
+  /** Receives the peer's limit on concurrent streams. A server opens none, so it ignores the limit. */
   onMaxStreams(_count: number): void {}
-  /** All whole frames of a chunk are processed. */
+  /** Called after all complete frames of a chunk have been processed. */
   protected abstract onChunkEnd(): void;
-  /** The highest of the peer's streams that was worked on, for GOAWAY. */
+  /** The highest ID among the peer's streams that may have been processed, for GOAWAY. */
   protected abstract lastServedStreamId(): number;
-  /** A stream has left the table. */
+  /** Called after a stream has been removed from the table. */
   protected abstract onStreamGone(): void;
-  /** How long the peer may take to show that it speaks HTTP/2. */
+  /** How many sweeps the peer may take to send its first SETTINGS frame. */
   protected get handshakeSweeps(): number {
     return HANDSHAKE_SWEEPS;
   }
-  /** False while the connection has enough to do with what it has read. A client always reads: a server may wait for that before it
-   *  reads itself. */
+  /**
+   * False applies backpressure by pausing the socket. A client always reads, because a server may not read
+   * until the client does.
+   */
   protected get wantsInput(): boolean {
     return true;
   }
-  /** False while the connection has enough to do with the messages that it has read. */
+  /** False applies backpressure by not replenishing the connection's flow-control window. */
   protected get wantsData(): boolean {
     return true;
   }
   protected abstract onSweep(second: number): void;
-  /** The connection is over, and so are all of its streams. */
+  /** Called when the connection and all of its streams are closed. */
   protected abstract onClosed(reason: string): void;
 
-  /** True when the peer takes hardly any of the queued bytes, as of the last sweep. A client has queued them itself, and waits. */
+  /**
+   * Whether the last sweep found that the peer reads hardly any of the queued output. It is always false for
+   * a client, which has chosen to queue that output and waits for it.
+   */
   get unread(): boolean {
     return false;
   }
@@ -150,7 +159,7 @@ export abstract class Http2Connection {
     return this.streams.size;
   }
 
-  /** Sends this side's settings, of which one depends on the role, and opens the connection's window. */
+  /** Sends the initial SETTINGS, one of which depends on the role, and enlarges the connection's window. */
   protected introduce(setting: number, value: number): void {
     writeSettings(this.out, [
       [setting, value],
@@ -160,7 +169,7 @@ export abstract class Http2Connection {
     writeWindowUpdate(this.out, 0, BUDGETS.connectionWindowBytes - DEFAULT_WINDOW_BYTES);
   }
 
-  /** Takes bytes of the socket. Called by the socket, and by an owner that has read the first bytes itself. */
+  /** Processes bytes from the socket. An owner that has read the first bytes itself also passes them here. */
   readonly onData = (chunk: Buffer): void => {
     if (this.stopped) return this.discard(chunk.length);
     this.receivedAt = this.group.second;
@@ -173,9 +182,9 @@ export abstract class Http2Connection {
     this.flush();
   };
 
-  // -- ends of streams -----------------------------------------------------------------------------------------------
+  // -- closing streams ----------------------------------------------------------------------------------
 
-  /** A stream error (§5.4.2): resets the stream, calls its `receiveReset`, and charges the peer for a reset. */
+  /** Handles a stream error (§5.4.2): resets the stream, notifies it, and charges the peer for a reset. */
   streamError(stream: Http2Stream, code: number, reason: string): void {
     if (stream.closed) return;
     this.resetStream(stream, code);
@@ -183,10 +192,10 @@ export abstract class Http2Connection {
     this.chargeReset();
   }
 
-  /** Resets a stream for its owner. It does not count as a fault of the peer. */
+  /** Resets a stream at its owner's request. The peer is not charged for it. */
   resetStream(stream: Http2Stream, code: number): void {
     if (stream.closed) return;
-    // First, because the end of its last stream may end the connection.
+    // The frame is written first, because forgetting the last stream may close the connection.
     this.sendReset(stream.id, code);
     this.forget(stream, CLOSED_BY_US);
   }
@@ -196,7 +205,7 @@ export abstract class Http2Connection {
     this.touch();
   }
 
-  /** A stream is over, by default because both sides have ended. */
+  /** Removes a closed stream from the connection. */
   forget(stream: Http2Stream, how = CLOSED_ENDED): void {
     if (stream.closed) return;
     stream.closed = true;
@@ -209,13 +218,15 @@ export abstract class Http2Connection {
     this.onStreamGone();
   }
 
-  /** RST_STREAM for a stream that is over. The peer may have given it up before it saw the end, but not twice. */
+  /**
+   * Handles RST_STREAM for a closed stream. The peer may reset a stream before it sees it end, but only once.
+   */
   onResetOfClosed(): void {
     if (this.endedHere > 0) this.endedHere--;
     else this.chargeIdleFrame(1);
   }
 
-  /** DATA or HEADERS for a stream that is not open (§5.1). */
+  /** Handles DATA or HEADERS for a stream that is not open (§5.1). */
   onFrameForClosed(streamId: number, what: string): void {
     if (this.isIdle(streamId))
       return this.connectionError(ErrorCode.ProtocolError, `${what} on an idle stream`);
@@ -231,7 +242,7 @@ export abstract class Http2Connection {
     this.errorOnStream(streamId, ErrorCode.StreamClosed, `${what} on a closed stream`);
   }
 
-  /** A stream error for a stream that may have no object. On an idle stream it is a connection error. */
+  /** Handles a stream error by stream ID. For an idle stream it becomes a connection error. */
   errorOnStream(streamId: number, code: number, reason: string): void {
     const stream = this.streams.get(streamId);
     if (stream !== undefined) return this.streamError(stream, code, reason);
@@ -241,27 +252,29 @@ export abstract class Http2Connection {
     this.chargeReset();
   }
 
-  // -- budgets ---------------------------------------------------------------------------------------------------------
+  // -- abuse limits -------------------------------------------------------------------------------------
 
-  /** Charges `cost` idle frames; false when the connection has been cut for it. */
+  /** Charges `cost` idle frames. Returns false if that has closed the connection. */
   chargeIdleFrame(cost: number): boolean {
     const { abuse } = this;
-    abuse.idleFrames.give(abuse.units * BUDGETS.idleFramesPerUnit);
+    abuse.idleFrames.refill(abuse.units * BUDGETS.idleFramesPerUnit);
     abuse.units = 0;
-    if (abuse.idleFrames.take(cost, this.group.second)) return true;
+    if (abuse.idleFrames.consume(cost, this.group.second)) return true;
     this.connectionError(ErrorCode.EnhanceYourCalm, "too many frames without work", "idle-frames");
     return false;
   }
 
-  /** Charges the decompressed size of a message; false when the connection has been cut for it. */
+  /** Charges for decompressing a message. Returns false if that has closed the connection. */
   chargeInflation(packedBytes: number, bytes: number): boolean {
     const excess = bytes - packedBytes * BUDGETS.inflationRatio;
-    if (excess <= 0 || this.abuse.inflation.take(excess, this.group.second)) return true;
+    if (excess <= 0 || this.abuse.inflation.consume(excess, this.group.second)) return true;
     this.connectionError(ErrorCode.EnhanceYourCalm, "too many compression bombs", "compression-bombs");
     return false;
   }
 
-  /** What the peer pays for resetting this stream. To give up all that is open costs little. */
+  /**
+   * Returns the tokens that the peer pays for resetting a stream. Cancelling all open calls at once is cheap.
+   */
   costOfReset({ resetCost }: Http2Stream): number {
     const { lateResetCost } = BUDGETS;
     if (resetCost <= lateResetCost) return resetCost;
@@ -270,14 +283,16 @@ export abstract class Http2Connection {
 
   chargeReset(cost = 1): void {
     if (cost === 0) return;
-    if (!this.abuse.resets.take(cost, this.group.second))
+    if (!this.abuse.resets.consume(cost, this.group.second))
       return this.connectionError(ErrorCode.EnhanceYourCalm, "too many stream resets", "stream-resets");
-    if (++this.resetsInTurn === BUDGETS.turnResets) this.restFromReading();
+    if (++this.resetsInTurn === BUDGETS.turnResets) this.pauseReading();
   }
 
-  /** Leaves the socket unread until the next turn of the event loop. Node reads up to two megabytes of a socket in one go: tens of
-   *  thousands of calls that are taken back at once, while all other connections wait. */
-  private restFromReading(): void {
+  /**
+   * Pauses reading until the next event-loop iteration. Node reads up to 2 MB from a socket at a time, which
+   * can be tens of thousands of calls and their resets, and all other connections would wait meanwhile.
+   */
+  private pauseReading(): void {
     this.restsFromReading = true;
     this.group.clock.setNext(() => {
       this.restsFromReading = false;
@@ -288,10 +303,10 @@ export abstract class Http2Connection {
     });
   }
 
-  /** The socket was left unread for a turn. */
+  /** Called when reading resumes after `pauseReading`. */
   protected onReadingAgain(): void {}
 
-  /** Counts bytes held for half-received messages; false when they are too many. */
+  /** Accounts for the memory of partial messages. Returns false if it exceeds the limits. */
   countAssembly(bytes: number): boolean {
     this.assemblyBytes += bytes;
     this.group.assemblyBytes += bytes;
@@ -302,9 +317,9 @@ export abstract class Http2Connection {
     );
   }
 
-  // -- output ----------------------------------------------------------------------------------------------------------
+  // -- output -------------------------------------------------------------------------------------------
 
-  /** Schedules a flush of what was just written: at the end of the current chunk, or of the turn of the event loop. */
+  /** Schedules a flush, at the end of the current chunk or of the event-loop iteration. */
   touch(): void {
     if (this.processing || this.flushScheduled) return;
     this.flushScheduled = true;
@@ -333,7 +348,7 @@ export abstract class Http2Connection {
     this.touch();
   }
 
-  /** Continues with output and calls that waited for the socket or for the next turn. */
+  /** Resumes the output and the calls that waited for the socket or for the next event-loop iteration. */
   private resumeSending(): void {
     if (this.stopped) return;
     this.processing = true;
@@ -349,13 +364,13 @@ export abstract class Http2Connection {
     this.flush();
   }
 
-  /** Grants the connection's window again, with one frame for many. */
+  /** Replenishes the connection's window, with one WINDOW_UPDATE for many DATA frames. */
   private grantWindow(): void {
     writeWindowUpdate(this.out, 0, BUDGETS.connectionWindowBytes - this.receiveWindow);
     this.receiveWindow = BUDGETS.connectionWindowBytes;
   }
 
-  /** Grants a stream's window again once half of it is used and its owner has taken the bytes. */
+  /** Replenishes a stream's window once half of it is used. Call it when the received bytes are consumed. */
   replenishStreamWindow(stream: Http2Stream): void {
     const used = BUDGETS.streamWindowBytes - stream.receiveWindow;
     if (used < BUDGETS.streamWindowBytes / 2 || stream.closed || stream.remoteClosed) return;
@@ -364,16 +379,16 @@ export abstract class Http2Connection {
     this.touch();
   }
 
-  // -- ends of the connection ------------------------------------------------------------------------------------------
+  // -- closing the connection ---------------------------------------------------------------------------
 
-  /** A connection error (§5.4.1): sends GOAWAY with the reason and closes. Counted and logged as the peer's fault. */
+  /** Handles a connection error (§5.4.1): logs it as the peer's fault, sends GOAWAY and closes. */
   connectionError(code: number, detail: string, reason: CutReason = "protocol-error"): void {
     if (this.stopped) return;
     this.group.noteCut(this.remote, reason, detail);
     this.shutdown(code, detail);
   }
 
-  /** Sends GOAWAY and closes. Streams that are still open are lost. */
+  /** Sends GOAWAY and closes the connection. Streams that are still open fail. */
   shutdown(code: number, detail: string): void {
     if (this.stopped) return;
     this.stopped = this.reader.stopped = true;
@@ -385,7 +400,7 @@ export abstract class Http2Connection {
     this.socket.end();
   }
 
-  /** Destroys the connection without GOAWAY, which a peer that does not read would not see. */
+  /** Destroys the connection without a GOAWAY, which a peer that does not read would never see. */
   cut(reason: CutReason, detail: string): void {
     if (this.closed) return;
     if (!this.stopped) this.group.noteCut(this.remote, reason, detail);
@@ -404,8 +419,9 @@ export abstract class Http2Connection {
     this.out.discard();
     this.group.remove(this);
     this.onClosed(reason);
-    // After the peer's FIN the rest of the output is of no use, and a peer that does not read would hold it for good. Over TLS an orderly
-    // end writes one more record, which took most of the time when thousands of clients went at once.
+    // After the peer's FIN the remaining output is useless, and a peer that does not read would keep it in
+    // memory forever. An orderly TLS shutdown would also write one more record, which dominated the CPU time
+    // when thousands of clients disconnected at once.
     this.socket.destroy();
   }
 
@@ -422,14 +438,14 @@ export abstract class Http2Connection {
     if (this.discarded > BUDGETS.lingerBytes) this.destroy("too many bytes after GOAWAY");
   }
 
-  // -- the sweep -------------------------------------------------------------------------------------------------------
+  // -- timeouts, checked once a second ------------------------------------------------------------------
 
   sweep(second: number): void {
     const unwritten = this.socket.writableLength;
     const written = this.out.bytesWritten - unwritten;
     const isStuck = this.writeWatch.isStuck(unwritten > 0, written, second);
     if (this.stopped) {
-      // A slow reader gets the whole of its last answers.
+      // Keep the socket open for as long as a slow reader makes progress on its last responses.
       if (unwritten > 0 && !isStuck) this.closingAt = second;
       else if (isStuck || second - this.closingAt > LINGER_SWEEPS) this.destroy("closed");
       return;
@@ -440,7 +456,7 @@ export abstract class Http2Connection {
     if (isStuck) return this.cut("socket-stalled", "the peer does not read");
     const isInBlock = this.headers.streamId !== 0;
     const isMidFrame = (isInBlock || this.reader.partial) && !this.socket.isPaused();
-    // The frames of a header block count when it is whole.
+    // The frames of a header block count as progress only when the block is complete.
     if (this.readWatch.isStuck(isMidFrame, isInBlock ? -1 : this.frames, second)) {
       return this.connectionError(ErrorCode.EnhanceYourCalm, "a frame was not finished", "partial-frame");
     }

@@ -8,7 +8,7 @@ import { type Deadline, DeadlineWheel } from "./deadlines.js";
 class Probe implements Deadline {
   dueAt = Number.POSITIVE_INFINITY;
   slot: Deadline[] | undefined = undefined;
-  place = 0;
+  slotIndex = 0;
   firedAt = -1;
 
   constructor(private readonly clock: ManualClock) {}

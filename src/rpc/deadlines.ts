@@ -1,8 +1,9 @@
-// One timer for all deadlines: a timer wheel. Each slot has the calls that are due in its 5 ms, in any order. Each call knows
-// its place there. The timer is set to the next slot that is not empty.
+// A timer wheel that serves all call deadlines with a single timer. Each slot holds the calls that are due
+// within its 5 ms, in no particular order. Each call stores its index in the slot, so it can be removed in
+// constant time. The timer is set for the next slot that is not empty.
 //
-// A deadline beyond one turn of the wheel (5 s) stays in its slot and is checked once per turn. A deadline never fires early. It
-// fires late by at most one slot plus the delay of the event loop.
+// A deadline that is more than one revolution (about 5 s) away stays in its slot and is checked once per
+// revolution. A deadline never fires early, and fires late by at most one slot plus the event-loop delay.
 
 import type { Clock, Timer } from "#base";
 
@@ -10,21 +11,21 @@ const SLOT_MS = 5;
 const SLOTS = 1024;
 const MASK = SLOTS - 1;
 
-/** What has a deadline. */
+/** An object with a deadline. */
 export interface Deadline {
-  /** When it is due, by `Clock.now()`; Infinity when it is not armed. */
+  /** When the deadline expires, on `Clock.now()`, or Infinity if it is not armed. */
   dueAt: number;
-  /** Its slot of the wheel, and the place in it; kept by the wheel. */
+  /** The object's slot and its index in that slot. The wheel maintains both. */
   slot: Deadline[] | undefined;
-  place: number;
-  /** Called once when the deadline has passed. The object is disarmed by then. */
+  slotIndex: number;
+  /** Called once when the deadline has expired. The object has already been disarmed. */
   onDeadline(): void;
 }
 
 export class DeadlineWheel {
   private readonly slots: Deadline[][] = Array.from({ length: SLOTS }, () => []);
   private count = 0;
-  /** The slot number (time / SLOT_MS, not wrapped) up to which everything due has fired. */
+  /** All deadlines up to this slot number (time / SLOT_MS, not wrapped) have fired. */
   private done: number;
   private timer: Timer | undefined = undefined;
   /** The slot number that the timer is set for. */
@@ -38,14 +39,14 @@ export class DeadlineWheel {
     this.done = Math.floor(clock.now() / SLOT_MS);
   }
 
-  /** Arms `item` for `dueAt` (by `Clock.now()`), replacing what was armed before. */
+  /** Arms `item` to expire at `dueAt` on `Clock.now()`, replacing its previous deadline. */
   arm(item: Deadline, dueAt: number): void {
     this.disarm(item);
     if (this.count === 0) this.done = Math.floor(this.clock.now() / SLOT_MS);
     item.dueAt = dueAt;
     const slot = Math.max(Math.ceil(dueAt / SLOT_MS), this.done + 1);
     item.slot = this.slots[slot & MASK];
-    item.place = item.slot.length;
+    item.slotIndex = item.slot.length;
     item.slot.push(item);
     this.count++;
     const wakeAt = Math.min(slot, this.done + SLOTS);
@@ -54,28 +55,28 @@ export class DeadlineWheel {
 
   disarm(item: Deadline): void {
     item.dueAt = Number.POSITIVE_INFINITY;
-    const { slot, place } = item;
+    const { slot, slotIndex } = item;
     if (slot === undefined) return;
     item.slot = undefined;
     const last = slot.pop()!;
     if (last !== item) {
-      slot[place] = last;
-      last.place = place;
+      slot[slotIndex] = last;
+      last.slotIndex = slotIndex;
     }
     this.count--;
   }
 
-  /** Stops the timer: no further deadline fires. */
+  /** Stops the timer, so that no more deadlines fire. */
   stop(): void {
     this.clock.clearTimer(this.timer);
     this.timer = undefined;
   }
 
-  /** Fires what is due by now and sets the timer for what comes next. */
+  /** Fires the expired deadlines, and sets the timer for the next one. */
   private advance(): void {
     const now = this.clock.now();
     const upTo = Math.floor(now / SLOT_MS);
-    // After a pause longer than a turn of the wheel every slot is checked once.
+    // After a pause that is longer than one revolution, every slot is checked once.
     const first = Math.max(this.done + 1, upTo - SLOTS + 1);
     this.done = upTo;
     for (let slot = first; slot <= upTo && this.count > 0; slot++) this.fire(this.slots[slot & MASK], now);
@@ -84,7 +85,7 @@ export class DeadlineWheel {
 
   private fire(slot: readonly Deadline[], now: number): void {
     for (const item of slot.filter(({ dueAt }) => dueAt <= now)) {
-      // An earlier one may have disarmed it, or put it off.
+      // An earlier callback may have disarmed or postponed this one.
       if (item.dueAt > now) continue;
       this.disarm(item);
       item.onDeadline();

@@ -1,4 +1,5 @@
-// Opens a connection to a server. Who dials decides when to dial again and which calls may be repeated: a connection that is lost stays so.
+// Opens a gRPC client connection to a server, over TCP, TLS or a Unix socket. It never reconnects: the caller
+// decides when to dial again and which calls to retry.
 
 import { connect as connectPlain, type Socket } from "node:net";
 import { basename } from "node:path";
@@ -16,18 +17,20 @@ export type ServerAddress = { readonly host: string; readonly port: number } | {
 
 export interface ConnectOptions extends Partial<Omit<ClientConnectionOptions, "scheme" | "authority">> {
   readonly address: ServerAddress;
-  /** Present: TLS with these options (ALPN is set here). */
+  /** Enables TLS with these options. ALPN is set automatically. */
   readonly tls?: DialOptions | undefined;
-  /** Opens the socket in place of node:net and node:tls, for a transport without a network. It must emit "connect". */
+  /**
+   * Opens the socket instead of node:net and node:tls, for an in-process transport. It must emit "connect".
+   */
   readonly openSocket?: (() => Socket) | undefined;
   readonly connectTimeoutMs?: number | undefined;
-  /** Gives up when it is aborted before the connection is there. */
+  /** Aborts the attempt to connect. It has no effect once the connection is established. */
   readonly signal?: AbortSignal | undefined;
   readonly clock?: Clock | undefined;
   readonly logger?: Logger | undefined;
 }
 
-/** Resolves when the server has shown that it speaks HTTP/2. Rejects with RpcStatusError (Unavailable). */
+/** Resolves once the server has sent its HTTP/2 SETTINGS. Rejects with RpcStatusError (Unavailable). */
 export function dial(options: ConnectOptions): Promise<ClientConnection> {
   const { tls, signal, clock = NODE_CLOCK, connectTimeoutMs = DEFAULTS.connectTimeoutMs } = options;
   return new Promise((resolve, reject) => {
@@ -48,12 +51,12 @@ export function dial(options: ConnectOptions): Promise<ClientConnection> {
     socket.once("close", () => fail("Error while dialing: the connection was closed"));
     socket.once(tls === undefined ? "connect" : "secureConnect", () => {
       if (tls !== undefined && (socket as TLSSocket).alpnProtocol !== "h2")
-        return fail("authentication handshake failed: the server does not speak h2");
-      const connection = speak(socket, options, clock);
-      // A server that refuses the connection gives the reason in the place of its SETTINGS, or in the same chunk.
+        return fail("authentication handshake failed: the server does not startHttp2 h2");
+      const connection = startHttp2(socket, options, clock);
+      // A server that rejects the connection sends GOAWAY instead of its SETTINGS, or in the same chunk.
       connection.onUnusable = (reason) => fail(reason);
       connection.onUsable = () =>
-        // Tests with fake timers replace queueMicrotask.
+        // This uses a promise, because tests with fake timers replace queueMicrotask.
         void Promise.resolve().then(() => {
           stop();
           connection.onUnusable = undefined;
@@ -63,7 +66,7 @@ export function dial(options: ConnectOptions): Promise<ClientConnection> {
   });
 }
 
-function speak(socket: Socket, options: ConnectOptions, clock: Clock): ClientConnection {
+function startHttp2(socket: Socket, options: ConnectOptions, clock: Clock): ClientConnection {
   return new ClientConnection(socket, new ConnectionGroup(clock, options.logger ?? SILENT), {
     authority: authorityOf(options.address),
     scheme: options.tls === undefined ? "http" : "https",
@@ -74,7 +77,7 @@ function speak(socket: Socket, options: ConnectOptions, clock: Clock): ClientCon
   });
 }
 
-/** The socket of a connection that is being made. */
+/** Creates the socket and starts to connect it. */
 export function openSocket({ address, tls, openSocket }: ConnectOptions): Socket {
   if (openSocket !== undefined) return openSocket();
   const options = { ...address, ...ADDRESSES.socketOptions };
@@ -82,7 +85,10 @@ export function openSocket({ address, tls, openSocket }: ConnectOptions): Socket
   return dialTls({ ...options, ...tls, ALPNProtocols: ["h2"] });
 }
 
-/** A unix socket has the name of its file, as with etcd's own client. Other servers than etcd refuse one that cannot be a host. */
+/**
+ * For a Unix socket, the authority is its file name, as with etcd's own client. If that is not a valid host,
+ * "localhost" is used, because servers other than etcd would reject it.
+ */
 function authorityOf(address: ServerAddress): string {
   if ("path" in address) {
     const file = basename(address.path);

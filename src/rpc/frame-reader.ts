@@ -1,28 +1,32 @@
-// Finds HTTP/2 frames in socket chunks (RFC 9113 §4.1) without copying them: a frame that lies whole in a chunk is passed on as
-// offsets into that chunk. Only a frame that is divided between chunks is copied, into the carry buffer.
+// Splits the chunks that a socket delivers into HTTP/2 frames (RFC 9113 §4.1). A frame that lies entirely
+// within one chunk is passed on as offsets into that chunk, without a copy. Only a frame that spans chunks is
+// copied, into the carry buffer.
 //
-// The bytes of a payload stay valid until the end of the chunk. The reader checks only the length of a frame.
+// A payload stays valid until the whole chunk has been processed. The reader validates only the length of a
+// frame.
 
 import { readUint32 } from "#base";
 import { BUDGETS } from "./budgets.js";
 import { FRAME_HEADER_BYTES, PREFACE } from "./protocol.js";
 
 export interface FrameHandler {
-  /** A whole frame; its payload is `buf[start, end)`. */
+  /** Receives a complete frame, whose payload is `buf[start, end)`. */
   onFrame(type: number, flags: number, streamId: number, buf: Buffer, start: number, end: number): void;
-  /** A frame longer than `frameBytes`, or what is no HTTP/2. The rest of the input cannot be read. */
+  /**
+   * Called for a frame longer than `frameBytes`, or for input that is not HTTP/2. Reading cannot continue.
+   */
   onUnreadable(reason: "preface" | "frame-size" | "text"): void;
 }
 
 const NO_CARRY: Buffer = Buffer.alloc(0);
 
 export class FrameReader {
-  /** The connection is closing: no further frame is passed on. */
+  /** Set when the connection is closing. No more frames are passed on. */
   stopped = false;
-  /** The beginning of a divided frame. */
+  /** The beginning of a frame that spans chunks. */
   private carry: Buffer = NO_CARRY;
   private carried = 0;
-  /** Bytes of the preface still expected. Only a server expects one. */
+  /** How many bytes of the client preface are still expected. Only a server expects one. */
   private prefaceLeft: number;
 
   constructor(
@@ -32,7 +36,7 @@ export class FrameReader {
     this.prefaceLeft = expectPreface ? PREFACE.length : 0;
   }
 
-  /** True while a frame or the preface is begun and not finished. */
+  /** True while a frame or the preface is incomplete. */
   get partial(): boolean {
     return this.carried > 0 || this.prefaceLeft > 0;
   }
@@ -60,10 +64,12 @@ export class FrameReader {
     if (pos < chunk.length && !this.stopped) this.keep(chunk, pos, chunk.length);
   }
 
-  /** Completes the carried frame from `chunk`. @returns the offset after it, or -1 when it is still incomplete or too long */
+  /**
+   * Continues the carried frame. Returns the offset after it, or -1 if it is still incomplete or too long.
+   */
   private finishCarried(chunk: Buffer, pos: number): number {
     if (this.carried < FRAME_HEADER_BYTES) {
-      pos = this.take(chunk, pos, FRAME_HEADER_BYTES);
+      pos = this.fillCarry(chunk, pos, FRAME_HEADER_BYTES);
       if (this.carried < FRAME_HEADER_BYTES) return -1;
     }
     const length = (this.carry[0] << 16) | (this.carry[1] << 8) | this.carry[2];
@@ -72,10 +78,10 @@ export class FrameReader {
       return -1;
     }
     const need = FRAME_HEADER_BYTES + length;
-    pos = this.take(chunk, pos, need);
+    pos = this.fillCarry(chunk, pos, need);
     if (this.carried < need) return -1;
     const frame = this.carry;
-    // Not used again: a handler may hold a view of the frame until the end of the chunk.
+    // The buffer is not reused, because a handler may hold a view of the frame until the end of the chunk.
     this.carry = NO_CARRY;
     this.carried = 0;
     this.handler.onFrame(
@@ -89,8 +95,8 @@ export class FrameReader {
     return pos;
   }
 
-  /** Moves bytes into the carry buffer until it holds `need`, or the chunk is used up. */
-  private take(chunk: Buffer, pos: number, need: number): number {
+  /** Copies bytes into the carry buffer until it holds `need` bytes or the chunk is exhausted. */
+  private fillCarry(chunk: Buffer, pos: number, need: number): number {
     const count = Math.min(need - this.carried, chunk.length - pos);
     if (this.carry.length < need) {
       const grown = Buffer.allocUnsafeSlow(Math.max(need, 64));
@@ -102,14 +108,14 @@ export class FrameReader {
     return pos + count;
   }
 
-  /** Keeps the incomplete frame at the end of a chunk. */
+  /** Saves the incomplete frame at the end of a chunk. */
   private keep(chunk: Buffer, pos: number, end: number): void {
     this.carried = 0;
     // The chunk ends before the frame does, so all of these bytes belong to it.
-    this.take(chunk, pos, end - pos);
+    this.fillCarry(chunk, pos, end - pos);
   }
 
-  /** Checks preface bytes; returns the offset after them, or -1 when they are wrong. */
+  /** Checks the bytes of the preface. Returns the offset after them, or -1 if they are wrong. */
   private readPreface(chunk: Buffer): number {
     const expected = PREFACE.length - this.prefaceLeft;
     const count = Math.min(this.prefaceLeft, chunk.length);
@@ -119,7 +125,7 @@ export class FrameReader {
   }
 }
 
-/** What to say of a frame that is too long. No type is a printable character: then it is the beginning of a text. */
+/** Classifies an oversized frame. No frame type is a printable character, so such a byte indicates text. */
 function reasonFor(type: number): "frame-size" | "text" {
   return type >= 0x20 && type < 0x7f ? "text" : "frame-size";
 }

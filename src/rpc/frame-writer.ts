@@ -1,13 +1,14 @@
-// Writes control frames and header blocks (RFC 9113 §6) into a connection's output buffer. sender.ts writes DATA frames.
+// Encodes HTTP/2 control frames and header blocks (RFC 9113 §6) into a connection's output buffer. DATA
+// frames are subject to flow control, and are written by sender.ts.
 
 import { writeUint32 } from "#base";
 import { BUDGETS } from "./budgets.js";
 import type { OutputBuffer } from "./output-buffer.js";
 import { Flag, FRAME_HEADER_BYTES, FrameType, writeFrameHeader } from "./protocol.js";
 
-/** Update of the HPACK table's size to 0 (RFC 7541 §6.3), which is below any limit: no block of this side uses the table. */
+/** An HPACK table size update to 0 (RFC 7541 §6.3). It satisfies any limit, and we never use the table. */
 const NO_TABLE = Buffer.of(0x20);
-/** Largest debug text of a GOAWAY. */
+/** The maximum length of the debug data in a GOAWAY. */
 const DEBUG_BYTES = 256;
 
 export function writeRstStream(out: OutputBuffer, streamId: number, code: number): void {
@@ -22,7 +23,7 @@ export function writeWindowUpdate(out: OutputBuffer, streamId: number, bytes: nu
   writeUint32(out.buf, at + FRAME_HEADER_BYTES, bytes);
 }
 
-/** A PING, or the answer to one; `payload[start, start + 8)` is its opaque data. */
+/** Writes a PING or its ACK. `payload[start, start + 8)` is the opaque data. */
 export function writePing(out: OutputBuffer, ack: boolean, payload: Uint8Array, start: number): void {
   const at = out.reserve(FRAME_HEADER_BYTES + 8);
   const buf = out.buf;
@@ -59,7 +60,7 @@ export function writeGoaway(out: OutputBuffer, lastStreamId: number, code: numbe
   out.buf.set(text, at + FRAME_HEADER_BYTES + 8);
 }
 
-/** A header block as HEADERS and, when it does not fit into one frame, CONTINUATION. */
+/** Writes a header block as a HEADERS frame, followed by CONTINUATION frames if it does not fit. */
 export function writeHeaders(
   out: OutputBuffer,
   streamId: number,

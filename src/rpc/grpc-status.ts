@@ -1,5 +1,6 @@
-// The status of a gRPC call on the wire: grpc-status and grpc-message (gRPC over HTTP/2, "Responses"). The message is
-// percent-encoded, so a header can carry any text. The blocks for success are constants.
+// Encodes and decodes the status of a gRPC call, which travels in the headers grpc-status and grpc-message
+// (gRPC over HTTP/2, "Responses"). The message is percent-encoded, so that a header can carry any string. The
+// header blocks of a successful call are precomputed.
 
 import { EMPTY_BYTES } from "#base";
 import { StatusCode } from "#proto";
@@ -8,10 +9,10 @@ import { type HeaderPair, literalBlock } from "./hpack-encoder.js";
 
 export const GRPC_CONTENT_TYPE = "application/grpc";
 
-/** Response headers before the first message. */
+/** The response headers that precede the first message. */
 export const RESPONSE_HEADERS: Buffer = responseHeaders(200);
 
-/** @param httpStatus other than 200 for a request that is no call of gRPC */
+/** @param httpStatus differs from 200 only for a request that is not valid gRPC */
 export function responseHeaders(httpStatus: number): Buffer {
   return literalBlock([
     [":status", String(httpStatus)],
@@ -19,31 +20,34 @@ export function responseHeaders(httpStatus: number): Buffer {
   ]);
 }
 
-/** Trailers of a call that succeeded. */
+/** The trailers of a successful call. */
 export const OK_TRAILERS: Buffer = literalBlock([["grpc-status", "0"]]);
 
-/** Percent-encodes all but printable ASCII without "%"; also spaces at either end, which some peers would refuse in a header. */
+/**
+ * Percent-encodes "%" and everything outside printable ASCII. Leading and trailing spaces are encoded too,
+ * because some peers reject them in a header.
+ */
 export function encodeStatusMessage(text: string): string {
-  // Half a character, as the cut may leave one, has no escape: this replaces it.
+  // Truncation may split a surrogate pair, which cannot be encoded. The round trip through UTF-8 replaces it.
   const start = Buffer.from(text.slice(0, BUDGETS.statusMessageChars)).toString();
   return start.replace(/[^ -~]|%|^ | $/gu, encodeURIComponent);
 }
 
-/** The inverse. Invalid escapes are kept as they are, as the protocol requires. */
+/** Reverses `encodeStatusMessage`. Invalid escapes are left as they are, as the protocol requires. */
 export function decodeStatusMessage(text: string): string {
   return text.replace(/(?:%[0-9a-f]{2})+/gi, (escapes) =>
     Buffer.from(escapes.replaceAll("%", ""), "hex").toString(),
   );
 }
 
-/** A block of grpc-status and grpc-message: trailers, or with `headers` before it, a trailers-only response. */
+/** Encodes a status as trailers, or as a trailers-only response if `headers` are given. */
 export function statusBlock(code: StatusCode, message: string, headers = EMPTY_BYTES): Buffer {
   const fields: HeaderPair[] = [["grpc-status", String(code)]];
   if (message !== "") fields.push(["grpc-message", encodeStatusMessage(message)]);
   return Buffer.concat([headers, literalBlock(fields)]);
 }
 
-/** The gRPC status of a response without grpc-status, by its HTTP status (grpc/doc/http-grpc-status-mapping.md). */
+/** Maps the HTTP status of a response that lacks grpc-status (grpc/doc/http-grpc-status-mapping.md). */
 export const CODES_OF_HTTP: Readonly<Record<number, StatusCode | undefined>> = {
   400: StatusCode.Internal,
   401: StatusCode.Unauthenticated,

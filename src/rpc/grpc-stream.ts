@@ -1,13 +1,15 @@
-// A stream that carries gRPC messages (gRPC over HTTP/2, "Length-Prefixed-Message"), of either role. It reads messages from DATA
-// frames and writes messages as DATA frames.
+// An HTTP/2 stream that carries gRPC messages; it is the base class of client and server calls. It extracts
+// messages from DATA frames and writes messages as DATA frames, in this format (gRPC over HTTP/2,
+// "Length-Prefixed-Message"):
 //
 //   offset  size  field
 //        0     1  compressed: 0 or 1
 //        1     4  length of the message, big-endian
 //        5     n  the message
 //
-// A message that lies whole in a frame is passed on as a view of the socket's chunk. Only a message divided between frames is
-// copied, into a PartialMessage. Its length is checked against the limit before memory is allocated.
+// A message that lies entirely within one frame is passed on as a view of the socket's chunk. Only a message
+// that spans frames is copied, into a PartialMessage. Its length is checked against the limit before any
+// memory is allocated.
 
 import { allocateWithRoom, copyInto, EMPTY_BYTES, readUint32, writeUint32 } from "#base";
 import { StatusCode } from "#proto";
@@ -16,17 +18,17 @@ import type { Http2Connection } from "./connection.js";
 import { gunzipMessage } from "./gunzip.js";
 import { Http2Stream } from "./stream.js";
 
-/** Bodies from this size on are queued as they are; shorter ones are copied. */
+/** Bodies of at least this size are queued without a copy. */
 const KEPT_BODY_BYTES = 8 * 1024;
 
 export abstract class GrpcStream extends Http2Stream {
-  /** Whole messages received. */
+  /** The number of complete messages received. */
   messagesReceived = 0;
-  /** The call is over for its owner. Further messages are dropped, and nothing can be sent. */
+  /** The call has ended for its owner. Further messages are dropped, and nothing can be sent. */
   ended = false;
-  /** The peer's grpc-encoding: how its compressed messages are compressed. */
+  /** The peer's grpc-encoding, which applies to the messages that it flags as compressed. */
   protected encoding = "";
-  /** The half-received message. */
+  /** The message that has been received only in part. */
   partial: PartialMessage | undefined = undefined;
 
   constructor(
@@ -37,12 +39,12 @@ export abstract class GrpcStream extends Http2Stream {
     super(id);
   }
 
-  /** A whole message, decompressed. The view is valid only during the call. */
+  /** Receives a complete, decompressed message. The view is valid only until this method returns. */
   protected abstract onMessage(message: Uint8Array): void;
-  /** The peer has broken the gRPC protocol or a limit. The call ends with this status. */
+  /** Called when the peer violates the gRPC protocol or a limit. The call must end with this status. */
   protected abstract onFault(code: StatusCode, text: string): void;
 
-  /** False while the peer does not take this stream's output. Its window is not granted again then. */
+  /** False while the peer does not read this stream's output. The receive window is not replenished then. */
   protected get replenishes(): boolean {
     return this.queuedBytes < BUDGETS.streamQueueHighBytes;
   }
@@ -69,16 +71,16 @@ export abstract class GrpcStream extends Http2Stream {
     this.dropPartial();
   }
 
-  /** Frees what a half-received message holds. */
+  /** Frees the memory of the partial message. */
   protected dropPartial(): void {
     if (this.partial === undefined) return;
     this.connection.countAssembly(-this.partial.counted);
     this.partial = undefined;
   }
 
-  /** Adds bytes to the half-received message. @returns the offset after them */
+  /** Appends bytes to the partial message, and returns the offset after those that it used. */
   private continuePartial(buf: Buffer, start: number, end: number, partial: PartialMessage): number {
-    let pos = partial.take(buf, start, end);
+    let pos = partial.append(buf, start, end);
     if (!partial.bodyExpected && partial.length === MESSAGE_PREFIX_BYTES) {
       const length = readUint32(partial.bytes, 1);
       if (length > this.maxReceiveBytes) {
@@ -87,7 +89,7 @@ export abstract class GrpcStream extends Http2Stream {
         return end;
       }
       partial.expectBody(length);
-      pos = partial.take(buf, pos, end);
+      pos = partial.append(buf, pos, end);
     }
     if (partial.bodyExpected && partial.length === partial.need) {
       this.dropPartial();
@@ -101,7 +103,7 @@ export abstract class GrpcStream extends Http2Stream {
     return end;
   }
 
-  /** The peer has begun more messages than there is memory for. */
+  /** Called when the peer's partial messages exceed the memory limit. */
   protected onCrowded(): void {
     this.failReceive("grpc: too many bytes of unfinished messages");
   }
@@ -112,7 +114,7 @@ export abstract class GrpcStream extends Http2Stream {
   }
 
   private deliver(flag: number, received: Uint8Array): void {
-    const message = flag === 0 ? received : this.unpack(received);
+    const message = flag === 0 ? received : this.decompress(received);
     if (message === undefined) return;
     const { abuse, group } = this.connection;
     this.messagesReceived++;
@@ -121,19 +123,21 @@ export abstract class GrpcStream extends Http2Stream {
     this.onMessage(message);
   }
 
-  /** Decompresses a message. @returns undefined if that has ended the call or the connection */
-  private unpack(packed: Uint8Array): Uint8Array | undefined {
+  /** Decompresses a message. Returns undefined if that has failed the call or closed the connection. */
+  private decompress(packed: Uint8Array): Uint8Array | undefined {
     const message = gunzipMessage(packed, this.encoding, this.maxReceiveBytes);
-    const isRefused = !(message instanceof Uint8Array);
-    const bytes = isRefused ? this.maxReceiveBytes : message.length;
+    const isRejected = !(message instanceof Uint8Array);
+    const bytes = isRejected ? this.maxReceiveBytes : message.length;
     if (!this.connection.chargeInflation(packed.length, bytes)) return undefined;
-    if (!isRefused) return message;
+    if (!isRejected) return message;
     this.onFault(message.code, message.message);
     return undefined;
   }
 
-  /** Writes `head[start, end)` and then `body` as one message, as far as it may leave; the rest is queued. The head is
-   *  copied, the body may be kept. */
+  /**
+   * Writes `head[start, end)` followed by `body` as one message, and queues what flow control holds back.
+   * `head` is copied, but `body` may be retained.
+   */
   protected writeMessage(head: Uint8Array, start: number, end: number, body = EMPTY_BYTES): void {
     const { sender } = this.connection;
     const total = MESSAGE_PREFIX_BYTES + end - start + body.length;
@@ -148,7 +152,7 @@ export abstract class GrpcStream extends Http2Stream {
     this.connection.touch();
   }
 
-  /** Writes the prefix of a message whose `size` bytes follow by `writeBytes`. */
+  /** Writes the prefix of a message whose `size` bytes follow through `writeBytes`. */
   protected writePrefix(size: number): void {
     const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES);
     writePrefix(prefix, 0, size);
@@ -156,13 +160,13 @@ export abstract class GrpcStream extends Http2Stream {
     this.connection.touch();
   }
 
-  /** Writes bytes of a message that `writePrefix` has begun, as far as they may leave; the rest is copied and queued. */
+  /** Continues a message that `writePrefix` has begun. What flow control holds back is copied and queued. */
   protected writeBytes(bytes: Uint8Array, start: number, end: number): void {
     const view = new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
     this.connection.sender.sendInParts(this, EMPTY_BYTES, view, false);
   }
 
-  /** A message that does not fit into one frame, or that something is queued ahead of. */
+  /** Writes a message that does not fit into one frame, or that has to wait behind queued output. */
   private writeInParts(head: Uint8Array, start: number, end: number, body: Uint8Array): void {
     const { sender } = this.connection;
     const size = end - start + body.length;
@@ -175,7 +179,7 @@ export abstract class GrpcStream extends Http2Stream {
     const lead = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES + end - start);
     writePrefix(lead, 0, size);
     copyInto(lead, MESSAGE_PREFIX_BYTES, head, start, end);
-    // A short body is copied: keeping it could keep a large buffer in memory that it is a view of.
+    // A short body is copied, because it may be a view that would pin a large buffer in memory.
     sender.sendInParts(this, lead, body, body.length >= KEPT_BODY_BYTES);
   }
 }
@@ -185,23 +189,23 @@ function writePrefix(out: Uint8Array, at: number, size: number): void {
   writeUint32(out, at + 1, size);
 }
 
-// A length-prefixed gRPC message that arrives in pieces. Its buffer grows with the bytes that have arrived, up to the declared length. So a
-// false length alone costs no memory.
+// A PartialMessage assembles a length-prefixed gRPC message that spans frames. Its buffer grows with the
+// bytes that have arrived, up to the declared length, so a false length alone costs no memory.
 
-/** Compressed flag (1 byte) and length (4 bytes). */
+/** The compressed flag (1 byte) and the length (4 bytes). */
 export const MESSAGE_PREFIX_BYTES = 5;
 
-/** How much longer the buffer gets each time. With less, a message of a megabyte is copied once more on its way. */
+/** The buffer's growth factor. With a smaller one, a message of 1 MB would be copied once more. */
 const GROWTH = 64;
 
 export class PartialMessage {
-  /** Prefix and body so far. */
+  /** The prefix and as much of the body as has arrived. */
   bytes = Buffer.allocUnsafeSlow(MESSAGE_PREFIX_BYTES);
   length = 0;
-  /** Length of prefix and body, or of the prefix alone until `expectBody` is called. */
+  /** The length of prefix and body, or of the prefix alone until `expectBody` is called. */
   need = MESSAGE_PREFIX_BYTES;
   bodyExpected = false;
-  /** Bytes that its owner has counted against the budgets. */
+  /** How many bytes the owner has counted against the memory limits. */
   counted = 0;
 
   /** @param startedAt the second in which its first byte arrived */
@@ -212,18 +216,21 @@ export class PartialMessage {
     this.need = MESSAGE_PREFIX_BYTES + bytes;
   }
 
-  /** Takes bytes up to `need`; returns the offset after those taken. */
-  take(buf: Buffer, start: number, end: number): number {
+  /** Appends bytes until `need` is reached, and returns the offset after those that it used. */
+  append(buf: Buffer, start: number, end: number): number {
     const count = Math.min(this.need - this.length, end - start);
-    const room = this.length + count;
-    if (room > this.bytes.length) this.grow(room);
+    const newLength = this.length + count;
+    if (newLength > this.bytes.length) this.grow(newLength);
     buf.copy(this.bytes, this.length, start, start + count);
-    this.length = room;
+    this.length = newLength;
     return start + count;
   }
 
-  private grow(room: number): void {
-    const size = Math.min(this.need, Math.max(room, this.bytes.length * GROWTH, BUDGETS.assemblyFirstBytes));
+  private grow(newLength: number): void {
+    const size = Math.min(
+      this.need,
+      Math.max(newLength, this.bytes.length * GROWTH, BUDGETS.assemblyFirstBytes),
+    );
     const grown = size > BUDGETS.assemblyFirstBytes ? allocateWithRoom(size) : Buffer.allocUnsafeSlow(size);
     this.bytes.copy(grown, 0, 0, this.length);
     this.bytes = grown;

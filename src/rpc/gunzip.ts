@@ -1,11 +1,11 @@
-// Decompresses messages. The only encoding is gzip. Decompression stops at the receive limit, so a small message cannot allocate
-// more than that.
+// Decompresses incoming gRPC messages; gzip is the only supported encoding. Decompression stops at the
+// receive limit, so a compression bomb cannot allocate more than that.
 
 import { gunzipSync } from "node:zlib";
 import { errorText } from "#base";
 import { type RpcError, StatusCode } from "#proto";
 
-/** The message behind a prefix with the flag for compressed ones, or what is wrong with it. */
+/** Returns the decompressed message, or the error with which the call must fail. */
 export function gunzipMessage(
   message: Uint8Array,
   encoding: string,

@@ -1,12 +1,12 @@
-// Joins a header block from HEADERS and CONTINUATION frames (RFC 9113 §4.3). Most blocks fit into their HEADERS frame and do not
-// need it. No other frame may arrive while a block is open, so there is one assembler per connection. Its limits stop endless
-// CONTINUATION frames.
+// Reassembles a header block that spans a HEADERS frame and CONTINUATION frames (RFC 9113 §4.3). Most blocks
+// fit into their HEADERS frame and bypass this class. No other frame may arrive while a block is incomplete,
+// so one assembler per connection suffices. Its limits stop CONTINUATION floods.
 
 import { WireWriter } from "#base";
 import { BUDGETS } from "./budgets.js";
 
 export class HeaderAssembler {
-  /** The stream whose block is open, or 0. */
+  /** The stream whose header block is incomplete, or 0. */
   streamId = 0;
   endStream = false;
   private bytes: WireWriter | undefined = undefined;
@@ -19,7 +19,7 @@ export class HeaderAssembler {
     this.frames = -1;
   }
 
-  /** Adds a fragment; false when the block has become too long or has too many frames. */
+  /** Adds a fragment. Returns false if the block has become too long or has too many frames. */
   append(buf: Buffer, start: number, end: number): boolean {
     const bytes = this.bytes!;
     if (++this.frames > BUDGETS.continuationFrames) return false;
@@ -28,7 +28,7 @@ export class HeaderAssembler {
     return true;
   }
 
-  /** Closes the block. The caller owns the returned bytes. */
+  /** Completes the block. The caller owns the returned bytes. */
   finish(): Buffer {
     const { buf, length } = this.bytes!;
     this.bytes = undefined;

@@ -1,11 +1,12 @@
-// One decoded header field. Fields are immutable and shared: every block that refers to an entry of the dynamic table gets the same
-// object, so a field is classified and validated once.
+// A decoded HTTP/2 header field, and the rules that make one valid. Fields are shared: every block that
+// refers to an entry of the HPACK dynamic table gets the same object, so each field is classified and
+// validated only once.
 //
-// Names and values are latin1 strings, one character per byte. A field is valid by RFC 9113 §8.2.1: names are lower-case tokens, and
-// values contain no control character. One rule of that section is not applied, that values must not begin or end with white
-// space, because some status messages of Go's gRPC end with a space.
+// Names and values are latin1 strings with one character per byte. Validation follows RFC 9113 §8.2.1: names
+// are lowercase tokens, and values contain no control characters. The rule against leading and trailing
+// whitespace is not applied, because some status messages of Go's gRPC end with a space.
 
-/** Names that the transport handles itself. */
+/** The header names that the transport handles itself. */
 export const FieldKind = {
   Other: 0,
   Method: 1,
@@ -47,16 +48,16 @@ const KINDS = new Map<string, number>([
   ["grpc-message", FieldKind.GrpcMessage],
 ]);
 
-/** RFC 7541 §4.1: what an entry costs beyond its own bytes. */
+/** The size that RFC 7541 §4.1 adds to each entry's name and value. */
 export const FIELD_OVERHEAD_BYTES = 32;
 
 export class HeaderField {
   readonly kind: number;
-  /** Size as HPACK and SETTINGS_MAX_HEADER_LIST_SIZE count it. */
+  /** The size as HPACK and SETTINGS_MAX_HEADER_LIST_SIZE count it. */
   readonly size: number;
-  /** False when name or value hold bytes that RFC 9113 forbids: the message is malformed. */
+  /** False if the name or value contains bytes that RFC 9113 forbids, which makes the message malformed. */
   readonly valid: boolean;
-  /** How often the heads of open streams refer to it. */
+  /** How many references the headers of open streams have to this field. */
   holders = 0;
 
   constructor(

@@ -1,26 +1,26 @@
-// HPACK decoding (RFC 7541 §3, §6). Every block may change the dynamic table that the next one refers to. So each block is decoded
-// to its end, also for refused streams.
+// Decodes HTTP/2 header blocks, which are compressed with HPACK (RFC 7541 §3, §6). Any block may change the
+// dynamic table that later blocks refer to, so every block is decoded completely, even for a rejected stream.
 //
-// Protection against hostile blocks: integers are limited to 2^28, strings must end inside the block, and the dynamic table has a
-// fixed limit. When the decoded list exceeds its limit, further fields are dropped, because one byte of input can refer to
-// thousands of bytes. Decoding continues for the sake of the table.
+// To withstand hostile input, integers are limited to 2^28, strings must end inside the block, and the
+// dynamic table has a fixed maximum size. One byte of input can refer to thousands of bytes, so fields are
+// dropped once the decoded list exceeds its limit; decoding continues only to keep the table in sync.
 //
-// A block that does not change the dynamic table decodes to the same fields each time. Clients repeat such blocks, so the last 8
-// are cached by their bytes, and a hit costs a comparison.
+// A block that does not change the dynamic table decodes to the same fields every time. Clients send such
+// blocks again and again, so the last 8 are cached by their bytes, and a cache hit costs one comparison.
 
 import { BUDGETS } from "./budgets.js";
 import { HeaderField } from "./header-field.js";
 import { DynamicTable } from "./hpack-table.js";
 import { huffmanDecode, huffmanDecodedMax } from "./huffman.js";
 
-/** One decoded header block. Shared between all requests that sent the same bytes: treat as immutable. */
+/** A decoded header block. All requests with the same bytes share it, so treat it as immutable. */
 export class HeaderBlock {
   readonly fields: HeaderField[] = [];
-  /** Size as SETTINGS_MAX_HEADER_LIST_SIZE counts it. */
+  /** The size as SETTINGS_MAX_HEADER_LIST_SIZE counts it. */
   listBytes = 0;
-  /** True when the list passed its limit; `fields` is then incomplete. */
+  /** True if the list exceeded its limit, in which case `fields` is incomplete. */
   oversize = false;
-  /** Free for the head that the connection derives from the fields. */
+  /** The connection caches the RequestHead or ResponseHead of these fields here. */
   parsed: unknown = undefined;
 }
 
@@ -35,7 +35,7 @@ const INTEGER_MAX = 0x0fff_ffff;
 /** Blocks longer than this are not cached. */
 const CACHED_BLOCK_BYTES = 1024;
 
-/** Scratch for Huffman strings, shared by all decoders. */
+/** A scratch buffer for Huffman-coded strings, shared by all decoders. */
 const scratch = Buffer.allocUnsafeSlow(huffmanDecodedMax(BUDGETS.headerBlockBytes));
 
 export class HpackDecoder {
@@ -44,12 +44,14 @@ export class HpackDecoder {
   private cacheGeneration = 0;
   private cacheNext = 0;
 
-  // The block being read. `pos` is set to -1 on an error.
+  // The block that is being decoded.
   private buf: Buffer = scratch;
   private pos = 0;
   private end = 0;
 
-  /** Decodes the whole block `buf[start, end)`. @returns undefined on an error, which ends the connection */
+  /**
+   * Decodes the block `buf[start, end)`. Returns undefined on an error, which is fatal for the connection.
+   */
   decode(buf: Buffer, start: number, end: number): HeaderBlock | undefined {
     if (this.cacheGeneration !== this.table.generation) {
       this.cacheGeneration = this.table.generation;
@@ -101,7 +103,7 @@ export class HpackDecoder {
     return index < 0 ? undefined : this.table.lookup(index);
   }
 
-  /** Literals: 01xxxxxx inserts, 0000xxxx and 0001xxxx (never indexed) do not. */
+  /** Reads a literal. 01xxxxxx inserts it into the table; 0000xxxx and 0001xxxx (never indexed) do not. */
   private readLiteral(first: number): HeaderField | undefined {
     const inserts = (first & 0x40) !== 0;
     const index = this.readInteger(inserts ? 6 : 4);
@@ -122,7 +124,7 @@ export class HpackDecoder {
     return true;
   }
 
-  /** An integer with an N-bit prefix (RFC 7541 §5.1), or -1 when it is incomplete or above 2^28. */
+  /** Reads an integer with an N-bit prefix (RFC 7541 §5.1). Returns -1 if it is truncated or above 2^28. */
   private readInteger(prefixBits: number): number {
     const mask = (1 << prefixBits) - 1;
     let value = this.buf[this.pos++] & mask;
@@ -151,7 +153,7 @@ export class HpackDecoder {
 
   private remember(buf: Buffer, start: number, end: number, block: HeaderBlock): void {
     if (end - start > CACHED_BLOCK_BYTES) return;
-    // A copy, so that the cache does not keep the whole chunk in memory.
+    // The bytes are copied, so that the cache does not pin the whole chunk in memory.
     const entry = new CachedBlock(Uint8Array.prototype.slice.call(buf, start, end), block);
     if (this.cache.length < BUDGETS.headerBlockCacheEntries) this.cache.push(entry);
     else {

@@ -1,12 +1,13 @@
-// HPACK encoding (RFC 7541 §6). Both roles send few different header blocks. All are literals without indexing and without Huffman's code, so
-// equal fields make equal bytes, and who receives them can recognise a block that it has decoded before.
+// Encodes HTTP/2 header blocks with HPACK (RFC 7541 §6). Client and server send only a few distinct blocks,
+// so the encoder uses neither the dynamic table nor Huffman coding. Equal fields therefore always produce
+// equal bytes, which lets the receiver recognize a block that it has already decoded.
 
 import { writeVarint } from "#base";
 import { STATIC_INDEX } from "./hpack-table.js";
 
 export type HeaderPair = readonly [name: string, value: string];
 
-/** Bytes that the lengths of a field's two strings take at most, with the index of its name. */
+/** An upper bound on the bytes that a field needs for its name index and its two string lengths. */
 const FIELD_EXTRA_BYTES = 16;
 
 function encodeInteger(
@@ -32,7 +33,7 @@ function encodeString(out: Uint8Array, at: number, text: string): number {
   return at;
 }
 
-/** Writes one field: by its index if the static table has it, else as a literal. @returns the offset after it */
+/** Writes a field as a static-table index if possible, or else as a literal. Returns the offset after it. */
 function encodeField(out: Uint8Array, at: number, name: string, value: string): number {
   const whole = STATIC_INDEX.get(`${name}\0${value}`);
   if (whole !== undefined) return encodeInteger(out, at, 7, 0x80, whole);
@@ -42,7 +43,7 @@ function encodeField(out: Uint8Array, at: number, name: string, value: string): 
   return encodeString(out, at, value);
 }
 
-/** The header block of these fields. */
+/** Encodes the fields as a header block. */
 export function literalBlock(fields: readonly HeaderPair[]): Buffer {
   let size = 0;
   for (const [name, value] of fields) size += name.length + value.length + FIELD_EXTRA_BYTES;

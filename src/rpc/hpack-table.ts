@@ -1,10 +1,11 @@
-// The index space of HPACK (RFC 7541 §2.3): indices 1 to 61 are the static table. The dynamic table follows, newest entry first. It
-// is a ring, so an insertion moves no entry.
+// The static and dynamic tables that HPACK indexes refer to (RFC 7541 §2.3). Indexes 1 to 61 are the static
+// table. The dynamic table follows, newest entry first; it is a ring buffer, so an insertion moves no
+// entries.
 
 import { BUDGETS } from "./budgets.js";
 import { FIELD_OVERHEAD_BYTES, HeaderField } from "./header-field.js";
 
-/** RFC 7541 Appendix A; a space divides name and value. */
+/** RFC 7541 Appendix A. A space separates name and value. */
 const STATIC_FIELDS: readonly string[] = [
   ":authority",
   ":method GET",
@@ -69,7 +70,7 @@ const STATIC_FIELDS: readonly string[] = [
   "www-authenticate",
 ];
 
-/** Static entries by index. Slot 0 is unused. */
+/** The static entries by index. Slot 0 is unused. */
 export const STATIC_TABLE: readonly HeaderField[] = [
   new HeaderField(":unused", ""),
   ...STATIC_FIELDS.map((text) => {
@@ -80,12 +81,12 @@ export const STATIC_TABLE: readonly HeaderField[] = [
   }),
 ];
 
-// All connections share these fields, so no stream is the one that holds them.
+// All connections share these fields, so their memory is never charged to a stream.
 for (const field of STATIC_TABLE) field.holders = 1;
 
 export const STATIC_COUNT = STATIC_FIELDS.length;
 
-/** Static index of a name, and of a name with value ("name\0value"), for the encoder. */
+/** For the encoder: maps a name, or a name with its value ("name\0value"), to its static index. */
 export const STATIC_INDEX: ReadonlyMap<string, number> = buildStaticIndex();
 
 function buildStaticIndex(): Map<string, number> {
@@ -98,23 +99,25 @@ function buildStaticIndex(): Map<string, number> {
   return index;
 }
 
-/** Entries that fit into the largest dynamic table: each counts at least the overhead. */
+/** The most entries that fit into the dynamic table, given the overhead of each. */
 const RING_SLOTS = 128;
 const RING_MASK = RING_SLOTS - 1;
 if (BUDGETS.headerTableBytes / FIELD_OVERHEAD_BYTES > RING_SLOTS)
   throw new Error("the HPACK ring is too small");
 
-/** A dynamic table. `generation` changes whenever an index may mean another field than before. */
+/** A dynamic table. `generation` changes whenever an index may refer to a different field than before. */
 export class DynamicTable {
   generation = 0;
-  /** Entries ever inserted; the newest has the number `inserted`, the oldest `inserted - count + 1`. */
+  /**
+   * The total number of insertions. The newest entry is number `inserted`, the oldest `inserted - count + 1`.
+   */
   inserted = 0;
   count = 0;
   bytes = 0;
   private bytesMax: number = BUDGETS.headerTableBytes;
   private readonly slots: (HeaderField | undefined)[] = new Array(RING_SLOTS).fill(undefined);
 
-  /** The field at HPACK index `index` (static or dynamic), or undefined when there is none. */
+  /** Returns the field at a static or dynamic index, or undefined if there is none. */
   lookup(index: number): HeaderField | undefined {
     if (index <= STATIC_COUNT) return index === 0 ? undefined : STATIC_TABLE[index];
     const age = index - STATIC_COUNT - 1;
@@ -122,7 +125,7 @@ export class DynamicTable {
     return this.slots[(this.inserted - age) & RING_MASK];
   }
 
-  /** Inserts as the newest entry, evicting old ones; a field larger than the table empties it (RFC 7541 §4.4). */
+  /** Inserts a field and evicts old ones. A field larger than the table empties it (RFC 7541 §4.4). */
   insert(field: HeaderField): void {
     this.generation++;
     this.evictTo(this.bytesMax - field.size);
@@ -133,7 +136,7 @@ export class DynamicTable {
     this.bytes += field.size;
   }
 
-  /** Applies a size update; the caller has checked it against the limit in force. */
+  /** Applies a size update, which the caller has checked against the limit. */
   resize(bytesMax: number): void {
     this.generation++;
     this.bytesMax = bytesMax;

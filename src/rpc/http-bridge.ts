@@ -1,9 +1,9 @@
-// Requests over HTTP/2 that are not gRPC. A client that offers h2 on a TLS port gets h2, and may then request /version or the JSON
-// gateway. Each such stream becomes an HTTP/1.1 request to the HTTP server of the port, over a pair of streams in memory. So those
-// endpoints exist once, for HTTP/1.1.
+// Serves HTTP/2 requests that are not gRPC. A client that offers h2 on a TLS port gets h2, and may then
+// request /version or the JSON gateway. Each such stream is translated into an HTTP/1.1 request to the port's
+// HTTP server, over an in-memory connection, so those endpoints only need to be implemented for HTTP/1.1.
 //
-// Flow control covers the whole way: the client's window is granted again when the HTTP server has read the body, and a response
-// stops while the client does not read it.
+// Backpressure works end to end: the client's window is replenished only when the HTTP server has read the
+// body, and a response is paused while the client does not read it.
 
 import { type ClientRequest, type Server as HttpServer, type IncomingMessage, request } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
@@ -17,11 +17,11 @@ import { ErrorCode } from "./protocol.js";
 import type { RequestHead } from "./request-head.js";
 import { Http2Stream } from "./stream.js";
 
-/** Fields of a response that HTTP/2 has no place for. */
+/** The connection-specific response headers, which HTTP/2 forbids. */
 const DROPPED = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
 const BAD_GATEWAY = literalBlock([[":status", "502"]]);
 
-/** True when the request can be written in HTTP/1.1, which allows fewer methods and paths. */
+/** Whether the request can be expressed in HTTP/1.1, which allows fewer methods and paths. */
 export function isBridgeable(head: RequestHead): boolean {
   return METHOD.test(head.method) && head.method !== "CONNECT" && PATH.test(head.path);
 }
@@ -61,7 +61,7 @@ export class HttpBridgeStream extends Http2Stream {
   }
 
   override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
-    // What follows the end of the answer is dropped.
+    // Request data that arrives after the response has ended is dropped.
     if (this.localClosed) this.inputPaused = false;
     else if (end > start && !this.outgoing.write(Buffer.from(buf.subarray(start, end))))
       this.inputPaused = true;
@@ -91,7 +91,8 @@ export class HttpBridgeStream extends Http2Stream {
     if (this.closed || !this.localClosed) return;
     this.outgoing.destroy();
     if (this.remoteClosed) return this.connection.forget(this);
-    // An early answer. The usual curl drops it when a reset comes with it, so the rest of the body gets some time to arrive.
+    // The response ended before the request. Common versions of curl discard a response that comes with a
+    // reset, so the rest of the request body gets some time to arrive first.
     const { deadlines, clock } = this.connection.group;
     deadlines.arm(this, clock.now() + BUDGETS.answeredBodyMs);
     this.connection.replenishStreamWindow(this);
@@ -133,7 +134,9 @@ export class HttpBridgeStream extends Http2Stream {
     this.connection.touch();
   }
 
-  /** The HTTP server closed early: answers 502, or resets the stream when the response headers are sent. */
+  /**
+   * Handles an early close by the HTTP server: responds with 502, or resets the stream if headers were sent.
+   */
   private onFailure(): void {
     if (this.closed || this.localClosed) return;
     if (this.incoming !== undefined) return this.connection.resetStream(this, ErrorCode.InternalError);
@@ -144,14 +147,15 @@ export class HttpBridgeStream extends Http2Stream {
 }
 
 /**
- * Two ends of a connection in memory, for a client and an HTTP server. Each is destroyed when the other one is, which `duplexPair` does not do.
- * @param client its socket: the far end shows what HTTP endpoints ask a socket about it
+ * Creates an in-memory connection between a client and an HTTP server. Unlike with `duplexPair` alone,
+ * destroying one end destroys the other.
+ * @param client the real socket, whose address and certificate the far end reports to the HTTP endpoints
  */
 export function tiedPair(client: Duplex): [near: Duplex, far: Duplex] {
   const [near, far] = duplexPair();
   const socket = client as Partial<TLSSocket>;
   const { remoteAddress, remotePort, encrypted, authorized } = socket;
-  // A TLS socket that is closed by now has `null` for a certificate.
+  // A TLS socket that has been closed in the meantime returns `null` as its certificate.
   const getPeerCertificate = () => socket.getPeerCertificate?.() ?? {};
   Object.assign(far, { remoteAddress, remotePort, encrypted, authorized, getPeerCertificate });
   near.on("close", () => far.destroy());
@@ -163,7 +167,7 @@ export function tiedPair(client: Duplex): [near: Duplex, far: Duplex] {
   return [near, far];
 }
 
-/** Names and values in turn, as node:http takes them. */
+/** Returns alternating names and values, which is the form that node:http accepts. */
 function requestHeaders(head: RequestHead, hasBody: boolean): string[] {
   const headers: string[] = [];
   let host = head.authority;
@@ -173,7 +177,7 @@ function requestHeaders(head: RequestHead, hasBody: boolean): string[] {
       headers.push(field.name, field.value);
   }
   headers.push("host", host);
-  // A body always has its length or its own chunks. Otherwise its bytes could be read as another request.
+  // A body must always have a length or be chunked. Otherwise its bytes could smuggle in another request.
   if (hasBody && head.contentLength < 0) headers.push("transfer-encoding", "chunked");
   return headers;
 }

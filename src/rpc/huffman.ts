@@ -1,14 +1,17 @@
-// The Huffman code of HPACK (RFC 7541 §5.2, Appendix B). The code is canonical: codes ascend by length and then by symbol. So the
-// 257 code lengths define it, and the table of the decoder is built from them. This side sends nothing in it.
+// Decodes the Huffman-coded strings of HPACK (RFC 7541 §5.2, Appendix B). There is no encoder, because we
+// never send such strings. The code is canonical, meaning that codes ascend by length and then by symbol, so
+// the decoding table can be built from the 257 code lengths alone.
 //
-// The decoder is a state machine that reads four bits at a time. A state is an inner node of the code tree. No code is shorter than
-// five bits, so four bits complete at most one symbol. A string may end with at most seven bits of padding, all ones, and must not
-// contain the end-of-string symbol. Transitions are worked out when they are first taken: a connection takes some hundred of the 4096,
-// and all of them would cost a program that makes one call a tenth of its time.
+// The decoder is a state machine that consumes four bits at a time; each state is an inner node of the code
+// tree. No code is shorter than five bits, so four bits complete at most one symbol. A string may end with up
+// to seven bits of padding, all ones, and must not contain the end-of-string symbol.
+//
+// Transitions are computed on first use. A connection uses a few hundred of the 4,096, and computing all of
+// them would add a tenth to the run time of a command that makes a single call.
 
 import { assert } from "#base";
 
-/** Code length of each symbol, 0 to 255 and then end-of-string, one base-36 digit each. */
+/** The code length of each symbol, 0 to 255 and then end-of-string, as one base-36 digit each. */
 export const CODE_LENGTHS =
   "dnsssssssoussuss" +
   "ssssssusssssssss" +
@@ -37,18 +40,23 @@ const LENGTH_MAX = 30;
 const lengths = new Uint8Array(SYMBOLS);
 const codes = new Uint32Array(SYMBOLS);
 
-/** Transition of state * 16 + four bits: next state in the low 9 bits, then a flag, then the symbol. 0: not yet known. */
+/**
+ * `transitions` is indexed by state * 16 + four bits. An entry has the next state in its low bits, then these
+ * flags, then the symbol. 0 means that it has not been computed yet.
+ */
 const EMITS = 0x200;
 const FAILS = 0x400;
 const SYMBOL_SHIFT = 16;
 const transitions = new Int32Array(256 * 16);
-/** States in which a string may end: on a path of at most seven ones from the root. */
+/** The states in which a string may end: those that at most seven one bits lead to from the root. */
 const mayEnd = new Uint8Array(256);
 let tree: readonly (readonly [number, number])[] | undefined;
 
 function assignCodes(): void {
   assert(CODE_LENGTHS.length === SYMBOLS, "a code length for every symbol");
-  /** By length: first how many codes have it, then the next of them. */
+  /**
+   * Indexed by code length. It first counts the codes of each length, and then holds the next code to assign.
+   */
   const next = new Uint32Array(LENGTH_MAX + 1);
   for (let symbol = 0; symbol < SYMBOLS; symbol++) {
     lengths[symbol] = Number.parseInt(CODE_LENGTHS[symbol], 36);
@@ -64,7 +72,9 @@ function assignCodes(): void {
   for (let symbol = 0; symbol < SYMBOLS; symbol++) codes[symbol] = next[lengths[symbol]]++;
 }
 
-/** Children of inner nodes: a positive number is an inner node, a negative one the symbol ~n. */
+/**
+ * Returns the two children of each inner node. A positive child is an inner node, a negative one is ~symbol.
+ */
 function buildTree(): [number, number][] {
   assignCodes();
   const nodes: [number, number][] = [[0, 0]];
@@ -91,7 +101,7 @@ function transitionAt(index: number): number {
   return transitions[index];
 }
 
-/** Never 0: four bits lead back to the root only by completing a symbol. */
+/** The result is never 0, because four bits can only lead back to the root by completing a symbol. */
 function findTransition(index: number): number {
   tree ??= buildTree();
   let node = index >>> 4;
@@ -107,13 +117,15 @@ function findTransition(index: number): number {
   return emitted | node;
 }
 
-/** Longest decoded form of `count` coded bytes: no code is shorter than five bits. */
+/** The maximum decoded length of `count` coded bytes, given that no code is shorter than five bits. */
 export function huffmanDecodedMax(count: number): number {
   return Math.ceil((count * 8) / 5);
 }
 
-/** Decodes `buf[start, end)` into `out` and returns the count of bytes written, or -1 when it is not a valid string.
- *  `out` must hold `huffmanDecodedMax(end - start)` bytes. */
+/**
+ * Decodes `buf[start, end)` into `out`, which must hold `huffmanDecodedMax(end - start)` bytes. Returns the
+ * number of bytes written, or -1 if the input is invalid.
+ */
 export function huffmanDecode(buf: Uint8Array, start: number, end: number, out: Uint8Array): number {
   let state = 0;
   let at = 0;

@@ -1,22 +1,22 @@
-// A connection without a network: two sockets in memory carry the usual HTTP/2 between a client and a server of the same
-// process. Calls on it pass through everything that calls from outside pass through: metadata, deadlines, authentication, flow
-// control, budgets, counters.
+// Connects a client to a server in the same process, without the network. A pair of in-memory sockets carries
+// ordinary HTTP/2, so these calls go through the same code as remote ones: metadata, deadlines,
+// authentication, flow control, limits and metrics.
 
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { NODE_CLOCK } from "./node-clock.js";
 import type { RpcServer } from "./server.js";
 
-/** Whom a connection is made for. */
+/** The client on whose behalf a connection is made. */
 export interface Caller {
-  /** The address that the server's log names. */
+  /** The address that appears in the server's log. */
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
-  /** The user that calls, as if by a certificate. */
+  /** The calling user, who is treated as if a client certificate had this common name. */
   readonly commonName?: string | undefined;
 }
 
-/** The client's end of a new connection to `server`. It emits "connect" in a later turn of the event loop. */
+/** Returns the client's end of a new connection. It emits "connect" in a later event-loop iteration. */
 export function connectInProcess(server: RpcServer, caller: Caller = {}): Socket {
   const near = new MemorySocket({});
   const far = new MemorySocket(caller);
@@ -27,12 +27,12 @@ export function connectInProcess(server: RpcServer, caller: Caller = {}): Socket
   return near as unknown as Socket;
 }
 
-/** One end of the pair: what this module uses of a socket. */
+/** One end of the pair. It implements the part of `Socket` that this module uses. */
 class MemorySocket extends Duplex {
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
   peer: MemorySocket | undefined;
-  /** Continues the writer that has filled this end's buffer. */
+  /** Resumes the writer that has filled this end's buffer. */
   private readMore: (() => void) | undefined;
 
   constructor({ remoteAddress, remotePort }: Caller) {
@@ -45,7 +45,7 @@ class MemorySocket extends Duplex {
     return this;
   }
 
-  /** Nothing here keeps the process alive. */
+  /** An in-memory socket never keeps the process alive. */
   ref(): this {
     return this;
   }
@@ -54,7 +54,10 @@ class MemorySocket extends Duplex {
     return this;
   }
 
-  /** The writer uses its buffer again after the callback, and must not be called back by the reader while it writes. */
+  /**
+   * Copies the chunk, because the writer reuses its buffer, and delivers it asynchronously, because the
+   * reader must not call back into the writer during a write.
+   */
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
     const copy = Buffer.from(chunk);
     NODE_CLOCK.setNext(() => {
@@ -80,7 +83,7 @@ class MemorySocket extends Duplex {
     done(error);
   }
 
-  /** The other end reads what is underway, then the end. */
+  /** Signals the end of the stream to the other side, after the data that is still in transit. */
   private endPeer(): void {
     const { peer } = this;
     this.peer = undefined;

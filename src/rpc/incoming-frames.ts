@@ -1,9 +1,10 @@
-// What the frames of the peer mean (RFC 9113): keeps the state of the connection that they change, answers those that need no application,
-// and passes header blocks and data to the connection and its streams. For any input the result is a frame, a stream error or a connection
-// error, never an exception.
+// Validates and interprets the HTTP/2 frames that the peer sends (RFC 9113). It updates the connection's
+// state, acknowledges SETTINGS and PING, and passes header blocks and data on to the connection and its
+// streams. Invalid input causes a stream error or a connection error, never an exception.
 //
-// Two rules: every header block is decoded, also for refused streams, because HPACK's state belongs to the connection. Every byte
-// of DATA counts against the connection's window, also on streams that are ignored.
+// Two rules keep both sides in sync. Every header block is decoded, even for a rejected stream, because the
+// HPACK state belongs to the connection. Every byte of DATA counts against the connection's flow-control
+// window, even on a stream that is ignored.
 
 import { readUint32 } from "#base";
 import type { CutReason } from "./abuse.js";
@@ -27,11 +28,11 @@ import {
 } from "./protocol.js";
 
 export class IncomingFrames {
-  /** Finds the frames in what the socket delivers. */
+  /** Splits the socket's input into frames for this object. */
   readonly reader: FrameReader;
   private readonly decoder = new HpackDecoder();
   private readonly headers: HeaderAssembler;
-  /** The peer's limit for the HPACK table of this side. */
+  /** The peer's limit on the size of our HPACK dynamic table. */
   private tableBytesMax = DEFAULT_HEADER_TABLE_BYTES;
 
   constructor(
@@ -42,23 +43,23 @@ export class IncomingFrames {
     this.headers = connection.headers;
   }
 
-  private refuse(code: number, detail: string, reason?: CutReason): void {
+  private connectionError(code: number, detail: string, reason?: CutReason): void {
     this.connection.connectionError(code, detail, reason);
   }
 
   onFrame(type: number, flags: number, streamId: number, buf: Buffer, start: number, end: number): void {
     this.connection.frames++;
     if (!this.connection.hasSettings && (type !== FrameType.Settings || (flags & Flag.Ack) !== 0)) {
-      // So a server refuses the connection (refusal.ts).
+      // This is how a server rejects a connection (refusal.ts).
       if (type === FrameType.Goaway && !this.expectPreface)
         return this.onGoawayFrame(streamId, buf, start, end);
-      return this.refuse(ErrorCode.ProtocolError, "the first frame is not SETTINGS");
+      return this.connectionError(ErrorCode.ProtocolError, "the first frame is not SETTINGS");
     }
     if (
       this.headers.streamId !== 0 &&
       (type !== FrameType.Continuation || streamId !== this.headers.streamId)
     ) {
-      return this.refuse(ErrorCode.ProtocolError, "a frame inside a header block");
+      return this.connectionError(ErrorCode.ProtocolError, "a frame inside a header block");
     }
     switch (type) {
       case FrameType.Data:
@@ -72,7 +73,7 @@ export class IncomingFrames {
       case FrameType.Settings:
         return this.onSettingsFrame(flags, streamId, buf, start, end);
       case FrameType.PushPromise:
-        return this.refuse(ErrorCode.ProtocolError, "PUSH_PROMISE");
+        return this.connectionError(ErrorCode.ProtocolError, "PUSH_PROMISE");
       case FrameType.Ping:
         return this.onPingFrame(flags, streamId, buf, start, end);
       case FrameType.Goaway:
@@ -82,26 +83,26 @@ export class IncomingFrames {
       case FrameType.Continuation:
         return this.onContinuationFrame(flags, streamId, buf, start, end);
       default:
-        // Extension frames are ignored (§4.1), and charged.
+        // Extension frames are ignored (§4.1), but charged as idle frames.
         this.connection.chargeIdleFrame(1);
     }
   }
 
   onUnreadable(reason: "preface" | "frame-size" | "text"): void {
-    if (reason === "preface") return this.refuse(ErrorCode.ProtocolError, "not an HTTP/2 preface");
-    // An nginx whose upstream serves both protocols sends HTTP/1 on a kept connection. It would take a GOAWAY for the answer, and it
-    // tries another connection when this one ends without.
+    if (reason === "preface") return this.connectionError(ErrorCode.ProtocolError, "not an HTTP/2 preface");
+    // nginx may send HTTP/1 on a pooled connection if its upstream serves both protocols. It would mistake a
+    // GOAWAY for the response, whereas it retries on another connection if this one just closes.
     if (reason === "text") return this.connection.cut("protocol-error", "not HTTP/2");
-    this.refuse(ErrorCode.FrameSizeError, "a frame is too large");
+    this.connectionError(ErrorCode.FrameSizeError, "a frame is too large");
   }
 
   private onDataFrame(flags: number, streamId: number, buf: Buffer, start: number, end: number): void {
-    if (streamId === 0) return this.refuse(ErrorCode.ProtocolError, "DATA on stream 0");
+    if (streamId === 0) return this.connectionError(ErrorCode.ProtocolError, "DATA on stream 0");
     const { connection } = this;
     const frameBytes = end - start;
     connection.receiveWindow -= frameBytes;
     if (connection.receiveWindow < 0) {
-      return this.refuse(ErrorCode.FlowControlError, "the connection's window is exceeded");
+      return this.connectionError(ErrorCode.FlowControlError, "the connection's window is exceeded");
     }
     if ((flags & Flag.Padded) !== 0) {
       end = this.endOfPadded(buf, start++, end);
@@ -128,23 +129,23 @@ export class IncomingFrames {
     stream.receiveData(buf, start, end, last);
   }
 
-  /** Where the payload of a padded frame ends, whose first byte is the length of the padding; -1 after a connection error. */
+  /** Returns where the payload of a padded frame ends, or -1 after a connection error. */
   private endOfPadded(buf: Buffer, start: number, end: number): number {
     const padding = start < end ? buf[start] : 0;
     if (start + 1 + padding <= end) return end - padding;
-    this.refuse(ErrorCode.ProtocolError, "padding exceeds the frame");
+    this.connectionError(ErrorCode.ProtocolError, "padding exceeds the frame");
     return -1;
   }
 
   private onHeadersFrame(flags: number, streamId: number, buf: Buffer, start: number, end: number): void {
-    if (streamId === 0) return this.refuse(ErrorCode.ProtocolError, "HEADERS on stream 0");
+    if (streamId === 0) return this.connectionError(ErrorCode.ProtocolError, "HEADERS on stream 0");
     if ((flags & Flag.Padded) !== 0) {
       end = this.endOfPadded(buf, start++, end);
       if (end < 0) return;
     }
     let dependsOnItself = false;
     if ((flags & Flag.Priority) !== 0) {
-      if (end - start < 5) return this.refuse(ErrorCode.FrameSizeError, "HEADERS cut short");
+      if (end - start < 5) return this.connectionError(ErrorCode.FrameSizeError, "HEADERS cut short");
       dependsOnItself = (readUint32(buf, start) & 0x7fff_ffff) === streamId;
       start += 5;
     }
@@ -165,10 +166,10 @@ export class IncomingFrames {
     end: number,
   ): void {
     if (this.headers.streamId === 0 || streamId === 0) {
-      return this.refuse(ErrorCode.ProtocolError, "CONTINUATION without HEADERS");
+      return this.connectionError(ErrorCode.ProtocolError, "CONTINUATION without HEADERS");
     }
     if (!this.headers.append(buf, start, end)) {
-      return this.refuse(ErrorCode.EnhanceYourCalm, "a header block is too long", "header-block");
+      return this.connectionError(ErrorCode.EnhanceYourCalm, "a header block is too long", "header-block");
     }
     if ((flags & Flag.EndHeaders) === 0) return;
     const endStream = this.headers.endStream;
@@ -178,13 +179,15 @@ export class IncomingFrames {
 
   private onHeaderBlock(streamId: number, endStream: boolean, buf: Buffer, start: number, end: number): void {
     const block = this.decoder.decode(buf, start, end);
-    if (block === undefined) return this.refuse(ErrorCode.CompressionError, "HPACK");
+    if (block === undefined) return this.connectionError(ErrorCode.CompressionError, "HPACK");
     this.connection.onHeaders(streamId, block, endStream);
   }
 
-  /** Priorities are ignored, as RFC 9113 §5.3 allows; a stream that depends on itself is an error all the same. */
+  /**
+   * Priorities are ignored, as RFC 9113 §5.3 allows, but a stream that depends on itself is still an error.
+   */
   private onPriorityFrame(streamId: number, buf: Buffer, start: number, end: number): void {
-    if (streamId === 0) return this.refuse(ErrorCode.ProtocolError, "PRIORITY on stream 0");
+    if (streamId === 0) return this.connectionError(ErrorCode.ProtocolError, "PRIORITY on stream 0");
     if (!this.connection.chargeIdleFrame(1)) return;
     if (end - start !== 5)
       return this.connection.errorOnStream(streamId, ErrorCode.FrameSizeError, "PRIORITY of wrong size");
@@ -197,9 +200,9 @@ export class IncomingFrames {
   }
 
   private onRstStreamFrame(streamId: number, buf: Buffer, start: number, end: number): void {
-    if (end - start !== 4) return this.refuse(ErrorCode.FrameSizeError, "RST_STREAM of wrong size");
+    if (end - start !== 4) return this.connectionError(ErrorCode.FrameSizeError, "RST_STREAM of wrong size");
     if (streamId === 0 || this.connection.isIdle(streamId)) {
-      return this.refuse(ErrorCode.ProtocolError, "RST_STREAM on an idle stream");
+      return this.connectionError(ErrorCode.ProtocolError, "RST_STREAM on an idle stream");
     }
     const stream = this.connection.streams.get(streamId);
     if (stream === undefined) return this.connection.onResetOfClosed();
@@ -211,16 +214,16 @@ export class IncomingFrames {
   }
 
   private onSettingsFrame(flags: number, streamId: number, buf: Buffer, start: number, end: number): void {
-    if (streamId !== 0) return this.refuse(ErrorCode.ProtocolError, "SETTINGS on a stream");
+    if (streamId !== 0) return this.connectionError(ErrorCode.ProtocolError, "SETTINGS on a stream");
     const size = end - start;
     if ((flags & Flag.Ack) !== 0) {
-      if (size !== 0) return this.refuse(ErrorCode.FrameSizeError, "SETTINGS ACK with a payload");
+      if (size !== 0) return this.connectionError(ErrorCode.FrameSizeError, "SETTINGS ACK with a payload");
       this.connection.chargeIdleFrame(1);
       return;
     }
-    if (size % 6 !== 0) return this.refuse(ErrorCode.FrameSizeError, "SETTINGS of wrong size");
+    if (size % 6 !== 0) return this.connectionError(ErrorCode.FrameSizeError, "SETTINGS of wrong size");
     if (size / 6 > BUDGETS.settingsPerFrame) {
-      return this.refuse(ErrorCode.EnhanceYourCalm, "too many settings", "idle-frames");
+      return this.connectionError(ErrorCode.EnhanceYourCalm, "too many settings", "idle-frames");
     }
     const first = !this.connection.hasSettings;
     if (!first && !this.connection.chargeIdleFrame(BUDGETS.settingsCost)) return;
@@ -230,22 +233,25 @@ export class IncomingFrames {
     if (first) this.connection.onReady();
   }
 
-  /** Applies the peer's settings (§6.5) in order. Unknown ones are ignored. @returns false after a connection error */
+  /**
+   * Applies the peer's settings (§6.5) in order, ignoring unknown ones. Returns false after a connection
+   * error.
+   */
   private applySettings(buf: Buffer, start: number, end: number): boolean {
     for (let pos = start; pos < end; pos += 6) {
       const id = (buf[pos] << 8) | buf[pos + 1];
       const value = readUint32(buf, pos + 2);
       if (id === Setting.EnablePush) {
-        if (value > 1) this.refuse(ErrorCode.ProtocolError, "ENABLE_PUSH is neither 0 nor 1");
+        if (value > 1) this.connectionError(ErrorCode.ProtocolError, "ENABLE_PUSH is neither 0 nor 1");
       } else if (id === Setting.InitialWindowSize) {
         if (value > WINDOW_BYTES_MAX)
-          this.refuse(ErrorCode.FlowControlError, "INITIAL_WINDOW_SIZE is too large");
+          this.connectionError(ErrorCode.FlowControlError, "INITIAL_WINDOW_SIZE is too large");
         else if (!this.setInitialWindow(value))
-          this.refuse(ErrorCode.FlowControlError, "a stream's window overflows");
+          this.connectionError(ErrorCode.FlowControlError, "a stream's window overflows");
       } else if (id === Setting.MaxFrameSize) {
-        // Frames are never larger than the minimum, so only the range is checked.
+        // We never send frames larger than the protocol's minimum limit, so only the range is checked.
         if (value < FRAME_BYTES_MIN || value > FRAME_BYTES_MAX)
-          this.refuse(ErrorCode.ProtocolError, "MAX_FRAME_SIZE is out of range");
+          this.connectionError(ErrorCode.ProtocolError, "MAX_FRAME_SIZE is out of range");
       } else if (id === Setting.HeaderTableSize) {
         if (value < this.tableBytesMax) this.connection.out.owesTableUpdate = true;
         this.tableBytesMax = value;
@@ -255,32 +261,32 @@ export class IncomingFrames {
     return true;
   }
 
-  /** SETTINGS_INITIAL_WINDOW_SIZE: changes the window of every stream. False on overflow. */
+  /** Applies SETTINGS_INITIAL_WINDOW_SIZE, which changes every stream's window. Returns false on overflow. */
   private setInitialWindow(bytes: number): boolean {
     const { sender, streams } = this.connection;
     const grows = bytes > sender.initialWindow;
     sender.initialWindow = bytes;
-    // After a refusal the connection is over, which the caller sees.
+    // If the charge fails, the connection is already closed, and the caller notices that.
     if (!grows || !this.connection.chargeIdleFrame(streams.size / BUDGETS.streamsPerIdleFrame)) return true;
     // Only a stream that was granted more than it has sent can overflow.
-    const concerned = streams.all(({ hasQueued, sendUsed }) => hasQueued || sendUsed < 0);
-    return concerned.every((stream) => sender.grantStream(stream, 0));
+    const affected = streams.all(({ hasQueued, sendUsed }) => hasQueued || sendUsed < 0);
+    return affected.every((stream) => sender.grantStream(stream, 0));
   }
 
   private onPingFrame(flags: number, streamId: number, buf: Buffer, start: number, end: number): void {
-    if (streamId !== 0) return this.refuse(ErrorCode.ProtocolError, "PING on a stream");
-    if (end - start !== 8) return this.refuse(ErrorCode.FrameSizeError, "PING of wrong size");
+    if (streamId !== 0) return this.connectionError(ErrorCode.ProtocolError, "PING on a stream");
+    if (end - start !== 8) return this.connectionError(ErrorCode.FrameSizeError, "PING of wrong size");
     if (!this.connection.chargeIdleFrame(1)) return;
     if ((flags & Flag.Ack) !== 0) return this.connection.onPingAck(buf, start);
     writePing(this.connection.out, true, buf, start);
     if (!this.connection.onPing()) {
-      this.refuse(ErrorCode.EnhanceYourCalm, "too_many_pings", "too-many-pings");
+      this.connectionError(ErrorCode.EnhanceYourCalm, "too_many_pings", "too-many-pings");
     }
   }
 
   private onGoawayFrame(streamId: number, buf: Buffer, start: number, end: number): void {
-    if (streamId !== 0) return this.refuse(ErrorCode.ProtocolError, "GOAWAY on a stream");
-    if (end - start < 8) return this.refuse(ErrorCode.FrameSizeError, "GOAWAY cut short");
+    if (streamId !== 0) return this.connectionError(ErrorCode.ProtocolError, "GOAWAY on a stream");
+    if (end - start < 8) return this.connectionError(ErrorCode.FrameSizeError, "GOAWAY cut short");
     if (!this.connection.chargeIdleFrame(1)) return;
     this.connection.peerGone = true;
     const debug = buf.toString("latin1", start + 8, Math.min(end, start + 8 + 256));
@@ -289,19 +295,20 @@ export class IncomingFrames {
 
   private onWindowUpdateFrame(streamId: number, buf: Buffer, start: number, end: number): void {
     const { connection } = this;
-    if (end - start !== 4) return this.refuse(ErrorCode.FrameSizeError, "WINDOW_UPDATE of wrong size");
+    if (end - start !== 4)
+      return this.connectionError(ErrorCode.FrameSizeError, "WINDOW_UPDATE of wrong size");
     if (!connection.chargeIdleFrame(1)) return;
     const bytes = readUint32(buf, start) & 0x7fff_ffff;
     if (streamId === 0) {
-      if (bytes === 0) this.refuse(ErrorCode.ProtocolError, "WINDOW_UPDATE by 0");
+      if (bytes === 0) this.connectionError(ErrorCode.ProtocolError, "WINDOW_UPDATE by 0");
       else if (!connection.sender.grantConnection(bytes))
-        this.refuse(ErrorCode.FlowControlError, "the connection's window overflows");
+        this.connectionError(ErrorCode.FlowControlError, "the connection's window overflows");
       return;
     }
     const stream = connection.streams.get(streamId);
     if (stream === undefined) {
       if (connection.isIdle(streamId))
-        this.refuse(ErrorCode.ProtocolError, "WINDOW_UPDATE on an idle stream");
+        this.connectionError(ErrorCode.ProtocolError, "WINDOW_UPDATE on an idle stream");
     } else if (bytes === 0) connection.streamError(stream, ErrorCode.ProtocolError, "WINDOW_UPDATE by 0");
     else if (!connection.sender.grantStream(stream, bytes))
       connection.streamError(stream, ErrorCode.FlowControlError, "the stream's window overflows");

@@ -1,4 +1,5 @@
-// rpc: gRPC over HTTP/2, both roles, on net and tls sockets. Knows no service.
+// The rpc module implements gRPC, HTTP/2 and TLS for both clients and servers, directly on Node's sockets. It
+// knows nothing about etcd's services. DESIGN.md explains its layers.
 
 export { ADDRESSES } from "./addresses.js";
 export { BoundPort, type ListenAddress, listenOn } from "./bound-port.js";

@@ -1,5 +1,6 @@
-// gRPC keepalive: sends a PING when nothing has arrived for the interval, and closes the connection when nothing arrives for the
-// timeout after that. The sweep measures both, to one second.
+// Implements gRPC keepalive, which detects dead connections. It sends a PING when nothing has been received
+// for the interval, and closes the connection if nothing arrives within the timeout after that. Both are
+// measured by the once-a-second sweep (connection-group.ts).
 
 import type { Http2Connection } from "./connection.js";
 import { sweeps } from "./connection-group.js";
@@ -10,11 +11,13 @@ const PAYLOAD = Buffer.from("keepaliv", "latin1");
 export class Keepalive {
   private readonly intervalSweeps: number;
   private readonly timeoutSweeps: number;
-  /** The second in which the unanswered PING was sent, or -1. */
+  /** The second in which the outstanding PING was sent, or -1. */
   private pingedAt = -1;
 
-  /** @param intervalMs, timeoutMs either 0 turns keepalive off
-   *  @param withoutStream whether to ping while no stream is open */
+  /**
+   * Keepalive is disabled if `intervalMs` or `timeoutMs` is 0.
+   * @param withoutStream whether to ping while no stream is open
+   */
   constructor(
     intervalMs: number,
     timeoutMs: number,
@@ -29,7 +32,7 @@ export class Keepalive {
     this.pingedAt = -1;
   }
 
-  /** Called once a second. @returns false when the connection did not answer and was closed */
+  /** Called once a second. Returns false if the peer did not respond and the connection was closed. */
   sweep(connection: Http2Connection, second: number, receivedAt: number): boolean {
     if (this.pingedAt >= 0) {
       if (receivedAt > this.pingedAt) this.pingedAt = -1;

@@ -1,9 +1,11 @@
-// One port for several protocols. The first bytes of a connection select the protocol: a TLS record, the HTTP/2 preface (gRPC
-// server), or anything else (HTTP/1.1 server). Over TLS the protocol is the one agreed by ALPN; without ALPN the first bytes
-// select it. A client that offers h2 need not be a gRPC client, so requests of other content types go to the HTTP server
-// (http-bridge.ts), as in etcd.
+// Serves gRPC, HTTP/1.1 and TLS on one port. The first bytes of a connection select the protocol: a TLS
+// record starts a handshake, the HTTP/2 preface goes to the gRPC server, and anything else goes to the
+// HTTP/1.1 server. After a TLS handshake, ALPN selects the protocol, or the first bytes do if the client did
+// not use ALPN. A client that offers h2 need not be a gRPC client, so as in etcd, requests with other content
+// types go to the HTTP server (http-bridge.ts).
 //
-// A connection that shows no protocol, or does not finish its handshake, is dropped after `handshakeMs` (undecided.ts).
+// A connection that does not reveal its protocol or finish its handshake within `handshakeMs` is closed
+// (undecided.ts).
 
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
@@ -22,15 +24,15 @@ import { readableRequest } from "./typed-request.js";
 import { Undecided } from "./undecided.js";
 
 export interface ListenerOptions {
-  /** Serves HTTP/2 connections; without it they are dropped. */
+  /** Serves HTTP/2 connections. Without it, they are closed. */
   readonly rpc?: RpcServer;
-  /** Serves HTTP/1.1 connections; need not listen itself. Without it they are dropped. */
+  /** Serves HTTP/1.1 connections, and need not listen itself. Without it, they are closed. */
   readonly http?: HttpServer;
-  /** Serves TLS by these rules. */
+  /** Enables TLS with these rules. */
   readonly tls?: ServerTls;
-  /** Accepts connections without TLS on the same port. Always the case without `tls`. */
+  /** Also accepts plaintext connections on the same port. This is always the case without `tls`. */
   readonly alsoPlain?: boolean;
-  /** The kind of clients, for the log. */
+  /** Who connects to this port, for log messages. */
   readonly audience?: "client" | "peer";
   readonly clock?: Clock;
   readonly logger?: Logger;
@@ -38,7 +40,7 @@ export interface ListenerOptions {
 
 /** The first byte of a TLS handshake record. */
 const TLS_HANDSHAKE = 0x16;
-/** To a client that speaks TLS to a port without it: then it can tell its user. */
+/** The response to a client that speaks TLS to a plaintext port, so that it can report the mismatch. */
 const BAD_REQUEST = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n";
 const HTTP_TO_HTTPS = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 
@@ -58,17 +60,20 @@ export class RpcListener {
     if (options.http !== undefined) startHttpTimeouts(options.http);
   }
 
-  /** Replaces certificate, authorities, revocations and allowed names. Open connections stay. A port without TLS remains one. */
+  /**
+   * Replaces the certificate, CAs, revocation list and allowed names for new connections. It has no effect on
+   * a plaintext port.
+   */
   setTls(rules: ServerTls): void {
     if (this.tls !== undefined) this.tls = rules;
   }
 
-  /** Starts to listen. Rejects when the address cannot be bound. */
+  /** Starts listening. Rejects if the address cannot be bound. */
   async listen(address: ListenAddress): Promise<void> {
     this.serve(await BoundPort.bind(address, this.logger));
   }
 
-  /** Serves an address that was bound before. */
+  /** Serves an address that is already bound. */
   serve(bound: BoundPort): void {
     this.bound = bound;
     bound.serve((socket) => {
@@ -77,18 +82,18 @@ export class RpcListener {
     });
   }
 
-  /** The port in use, for addresses that asked for port 0; 0 for a unix socket. */
+  /** The actual port, which is useful if port 0 was requested. It is 0 for a Unix socket. */
   get port(): number {
     return this.bound?.port ?? 0;
   }
 
-  /** Stops listening. Connections that have reached a server stay open; undecided ones are dropped. */
+  /** Stops listening. Connections that have been handed to a server stay open, and the others are closed. */
   async close(): Promise<void> {
     this.undecided.destroyAll();
     await this.bound?.close();
   }
 
-  /** Reads until the first bytes show the protocol. A silent connection costs only its socket. */
+  /** Reads until the first bytes reveal the protocol. A silent connection costs only its socket. */
   private sniff(socket: Socket, tls: ServerTls | undefined): void {
     const { alsoPlain = false } = this.options;
     let seen: Buffer = Buffer.alloc(0);
@@ -102,7 +107,7 @@ export class RpcListener {
       const request = isHttp1 ? readableRequest(seen) : seen;
       if (request === undefined) return;
       socket.removeListener("data", onData);
-      if (tls !== undefined && !isTls && !alsoPlain) return this.refusePlain(socket, mayBeHttp2);
+      if (tls !== undefined && !isTls && !alsoPlain) return this.rejectPlaintext(socket, mayBeHttp2);
       if (mayBeHttp2) return this.toRpc(socket, seen);
       if (!isTls && seen[0] === TLS_HANDSHAKE) {
         socket.end(BAD_REQUEST);
@@ -116,8 +121,8 @@ export class RpcListener {
     socket.on("data", onData);
   }
 
-  /** Refuses a client that does not speak TLS, with the reason in the client's protocol. */
-  private refusePlain(socket: Socket, speaksHttp2: boolean): void {
+  /** Rejects a client that does not speak TLS, and gives the reason in the client's own protocol. */
+  private rejectPlaintext(socket: Socket, speaksHttp2: boolean): void {
     this.noteRejected(remoteName(socket), "", "tls: first record does not look like a TLS handshake");
     socket.end(speaksHttp2 ? goaway(TLS_EXPECTED) : HTTP_TO_HTTPS);
   }
@@ -132,7 +137,7 @@ export class RpcListener {
         this.undecided.add(secured);
         Promise.resolve()
           .then(() => rules.check(secured, fault))
-          // A certificate that cannot be read is no reason to end the process.
+          // A malformed certificate must not crash the process.
           .catch((error: unknown) => `the certificate cannot be checked: ${errorText(error)}`)
           .then((refusal) => this.onChecked(secured, rules, refusal));
       },

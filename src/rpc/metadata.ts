@@ -1,15 +1,22 @@
-// Call metadata: the header fields of a request or response as the application sees them. Lookup is linear. There are about a
-// dozen fields, and a peer could choose names that collide in a map.
+// gRPC call metadata, which is the header fields of a request or response as the application sees them.
+// Lookup is a linear search, because there are only about a dozen fields, and a peer could choose names that
+// collide in a hash map.
 
 import type { HeaderField } from "./header-field.js";
 
 export class Metadata {
-  /** Free for values that the application derives from the metadata. Requests with equal headers may share them. */
+  /**
+   * The application may cache values derived from the metadata here. Requests with equal headers may share
+   * it.
+   */
   derived: unknown = undefined;
 
   constructor(readonly fields: readonly HeaderField[]) {}
 
-  /** The first value of a field; names are lower case. Pseudo-header fields (":authority") are found too. */
+  /**
+   * Returns the first value of a field. Names are lowercase, and pseudo-headers such as ":authority" work
+   * too.
+   */
   get(name: string): string | undefined {
     const fields = this.fields;
     for (let i = 0; i < fields.length; i++) if (fields[i].name === name) return fields[i].value;

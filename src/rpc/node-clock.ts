@@ -1,17 +1,18 @@
-// The clock of this process: the default of servers and connections. It keeps the timers that it finds at the start: a test that replaces
-// them by fake ones, to move its own clock, must not stop a server in the same process, or a connection to one.
+// Implements the `Clock` interface with Node's real time and timers; servers and connections use it by
+// default. It captures the timer functions when it is loaded, so an application's test that installs fake
+// timers does not freeze an embedded server or a client connection.
 
 import type { Clock, Timer } from "#base";
 
 const { clearTimeout, setImmediate, setTimeout } = globalThis;
 const now = performance.now.bind(performance);
 
-/** setTimeout calls back at once when it is given more. */
+/** setTimeout fires immediately if it is given a longer delay than this. */
 const TIMER_MS_MAX = 0x7fff_ffff;
 
 type Start = (callback: () => void, ms: number) => NodeJS.Timeout;
 
-/** A timer for a time that setTimeout does not take, in several steps. */
+/** A timer for a delay that is too long for setTimeout. It waits in several steps. */
 class LongTimer {
   step!: NodeJS.Timeout;
 
@@ -38,5 +39,5 @@ function clockOf(start: Start): Clock {
 
 export const NODE_CLOCK = clockOf((callback, ms) => setTimeout(callback, ms));
 
-/** The same for work that does not keep the process alive. */
+/** Like NODE_CLOCK, but its timers do not keep the process alive. */
 export const BACKGROUND_CLOCK = clockOf((callback, ms) => setTimeout(callback, ms).unref());

@@ -1,14 +1,15 @@
-// The bytes that a connection writes in one turn of the event loop. They are gathered in one buffer and leave in one write.
+// Collects the bytes that a connection produces in one event-loop iteration, so that they are sent with a
+// single write.
 //
-// The buffers come from a pool. A connection holds one only between its first byte and the flush, and gives it back when the
-// kernel has taken the bytes. Mostly that happens during the write, so the next connection writes into memory that is still
-// in the processor's cache. Ten thousand idle connections hold no buffer.
+// Buffers come from a pool. A connection takes one when it produces its first byte, and returns it once the
+// kernel has accepted the bytes. That usually happens during the write itself, so the next connection reuses
+// memory that is still in the CPU cache, and idle connections hold no buffer at all.
 //
-// The first buffer of a turn is small, the size of a few replies. Output that does not fit moves to a large one. A full
-// large buffer is written at once.
+// The first buffer of an iteration is small, enough for a few responses. Output that does not fit moves to a
+// large buffer, and a full large buffer is written at once.
 //
-// Large pieces of a message are not copied into the buffer. `append` lays a view of them between the bytes around it, and
-// the flush hands all of them to the socket as one gathered write (writev).
+// Large parts of a message are not copied into the buffer. `append` inserts a view of them between the
+// surrounding bytes, and the flush passes everything to the socket as one vectored write (writev).
 
 import type { Socket } from "node:net";
 import { assert, Pool, Ring } from "#base";
@@ -24,7 +25,7 @@ const large = new Pool<Buffer>(
   BUDGETS.outputLargePooled,
 );
 
-/** Whose bytes are sent without a copy: a buffer of the output pools, or what the owner of the bytes is called with afterwards. */
+/** How to release bytes that were sent without a copy: a buffer to return to its pool, or a callback. */
 export type Lent = Buffer | (() => void);
 
 function giveBack(lent: Lent): void {
@@ -32,7 +33,9 @@ function giveBack(lent: Lent): void {
   else (lent.length === BUDGETS.outputSmallBytes ? small : large).giveBack(lent);
 }
 
-/** A buffer of `outputLargeBytes`, not cleared. `OutputBuffer.lent` returns it. */
+/**
+ * Returns an uninitialized buffer of `outputLargeBytes`. Adding it to `OutputBuffer.lent` returns it later.
+ */
 export function takeLargeBuffer(): Buffer {
   return large.acquire();
 }
@@ -53,22 +56,25 @@ export class OutputBuffer {
   /** The buffer to write into, at the offset that `reserve` returned. */
   buf: Buffer = NONE;
   length = 0;
-  /** Bytes ever handed to the socket. */
+  /** The total number of bytes passed to the socket. */
   bytesWritten = 0;
-  /** True while the socket holds `socketBufferBytes` or more. Nothing is produced until it drains. */
+  /** True while the socket buffers `socketBufferBytes` or more. No output is produced until it drains. */
   blocked = false;
-  /** The peer has lowered the limit of the HPACK table: the next header block begins with an update of its size (RFC 9113 §4.3.1). */
+  /**
+   * The peer has lowered its HPACK table limit, so the next header block must begin with a size update (RFC
+   * 9113 §4.3.1).
+   */
   owesTableUpdate = false;
-  /** What precedes `buf[partStart, length)`: bytes of `buf`, and appended views. */
+  /** The output that precedes `buf[partStart, length)`: earlier ranges of `buf`, and appended views. */
   private readonly parts: Uint8Array[] = [];
   private partStart = 0;
-  /** Bytes that this flush writes, besides those of `buf`. Their owners get them back once the kernel has taken them. */
+  /** The borrowed memory in this flush. It is released once the kernel has accepted the bytes. */
   lent: Lent[] = [];
-  /** The buffers of each write that the kernel has not taken yet. */
+  /** The buffers of each write that the kernel has not accepted yet. */
   private readonly inFlight = new Ring<Buffer | Lent[]>(4);
-  /** Writes whose buffers were given back before the socket reported them as done. */
+  /** The number of writes whose buffers were released before the socket called back. */
   private doneEarly = 0;
-  private readonly onTaken = (): void => {
+  private readonly onWritten = (): void => {
     if (this.doneEarly > 0) {
       this.doneEarly--;
       return;
@@ -80,34 +86,35 @@ export class OutputBuffer {
 
   constructor(private readonly socket: Socket) {}
 
-  /** Makes room for `count` bytes and returns the offset in `buf` where they go; `length` already counts them. */
+  /** Reserves `count` bytes, and returns the offset in `buf` at which the caller must write them. */
   reserve(count: number): number {
     const at = this.length;
-    if (at + count > this.buf.length) return this.makeRoom(count);
+    if (at + count > this.buf.length) return this.switchBuffer(count);
     this.length = at + count;
     return at;
   }
 
-  /** Adds bytes without copying them; they must not change any more. A frame header has been reserved before. */
+  /** Appends bytes without a copy, so they must not change. A frame header must have been reserved before. */
   append(view: Uint8Array): void {
     this.parts.push(this.buf.subarray(this.partStart, this.length), view);
     this.partStart = this.length;
   }
 
-  /** Hands everything gathered to the socket, in one write. */
+  /** Passes all buffered output to the socket in one write. */
   flush(): void {
     if (this.length === 0) return;
     const buf = this.buf;
     if (this.parts.length > 0) this.writeParts();
     else {
       this.bytesWritten += this.length;
-      this.socket.write(buf.subarray(0, this.length), this.onTaken);
+      this.socket.write(buf.subarray(0, this.length), this.onWritten);
     }
     this.buf = NONE;
     this.length = 0;
     const unwritten = this.socket.writableLength;
     if (unwritten === 0) {
-      // The kernel has taken everything. The callback of this write still follows and must not give the buffer back again.
+      // The kernel has accepted everything. The write's callback still runs, and must not release the buffer
+      // again.
       this.doneEarly++;
       giveBack(buf);
       this.lent.forEach(giveBack);
@@ -123,7 +130,7 @@ export class OutputBuffer {
     if (unwritten >= BUDGETS.socketBufferBytes) this.blocked = true;
   }
 
-  /** Drops the gathered output of a connection that is gone. */
+  /** Drops the buffered output of a closed connection. */
   discard(): void {
     if (this.buf !== NONE) giveBack(this.buf);
     this.buf = NONE;
@@ -132,7 +139,7 @@ export class OutputBuffer {
     this.partStart = 0;
   }
 
-  /** One gathered write: while corked, the socket only collects. */
+  /** Writes all parts with one writev, which the socket does for writes that are made while it is corked. */
   private writeParts(): void {
     const { socket, parts } = this;
     if (this.length > this.partStart) parts.push(this.buf.subarray(this.partStart, this.length));
@@ -143,13 +150,13 @@ export class OutputBuffer {
       socket.write(parts[i]);
     }
     this.bytesWritten += parts[last].length;
-    socket.write(parts[last], this.onTaken);
+    socket.write(parts[last], this.onWritten);
     socket.uncork();
     parts.length = 0;
     this.partStart = 0;
   }
 
-  private makeRoom(count: number): number {
+  private switchBuffer(count: number): number {
     assert(count <= BUDGETS.outputLargeBytes, "no single write is larger than an output buffer");
     if (this.buf === NONE) {
       this.buf = (count <= BUDGETS.outputSmallBytes ? small : large).acquire();

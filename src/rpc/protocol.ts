@@ -1,4 +1,5 @@
-// The constants of HTTP/2 (RFC 9113 §6, §7).
+// The constants of HTTP/2 (RFC 9113): frame types, flags, settings, error codes and limits, and the layout of
+// a frame header.
 
 /** Frame types (§6). */
 export const FrameType = {
@@ -53,17 +54,19 @@ export const ErrorCode = {
 
 export type ErrorCode = number;
 
-/** Names of the error codes in logs, as the standard writes them: PROTOCOL_ERROR, HTTP_1_1_REQUIRED. */
+/** The names of the error codes as the RFC spells them, such as PROTOCOL_ERROR and HTTP_1_1_REQUIRED. */
 const ERROR_NAMES = Object.keys(ErrorCode).map((name) => name.replace(/\B[A-Z1]/g, "_$&").toUpperCase());
 
 export function errorName(code: ErrorCode): string {
   return ERROR_NAMES[code] ?? `0x${code.toString(16)}`;
 }
 
-/** Every frame starts with length (24 bits), type (8), flags (8), reserved bit and stream id (31). */
+/**
+ * Every frame starts with its length (24 bits), type (8), flags (8), a reserved bit and the stream ID (31).
+ */
 export const FRAME_HEADER_BYTES = 9;
 
-/** Limits of the protocol. The limits of this module are in budgets.ts. */
+/** The limits of the protocol. This module's own limits are in budgets.ts. */
 export const DEFAULT_WINDOW_BYTES = 65_535;
 export const WINDOW_BYTES_MAX = 0x7fff_ffff;
 export const STREAM_ID_MAX = 0x7fff_ffff;
@@ -71,7 +74,7 @@ export const FRAME_BYTES_MIN = 16_384;
 export const FRAME_BYTES_MAX = 0xff_ffff;
 export const DEFAULT_HEADER_TABLE_BYTES = 4_096;
 
-/** The first bytes of a client (§3.4). */
+/** The first bytes that a client sends (§3.4). */
 export const PREFACE: Buffer = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
 /** Writes the nine bytes of a frame header at `at`; `length` counts the payload only. */

@@ -1,8 +1,8 @@
-// The head of a request: the fields of a header block that a server needs. It is made once per block and cached with it, so a
-// client that repeats its headers costs one lookup per call.
+// Parses and validates the headers of a request into the fields that a server needs. The result is cached
+// with the header block, so a client that sends the same headers for every call costs one lookup per call.
 //
-// A malformed request (RFC 9113 §8.1.1) resets the stream. A well-formed request that is not valid gRPC is answered with the HTTP
-// and gRPC status of Go's gRPC.
+// A malformed request (RFC 9113 §8.1.1) causes a stream reset. A well-formed request that is not valid gRPC
+// gets the same HTTP and gRPC status as from Go's gRPC.
 
 import { StatusCode } from "#proto";
 import { GRPC_CONTENT_TYPE, RESPONSE_HEADERS, responseHeaders, statusBlock } from "./grpc-status.js";
@@ -11,11 +11,11 @@ import { FieldKind, type HeaderField } from "./header-field.js";
 import type { HeaderBlock } from "./hpack-decoder.js";
 import { Metadata } from "./metadata.js";
 
-/** Memory of a field's objects beyond its `size`, and of each reference to it. */
+/** The estimated memory of a field's objects beyond its `size`, and of each reference to the field. */
 const FIELD_OBJECT_BYTES = 96;
 const FIELD_REFERENCE_BYTES = 16;
 
-/** Why a head is malformed, as a debug text. */
+/** Debug messages for malformed headers. */
 const TOO_LATE = "a pseudo-header field after the fields";
 const TWICE = "a pseudo-header field occurs twice";
 
@@ -26,19 +26,19 @@ export class RequestHead<Route = unknown> {
   path = "";
   authority = "";
   contentType = "";
-  /** Milliseconds, or -1 without grpc-timeout. */
+  /** The timeout in milliseconds, or -1 without grpc-timeout. */
   timeoutMs = -1;
-  /** Bytes, or -1 without content-length. */
+  /** The length in bytes, or -1 without content-length. */
   contentLength = -1;
-  /** grpc-encoding, "" when absent. */
+  /** The value of grpc-encoding, or "" if it is absent. */
   encoding = "";
-  /** Set when the request is malformed. */
+  /** The reason why the request is malformed, if it is. */
   malformed: string | undefined = undefined;
-  /** Set when the request is answered without looking at its path: a whole trailers-only header block. */
+  /** If the request is rejected regardless of its path, the complete trailers-only response. */
   refusal: Buffer | undefined = undefined;
-  /** What the server has for the path. */
+  /** The server's method for the path. */
   route: Route | undefined = undefined;
-  /** Open streams with this head. */
+  /** The number of open streams that have these headers. */
   private streams = 0;
   private pseudoSeen = 0;
   private pseudoOver = false;
@@ -46,7 +46,7 @@ export class RequestHead<Route = unknown> {
   constructor(block: HeaderBlock) {
     this.metadata = new Metadata(block.fields);
     for (const field of block.fields) {
-      this.malformed = field.valid ? this.take(field) : `field ${JSON.stringify(field.name)}`;
+      this.malformed = field.valid ? this.parseField(field) : `field ${JSON.stringify(field.name)}`;
       if (this.malformed !== undefined) return;
     }
     this.check();
@@ -56,14 +56,18 @@ export class RequestHead<Route = unknown> {
     return isGrpcContentType(this.contentType);
   }
 
-  /** The answer when the server has nothing for the path, in the words of Go's gRPC: a whole trailers-only header block. */
+  /** Returns the trailers-only response for an unknown path, with the message of Go's gRPC. */
   unknownMethod(): Buffer {
     const slash = this.path.lastIndexOf("/");
     const text = `unknown method ${this.path.slice(slash + 1)} for service ${this.path.slice(1, slash)}`;
     return statusBlock(StatusCode.Unimplemented, text, RESPONSE_HEADERS);
   }
 
-  /** One stream more (`by` 1) or less (-1) has this head. @returns the change of the memory that is held, which all of them share */
+  /**
+   * Counts a stream with these headers as opened (`by` is 1) or closed (`by` is -1). The streams share the
+   * memory, so it is counted once.
+   * @returns the change in memory use, in bytes
+   */
   countStream(by: 1 | -1): number {
     this.streams += by;
     if (this.streams > (by === 1 ? 1 : 0)) return 0;
@@ -72,14 +76,14 @@ export class RequestHead<Route = unknown> {
     for (const field of fields) {
       const before = field.holders;
       field.holders += by;
-      // A field that several heads have from the dynamic table counts once.
+      // A field that several requests share through the dynamic table is counted once.
       if (before === 0 || field.holders === 0) bytes += field.size + FIELD_OBJECT_BYTES;
     }
     return bytes * by;
   }
 
-  /** Takes one field; returns what is malformed about it. */
-  private take(field: HeaderField): string | undefined {
+  /** Parses one field. Returns the reason if it is malformed. */
+  private parseField(field: HeaderField): string | undefined {
     const value = field.value;
     switch (field.kind) {
       case FieldKind.Method:
@@ -135,23 +139,23 @@ export class RequestHead<Route = unknown> {
     }
     if (!this.isGrpc) {
       const text = `invalid gRPC request content-type ${JSON.stringify(this.contentType)}`;
-      this.refuse(415, StatusCode.InvalidArgument, text);
+      this.reject(415, StatusCode.InvalidArgument, text);
     } else if (this.method !== "POST") {
       const method = JSON.stringify(this.method);
-      this.refuse(
+      this.reject(
         405,
         StatusCode.Internal,
         `Received a HEADERS frame with :method ${method} which should be POST`,
       );
-    } else if (Number.isNaN(this.timeoutMs)) this.refuse(400, StatusCode.Internal, "malformed grpc-timeout");
+    } else if (Number.isNaN(this.timeoutMs)) this.reject(400, StatusCode.Internal, "malformed grpc-timeout");
   }
 
-  private refuse(httpStatus: number, code: StatusCode, text: string): void {
+  private reject(httpStatus: number, code: StatusCode, text: string): void {
     this.refusal = statusBlock(code, text, responseHeaders(httpStatus));
   }
 }
 
-/** application/grpc, alone or followed by "+" or ";" and a subtype. Case-sensitive, as in Go. */
+/** Matches application/grpc, optionally followed by "+" or ";" and more. It is case-sensitive, as in Go. */
 function isGrpcContentType(value: string): boolean {
   if (!value.startsWith(GRPC_CONTENT_TYPE)) return false;
   const next = value.charCodeAt(GRPC_CONTENT_TYPE.length);

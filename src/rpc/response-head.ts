@@ -1,4 +1,5 @@
-// The fields of a response's headers or trailers that a client needs. Cached with the header block, like the head of a request.
+// Parses the headers or trailers of a response into the fields that a client needs, and derives the call's
+// status from them. The result is cached with the header block, as for requests.
 
 import { StatusCode } from "#proto";
 import { CallStatus } from "./call-status.js";
@@ -9,12 +10,12 @@ import { Metadata } from "./metadata.js";
 
 export class ResponseHead {
   readonly metadata: Metadata;
-  /** :status, or 0 in trailers. */
+  /** The value of :status, or 0 in trailers. */
   httpStatus = 0;
   contentType = "";
   encoding = "";
   contentLength = -1;
-  /** grpc-status, or -1 when there is none. */
+  /** The value of grpc-status, or -1 if it is absent. */
   grpcStatus = -1;
   grpcMessage = "";
   malformed: string | undefined = undefined;
@@ -25,13 +26,13 @@ export class ResponseHead {
     for (const field of block.fields) {
       const pseudo = field.name.startsWith(":");
       if (!field.valid || (pseudo && fieldsBegun)) this.malformed = `field ${JSON.stringify(field.name)}`;
-      else this.take(field);
+      else this.parseField(field);
       fieldsBegun ||= !pseudo;
     }
     if (block.oversize) this.malformed = "the header list is too large";
   }
 
-  /** The status in the trailers; without grpc-status it is derived from the HTTP status. */
+  /** Returns the status in the trailers. Without grpc-status, it is derived from the HTTP status. */
   status(): CallStatus {
     if (this.grpcStatus >= 0) {
       return new CallStatus(
@@ -46,7 +47,7 @@ export class ResponseHead {
     );
   }
 
-  /** The error when the response is not one of a gRPC server. */
+  /** Returns an error status if the response does not come from a gRPC server. */
   httpFailure(): CallStatus | undefined {
     if (this.httpStatus === 200 && this.contentType.startsWith("application/grpc")) return undefined;
     if (this.httpStatus === 0) return undefined;
@@ -59,7 +60,7 @@ export class ResponseHead {
     );
   }
 
-  private take(field: HeaderField): void {
+  private parseField(field: HeaderField): void {
     switch (field.kind) {
       case FieldKind.Status:
         if (!/^[1-9][0-9]{2}$/.test(field.value) || this.httpStatus !== 0) this.malformed = ":status";
@@ -89,7 +90,7 @@ export class ResponseHead {
   }
 }
 
-/** Undefined codes become Unknown. */
+/** Codes that gRPC does not define become Unknown. */
 function statusNumber(value: string): number {
   const code = /^[0-9]{1,2}$/.test(value) ? Number(value) : StatusCode.Unknown;
   return code <= StatusCode.Unauthenticated ? code : StatusCode.Unknown;

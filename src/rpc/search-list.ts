@@ -1,15 +1,16 @@
-// The search list of the system, which Go uses for every kind of record and Node for addresses alone.
+// Applies the DNS search list from /etc/resolv.conf. Go applies it to every record type, but Node only to
+// address lookups through getaddrinfo, so SRV discovery and direct DNS queries need this file.
 
 import { readFileSync } from "node:fs";
 
-/** The names that the system would try for this one: resolv.conf(5), `search`, `domain` and `ndots`. */
+/** Returns the names to try, in order, according to `search`, `domain` and `ndots` in resolv.conf(5). */
 export function searchedNames(name: string, resolverConfig: string): string[] {
   if (name.endsWith(".")) return [name];
   let domains: string[] = [];
   let dotsMin = 1;
   for (const line of resolverConfig.split("\n")) {
     const [word, ...rest] = line.trim().split(/\s+/);
-    // The last of these lines counts.
+    // The last such line wins.
     if (word === "search" || word === "domain") domains = rest;
     if (word === "options")
       for (const option of rest) if (option.startsWith("ndots:")) dotsMin = Number(option.slice(6)) || 0;
@@ -18,12 +19,12 @@ export function searchedNames(name: string, resolverConfig: string): string[] {
   return name.split(".").length - 1 >= dotsMin ? [name, ...suffixed] : [...suffixed, name];
 }
 
-/** Text of resolv.conf(5). */
+/** Returns the contents of /etc/resolv.conf. */
 export function resolverConfig(): string {
   try {
     return readFileSync("/etc/resolv.conf", "utf8");
   } catch {
-    // Other systems, and small containers, have none: names are taken as they are.
+    // Other operating systems and minimal containers have no such file. Names are then used as they are.
     return "";
   }
 }

@@ -1,10 +1,12 @@
-// The sending side of a connection: decides which DATA is sent now, which waits, and in which order the waiting streams continue.
+// Implements flow control for the DATA that a connection sends. It decides what is sent now, what is queued,
+// and in which order the waiting streams resume.
 //
-// DATA is sent when three limits allow it: the window of the stream, the window of the connection (RFC 9113 §5.2), and
-// `socketBufferBytes`. The rest goes into the queue of its stream. A stream that waits for its own window continues at its
-// WINDOW_UPDATE. Streams that wait for the connection are served round robin, a quantum each.
+// DATA is sent when three limits allow it: the stream's window, the connection's window (RFC 9113 §5.2), and
+// `socketBufferBytes`. The rest goes into the stream's queue. A stream that is blocked by its own window
+// resumes at its next WINDOW_UPDATE. Streams that are blocked by the connection are served round robin, one
+// quantum each.
 //
-// Control frames and header blocks never wait. They are small, and limited by the number of requests.
+// Control frames and header blocks never wait, because they are small and bounded by the number of requests.
 
 import { assert, copyInto, Ring } from "#base";
 import type { AbuseMeter } from "./abuse.js";
@@ -24,23 +26,23 @@ import { type Http2Stream, QueuedChunk, SendQueue, type StreamEnding } from "./s
 const WAITING_MAX_MIN = 64;
 
 export class Sender {
-  /** The window of the connection, and the initial window of its streams, as set by the peer. */
+  /** The connection's send window, and the initial window of its streams, as set by the peer. */
   window = DEFAULT_WINDOW_BYTES;
   initialWindow = DEFAULT_WINDOW_BYTES;
-  /** Bytes of DATA ever sent. */
+  /** The total number of DATA bytes sent. */
   bytesSent = 0;
-  /** Bytes queued on all streams, and how many streams have something queued. */
+  /** The bytes queued on all streams, and the number of streams that have queued output. */
   queuedBytes = 0;
   queuedStreams = 0;
-  /** Frames sent that carry an answer: DATA and the ends of streams. */
+  /** The number of frames sent that are part of a response: DATA frames and the ends of streams. */
   framesSent = 0;
-  /** Bytes of DATA written in this turn of the event loop. */
+  /** The bytes of DATA written in this event-loop iteration. */
   turnBytes = 0;
-  /** True during `pumpWaiting`, which also serves the streams that are added meanwhile. */
+  /** True during `pumpWaiting`, which also serves the streams that are added in the meantime. */
   private pumping = false;
-  /** Streams that wait for the connection. Some of them may be gone. */
+  /** The streams that are blocked by the connection. Some of them may have been closed since. */
   private readonly waiting = new Ring<Http2Stream>(4);
-  /** The length of `waiting` at which those that are gone are taken out. */
+  /** When `waiting` reaches this length, the closed streams are removed from it. */
   private waitingMax = WAITING_MAX_MIN;
 
   constructor(
@@ -49,13 +51,13 @@ export class Sender {
     private readonly abuse: AbuseMeter,
   ) {}
 
-  /** Bytes of payload that may be sent on `stream` now in one DATA frame. */
+  /** Returns how many payload bytes may be sent on `stream` right now in one DATA frame. */
   sendable(stream: Http2Stream): number {
     if (this.out.blocked || this.turnBytes >= BUDGETS.turnBytes) return 0;
     return Math.min(this.initialWindow - stream.sendUsed, this.window, BUDGETS.frameBytes);
   }
 
-  /** Reserves one DATA frame of at most `sendable` bytes of payload. @returns the offset of the payload */
+  /** Reserves a DATA frame with at most `sendable` bytes of payload, and returns the payload's offset. */
   openData(stream: Http2Stream, bytes: number, flags: number): number {
     const at = this.out.reserve(FRAME_HEADER_BYTES + bytes);
     writeFrameHeader(this.out.buf, at, bytes, FrameType.Data, flags, stream.id);
@@ -74,14 +76,16 @@ export class Sender {
     this.abuse.units++;
   }
 
-  /** Sends the bytes of `lead` and then of `rest`, and queues those that have to wait.
-   *  @param keepsRest true when the bytes of `rest` never change, so that they need not be copied */
+  /**
+   * Sends `lead` followed by `rest`, and queues the bytes that flow control holds back.
+   * @param keepsRest true if the bytes of `rest` never change, so that they need not be copied
+   */
   sendInParts(stream: Http2Stream, lead: Uint8Array, rest: Uint8Array, keepsRest: boolean): void {
     if (keepsRest) {
       this.copyToQueue(stream, lead, 0);
       return this.enqueue(stream, rest);
     }
-    // Streams that already wait come first.
+    // Streams that are already waiting go first.
     const sent = stream.hasQueued || this.waiting.length > 0 ? 0 : this.writeThrough(stream, lead, rest);
     if (sent === lead.length + rest.length) return;
     if (sent < lead.length) this.copyToQueue(stream, lead, sent);
@@ -89,14 +93,16 @@ export class Sender {
     this.pump(stream);
   }
 
-  /** Adds bytes to the stream's queue, and sends what is allowed. They must not change until `giveBack` is called, which does not happen if
-   *  the stream ends before; without it never. */
+  /**
+   * Queues bytes without a copy, and sends as much as flow control allows. The bytes must not change until
+   * `giveBack` is called, or ever if it is omitted. It is not called if the stream closes first.
+   */
   enqueue(stream: Http2Stream, bytes: Uint8Array, giveBack?: () => void): void {
     this.addChunk(stream, new QueuedChunk(bytes, 0, bytes.length, giveBack));
     this.pump(stream);
   }
 
-  /** Queues copies of the bytes from `start` on. Copies of `scatterBytes` and more use buffers of the output pool. */
+  /** Queues a copy of the bytes from `start` on. Copies of at least `scatterBytes` use pooled buffers. */
   private copyToQueue(stream: Http2Stream, bytes: Uint8Array, start: number): void {
     for (let at = start; at < bytes.length; ) {
       const count = Math.min(bytes.length - at, BUDGETS.outputLargeBytes);
@@ -115,7 +121,9 @@ export class Sender {
     this.countQueued(chunk.end);
   }
 
-  /** Ends the sending side after the queue is sent: with a trailer block, or with END_STREAM on an empty frame. */
+  /**
+   * Ends the sending side once the queue is empty, with trailers or with END_STREAM on an empty DATA frame.
+   */
   end(stream: Http2Stream, ending: Exclude<StreamEnding, undefined>): void {
     if (!stream.hasQueued) return this.writeEnding(stream, ending);
     const queue = this.queueOf(stream);
@@ -123,18 +131,18 @@ export class Sender {
     queue.ending = ending;
   }
 
-  /** Sends what is allowed of one stream's queue. */
+  /** Sends as much of one stream's queue as flow control allows. */
   pump(stream: Http2Stream): void {
     const queue = stream.queue;
     if (queue === undefined || queue.waiting || !stream.hasQueued) return;
     queue.waiting = true;
     this.waiting.push(stream);
-    if (this.waiting.length >= this.waitingMax) this.dropGone();
+    if (this.waiting.length >= this.waitingMax) this.dropClosedStreams();
     this.pumpWaiting();
   }
 
-  /** A peer may open and reset streams for as long as it likes while it keeps the connection's window shut. */
-  private dropGone(): void {
+  /** Bounds `waiting`, because a peer can open and reset streams forever while it keeps the window closed. */
+  private dropClosedStreams(): void {
     for (let left = this.waiting.length; left > 0; left--) {
       const stream = this.waiting.shift()!;
       if (!stream.closed) this.waiting.push(stream);
@@ -142,7 +150,7 @@ export class Sender {
     this.waitingMax = Math.max(WAITING_MAX_MIN, this.waiting.length * 2);
   }
 
-  /** Sends what is allowed of all waiting streams, a quantum each in turn. */
+  /** Sends as much as flow control allows from all waiting streams, round robin. */
   pumpWaiting(): void {
     if (this.pumping) return;
     this.pumping = true;
@@ -160,7 +168,7 @@ export class Sender {
     this.pumping = false;
   }
 
-  /** The peer grants `bytes` more on the connection; false on overflow. */
+  /** Handles a WINDOW_UPDATE for the connection. Returns false if the window overflows. */
   grantConnection(bytes: number): boolean {
     this.window += bytes;
     if (this.window > WINDOW_BYTES_MAX) return false;
@@ -168,7 +176,7 @@ export class Sender {
     return true;
   }
 
-  /** The peer grants `bytes` more on a stream; false on overflow. */
+  /** Handles a WINDOW_UPDATE for a stream. Returns false if the window overflows. */
   grantStream(stream: Http2Stream, bytes: number): boolean {
     stream.sendUsed -= bytes;
     if (this.initialWindow - stream.sendUsed > WINDOW_BYTES_MAX) return false;
@@ -176,15 +184,20 @@ export class Sender {
     return true;
   }
 
-  /** Drops the queue of a stream that is gone. Its pooled buffers are left to the collector, because the socket may still hold
-   *  views of them. */
+  /**
+   * Drops the queue of a closed stream. Its pooled buffers are left to the garbage collector, because the
+   * socket may still hold views of them.
+   */
   drop(stream: Http2Stream, queue: SendQueue): void {
     if (stream.hasQueued) this.queuedStreams--;
     this.countQueued(-queue.bytes);
     stream.queue = undefined;
   }
 
-  /** Sends at most a quantum. @returns true when the stream has to wait for the connection rather than for its own window */
+  /**
+   * Sends at most one quantum. Returns true if the stream must wait for the connection, not for its own
+   * window.
+   */
   private pumpQuantum(stream: Http2Stream, queue: SendQueue): boolean {
     let quantum: number = BUDGETS.sendQuantumBytes;
     while (queue.bytes > 0) {
@@ -206,7 +219,7 @@ export class Sender {
     return false;
   }
 
-  /** Writes the bytes of `lead` and `rest` that are allowed now. @returns their count */
+  /** Writes as much of `lead` and `rest` as flow control allows, and returns the number of bytes. */
   private writeThrough(stream: Http2Stream, lead: Uint8Array, rest: Uint8Array): number {
     const total = lead.length + rest.length;
     let sent = 0;
@@ -224,7 +237,7 @@ export class Sender {
     return sent;
   }
 
-  /** One DATA frame of exactly `bytes`, gathered from as many chunks as it takes. */
+  /** Writes one DATA frame with exactly `bytes` of payload, from as many queued chunks as necessary. */
   private sendFrame(stream: Http2Stream, queue: SendQueue, bytes: number): void {
     const { out } = this;
     const header = out.reserve(FRAME_HEADER_BYTES);

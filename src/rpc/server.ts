@@ -1,5 +1,5 @@
-// A gRPC server: its methods, the calls of their handlers, and its connections. It does not listen; `accept` takes the sockets
-// (listener.ts).
+// A gRPC server: the registry of methods and the set of open connections, with graceful shutdown. It does not
+// listen on a port itself; listener.ts passes sockets to `accept`.
 
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
@@ -19,7 +19,7 @@ export interface RpcServerOptions extends ServerConnectionOptions {
 export class RpcServer {
   readonly options: RpcServerOptions;
   readonly group: ConnectionGroup;
-  /** By path. */
+  /** The methods by path. */
   readonly methods = new Map<string, Method>();
   private readonly connections = new Set<ServerConnection>();
   private draining = false;
@@ -44,9 +44,13 @@ export class RpcServer {
     this.group = new ConnectionGroup(this.options.clock, this.options.logger);
   }
 
-  /** Adds a method; `service` is the full name, for example "etcdserverpb.KV".
-   *  @param waitsForOthers the method may wait until another call is made (a lock until it is unlocked). Such calls are not
-   *  counted against those that a connection may have with the handlers, or they would block the call they wait for. */
+  /**
+   * Registers a method.
+   * @param service the full name, for example "etcdserverpb.KV"
+   * @param waitsForOthers whether a call may block until another call is made, as Lock does until Unlock.
+   *   Such calls do not count against the connection's limit on calls in flight, where they could block the
+   *   call that they are waiting for.
+   */
   register(
     service: string,
     name: string,
@@ -59,13 +63,16 @@ export class RpcServer {
     return method;
   }
 
-  /** All methods, in the order of their registration. */
+  /** Returns all methods in the order of their registration. */
   allMethods(): IterableIterator<Method> {
     return this.methods.values();
   }
 
-  /** Takes over a socket that speaks HTTP/2; `first` are bytes already read from it. Requests that are not gRPC's go
-   *  to `http`, or are refused when there is none. */
+  /**
+   * Takes over a socket that speaks HTTP/2.
+   * @param first bytes that have already been read from the socket
+   * @param http serves the requests that are not gRPC, which are rejected otherwise
+   */
   accept(socket: Socket, first?: Buffer, http?: HttpServer): ServerConnection {
     const connection = new ServerConnection(socket, this, http);
     this.connections.add(connection);
@@ -74,7 +81,10 @@ export class RpcServer {
     return connection;
   }
 
-  /** Graceful stop: no new calls; resolves when all connections have closed, at the latest after `graceMs`. */
+  /**
+   * Stops gracefully, accepting no new calls. Resolves when all connections have closed, forcibly after
+   * `graceMs`.
+   */
   stop(graceMs: number): Promise<void> {
     this.draining = true;
     return new Promise((resolve) => {
@@ -88,7 +98,7 @@ export class RpcServer {
     });
   }
 
-  /** Ends all connections at once; open calls are cancelled. */
+  /** Closes all connections at once, and cancels the open calls. */
   close(): void {
     for (const connection of this.connections) {
       connection.shutdown(ErrorCode.NoError, "the server is closing");
@@ -96,7 +106,7 @@ export class RpcServer {
     }
   }
 
-  // -- for the connections ---------------------------------------------------------------------------------------------
+  // -- for the connections ------------------------------------------------------------------------------
 
   forget(connection: ServerConnection): void {
     this.connections.delete(connection);

@@ -1,4 +1,6 @@
-// Detects connections that make no progress. The sweep calls each watch once a second.
+// Detects connections that make no progress, such as a peer that stops in the middle of a frame or does not
+// read its responses, so that they can be closed. The sweep (connection-group.ts) calls each detector once a
+// second.
 
 import { BUDGETS } from "./budgets.js";
 import { sweeps } from "./connection-group.js";
@@ -12,7 +14,7 @@ export class StallWatch {
     this.limit = sweeps(limitMs);
   }
 
-  /** True when `wanted` was true and `progress` did not change for the time of the limit. */
+  /** Returns true once `wanted` has been true, and `progress` unchanged, for the whole limit. */
   isStuck(wanted: boolean, progress: number, second: number): boolean {
     if (!wanted) {
       this.stuckSince = -1;
@@ -26,14 +28,19 @@ export class StallWatch {
   }
 }
 
-/** Detects a peer that does not read its queued bytes. The required rate grows with the queue: the peer must be able to empty it
- *  in `queueDrainMs`. */
+/**
+ * Detects a peer that does not read its queued output. The required rate grows with the queue: the peer must
+ * be fast enough to empty it within `queueDrainMs`.
+ */
 export class QueueWatch {
   private sentBefore = 0;
   private slowSince = -1;
   private second = 0;
 
-  /** Called once a second. @param sent bytes of DATA ever sent */
+  /**
+   * Called once a second.
+   * @param sent the total number of DATA bytes sent
+   */
   look(queued: number, sent: number, second: number): void {
     const isSlow = (sent - this.sentBefore) * sweeps(BUDGETS.queueDrainMs) < queued;
     this.sentBefore = sent;

@@ -1,32 +1,34 @@
-// The open streams of one connection by id: a hash table with linear probing. Deletion moves later entries back (Knuth, TAOCP 6.4,
-// algorithm R), so there are no tombstones, and the table is rebuilt only to change its size.
+// Maps stream IDs to the open streams of one connection. It is a hash table with linear probing. Deletion
+// shifts later entries back (Knuth, TAOCP 6.4, algorithm R), so there are no tombstones, and the table is
+// rebuilt only when it is resized.
 //
-// Why not a Map: V8 rebuilds the table of a Map after every few deletions. Old tables that have moved to the old generation keep
-// finished calls alive until a full collection. With many short calls that cost more than the calls (put rows of
-// `npm run bench`).
+// A Map would be simpler, but V8 rebuilds a Map's table after every few deletions, and old tables that have
+// been promoted to the old generation keep finished calls alive until a full collection. With many short
+// calls, that cost more than the calls themselves (see the put rows of `npm run bench`).
 //
-// The peer chooses the ids. A secret random multiplier (Dietzfelbinger's multiply-shift) keeps it from choosing ids that collide. A
-// table of the smallest size does without, as collisions there cost little: a client with few calls need not load node:crypto.
+// The peer chooses the IDs, so a secret random multiplier (Dietzfelbinger's multiply-shift) prevents
+// deliberate collisions. The smallest table uses a fixed multiplier, because collisions cost little there,
+// and a client with few calls then need not load node:crypto.
 
 import { randomBytes } from "node:crypto";
 import { slotsOf } from "#base";
 import type { Http2Stream } from "./stream.js";
 
 const BITS_MIN = 5;
-/** A larger table shrinks when most of it is unused. */
+/** A table larger than this shrinks when most of it is unused. */
 const BITS_KEPT = 8;
-/** Spreads ascending ids (Knuth, TAOCP 6.4). */
+/** Spreads consecutive IDs evenly (Knuth, TAOCP 6.4). */
 const MULTIPLIER = 0x9e3779b1;
 let secretMultiplier: number | undefined;
 
 export class StreamTable {
   private bits = BITS_MIN;
-  /** An id begins its search at the highest bits of its product with the multiplier. */
+  /** The probe for an ID starts at the highest bits of its product with the multiplier. */
   private shift = 32 - BITS_MIN;
   private slots: (Http2Stream | undefined)[] = slotsOf(1 << BITS_MIN, undefined);
   private mask = (1 << BITS_MIN) - 1;
   private multiplier = MULTIPLIER | 0;
-  /** How many there are. */
+  /** The number of streams in the table. */
   size = 0;
 
   get(id: number): Http2Stream | undefined {
@@ -59,7 +61,7 @@ export class StreamTable {
       hole = (hole + 1) & mask;
     }
     this.size--;
-    // An entry behind the hole moves into it, unless its home lies between the two.
+    // An entry after the hole moves into it, unless the entry's home slot lies between the two.
     let at = (hole + 1) & mask;
     for (;;) {
       const stream = slots[at];
@@ -74,8 +76,10 @@ export class StreamTable {
     if (this.bits > BITS_KEPT && this.size * 8 < slots.length) this.resize(this.bits - 1);
   }
 
-  /** The streams that are wanted, as they are now, in ascending order of their ids: the table may change while they are walked. To sort a
-   *  hundred thousand takes a tenth of a second. */
+  /**
+   * Returns the matching streams in ascending order of ID. The result is a copy, so the table may change
+   * during the iteration. Sorting a hundred thousand streams takes a tenth of a second.
+   */
   all(isWanted: (stream: Http2Stream) => boolean = () => true): Http2Stream[] {
     const streams: Http2Stream[] = [];
     for (const stream of this.slots) if (stream !== undefined && isWanted(stream)) streams.push(stream);

@@ -1,36 +1,37 @@
-// One HTTP/2 stream (RFC 9113 §5), of either role: its windows, its half-closed flags and the bytes that wait to be sent. The
-// subclass interprets the bytes.
+// The base class of an HTTP/2 stream (RFC 9113 §5), shared by client and server. It holds the flow-control
+// windows, the half-closed flags and the queue of unsent bytes. Subclasses interpret the data.
 //
-// A peer may change SETTINGS_INITIAL_WINDOW_SIZE at any time, which changes the window of every stream. So a stream stores only
-// the difference from the initial window (`sendUsed`: bytes sent minus bytes granted), and the change costs nothing per stream.
+// A peer may change SETTINGS_INITIAL_WINDOW_SIZE at any time, which changes the window of every stream. A
+// stream therefore stores only its difference from the initial window (`sendUsed`, bytes sent minus bytes
+// granted), so that the change costs nothing per stream.
 
 import { Ring } from "#base";
 import { BUDGETS } from "./budgets.js";
 import type { Deadline } from "./deadlines.js";
 import type { Lent } from "./output-buffer.js";
 
-/** How the end of a stream's sending side is written after its queue. */
+/** What ends a stream after its queued data: a trailer block, or an empty DATA frame with END_STREAM. */
 export type StreamEnding = Buffer | "end-data" | undefined;
 
-/** Queued bytes: `bytes[start, end)`. */
+/** The queued bytes `bytes[start, end)`. */
 export class QueuedChunk {
   constructor(
     readonly bytes: Uint8Array,
-    /** Advances as bytes leave. */
+    /** Advances as bytes are sent. */
     public start: number,
     readonly end: number,
-    /** Set when the bytes are to be given back. */
+    /** Set if the bytes must be released after they have been sent. */
     readonly lent: Lent | undefined,
   ) {}
 }
 
-/** Bytes of one stream that wait to be sent. */
+/** The unsent bytes of one stream. */
 export class SendQueue {
   readonly chunks = new Ring<QueuedChunk>(2);
   bytes = 0;
-  /** A trailer block, or an empty DATA frame with END_STREAM, to follow the last byte. */
+  /** What to send after the last byte. */
   ending: StreamEnding = undefined;
-  /** True while the stream is in the sender's list of streams that wait for the connection. */
+  /** True while the stream is in the sender's list of streams that are blocked by the connection. */
   waiting = false;
   /** The second in which bytes were last sent. */
   progressAt: number;
@@ -43,44 +44,46 @@ export class SendQueue {
 export abstract class Http2Stream implements Deadline {
   dueAt = Number.POSITIVE_INFINITY;
   slot: Deadline[] | undefined = undefined;
-  place = 0;
+  slotIndex = 0;
   /** END_STREAM was received. */
   remoteClosed = false;
   /** END_STREAM was sent or queued. */
   localClosed = false;
-  /** No longer in the connection's table: finished, reset or lost. */
+  /** The stream has left the connection's table, because it finished, was reset, or lost its connection. */
   closed = false;
-  /** DATA was sent, so a reset by the peer is not charged. */
+  /** DATA has been sent, so the peer is not charged for resetting the stream. */
   served = false;
   /** Bytes sent minus bytes granted by WINDOW_UPDATE. */
   sendUsed = 0;
-  /** Bytes that the peer may still send. */
+  /** The receive window: how many bytes the peer may still send. */
   receiveWindow: number = BUDGETS.streamWindowBytes;
-  /** Bytes of content-length that have not arrived; -1 without the header. */
+  /** How many bytes of content-length have not arrived yet, or -1 without that header. */
   contentLeft = -1;
   queue: SendQueue | undefined = undefined;
-  /** The owner was asked to wait, so `onDrained` must be called when the queue is empty. */
+  /** The owner was told to wait, so `onDrained` must be called when the queue is empty. */
   owesDrain = false;
 
   constructor(readonly id: number) {}
 
-  /** Payload of a DATA frame; `last` when END_STREAM came with it. The bytes are valid only during the call. */
+  /** Receives the payload of a DATA frame, which is valid only during the call. `last` is END_STREAM. */
   abstract receiveData(buf: Buffer, start: number, end: number, last: boolean): void;
-  /** The peer has ended its side without data in the same frame (empty DATA, or trailers). */
+  /** Called when the peer ends its side without data, with an empty DATA frame or with trailers. */
   abstract receiveEnd(): void;
-  /** The stream was reset by either side, or its connection is lost, which has no code. It is no longer in the table. */
+  /**
+   * Called after either side has reset the stream. `code` is undefined if the connection was lost instead.
+   */
   abstract receiveReset(code: number | undefined, reason: string): void;
-  /** The queue is empty again after the owner was asked to wait. */
+  /** Called when the queue has drained after the owner was told to wait. */
   abstract onDrained(): void;
-  /** The last byte of this side is sent. */
+  /** Called when the last frame of our side has been written. */
   abstract onSent(): void;
 
-  /** Frees what the stream holds. Called once, when it leaves the table. */
+  /** Frees the stream's resources. It is called once, when the stream leaves the table. */
   onForgotten(): void {}
 
   abstract onDeadline(): void;
 
-  /** What a reset of the stream costs the peer now, in tokens: 0 after an answer, 1 when work was useless. */
+  /** The tokens that the peer pays for a reset now: 0 after a response, and 1 if it wastes the work done. */
   get resetCost(): number {
     return this.served ? 0 : 1;
   }
@@ -89,7 +92,7 @@ export abstract class Http2Stream implements Deadline {
     return this.queue === undefined ? 0 : this.queue.bytes;
   }
 
-  /** True while bytes, or the end, of this stream still wait. */
+  /** True while data or the end of the stream is still queued. */
   get hasQueued(): boolean {
     return this.queue !== undefined && (this.queue.bytes > 0 || this.queue.ending !== undefined);
   }

@@ -1,6 +1,6 @@
 // The TLS policy of a port: which certificate it presents, and which clients it accepts. A `TlsRules` is
-// built from the contents of the certificate files (the certificates module reads them) and is immutable. When
-// a file changes, the listener gets a new object.
+// built from the contents of the certificate files (the certificates module reads them) and is immutable.
+// When a file changes, the listener gets a new object.
 //
 // The TLS contexts and the check of client certificates are one object, so a port cannot be opened without
 // the check. With mTLS, session resumption is disabled, because a resumed session is not verified against the

@@ -1,5 +1,7 @@
-// Requests in HTTP/1.1 that were typed into a terminal or written by a shell script: their lines end in a line feed alone. Go's server takes
-// them, node:http refuses them. Only the first request of a connection is mended, so its answer closes the connection.
+// Accepts HTTP/1.1 requests whose lines end in LF instead of CRLF, as happens when they are typed into a
+// terminal or written by a shell script. Go's HTTP server accepts them, but node:http does not, so this file
+// rewrites the line endings. Only the first request of a connection is rewritten, so it also gets
+// `Connection: close`.
 
 import { BUDGETS } from "./budgets.js";
 
@@ -7,8 +9,8 @@ const CR = 0x0d;
 const LF = 0x0a;
 
 /**
- * What the HTTP server gets of the first bytes of a connection: the same, or the same with the line ends of HTTP.
- * @returns undefined if more bytes are needed to tell
+ * Returns the first bytes of a connection as the HTTP server should see them, or undefined if more bytes are
+ * needed to decide.
  */
 export function readableRequest(seen: Buffer): Buffer | undefined {
   if (seen.length > BUDGETS.typedHeadBytes) return seen;
@@ -18,6 +20,6 @@ export function readableRequest(seen: Buffer): Buffer | undefined {
   const [head] = /^.*?\n\r?\n/s.exec(seen.toString("latin1")) ?? [];
   if (head === undefined) return undefined;
   const lines = head.trimEnd().split(/\r?\n/);
-  const mended = [...lines, "Connection: close", "", ""].join("\r\n");
-  return Buffer.concat([Buffer.from(mended, "latin1"), seen.subarray(head.length)]);
+  const rewritten = [...lines, "Connection: close", "", ""].join("\r\n");
+  return Buffer.concat([Buffer.from(rewritten, "latin1"), seen.subarray(head.length)]);
 }

@@ -1,9 +1,9 @@
-// Connections that have not shown their protocol, or have not finished their TLS handshake. Each has `handshakeMs` for it. There are
-// at most `undecidedConnections`; a further one closes the oldest. A normal client needs a few milliseconds, so the oldest is
-// nearly always one that will never finish.
+// Times out new connections that have not yet revealed their protocol or finished their TLS handshake. Each
+// gets `handshakeMs` to do so. At most `undecidedConnections` are kept, and one more closes the oldest; a
+// normal client needs only a few milliseconds, so the oldest is almost always one that will never finish.
 //
-// Time is counted in ticks. While this process stands still there are none, so the first bytes of clients, which wait in their sockets by
-// then, are read before anything is dropped.
+// Time is counted in timer ticks. No ticks pass while this process is stalled, so bytes that clients have
+// sent in the meantime are read before any connection is closed.
 
 import type { Socket } from "node:net";
 import type { Clock, Timer } from "#base";
@@ -12,14 +12,14 @@ import { BUDGETS } from "./budgets.js";
 const TICK_MS = 250;
 
 export class Undecided {
-  /** The tick in which each has come, in the order of their arrival. */
+  /** Maps each socket to the tick in which it arrived, in order of arrival. */
   private readonly sockets = new Map<Socket, number>();
   private tick = 0;
   private timer: Timer | undefined;
 
   constructor(private readonly clock: Clock) {}
 
-  /** Destroys the socket unless `settle` is called in time. Handles its errors until then. */
+  /** Destroys the socket unless `settle` is called in time, and handles its errors until then. */
   add(socket: Socket): void {
     if (this.sockets.size >= BUDGETS.undecidedConnections) this.sockets.keys().next().value?.destroy();
     this.sockets.set(socket, this.tick);

@@ -1,5 +1,6 @@
-// A streaming call with promises: `send` sends a message, and `for await` iterates over the messages received, which are copies. Flow
-// control stops the server while the iteration is behind. `send` resolves late while the server does not read.
+// A promise-based wrapper around a streaming call, for tests. `send` sends a message, and `for await`
+// iterates over copies of the received messages. Backpressure works in both directions: the server is paused
+// while the iteration lags, and `send` resolves late while the server does not read.
 
 import { copyBytes, Ring } from "#base";
 import { StatusCode } from "#proto";
@@ -7,7 +8,7 @@ import { type CallStatus, RpcStatusError } from "../call-status.js";
 import type { ClientCall, ClientObserver } from "../client-call.js";
 import type { ClientConnection } from "../client-connection.js";
 
-/** Unread messages above which flow control stops the server. */
+/** With this many unread messages, flow control pauses the server. */
 const HOLD_MESSAGES = 64;
 
 /** Opens a streaming call. The iteration throws when the call fails or cannot connect. */
@@ -27,13 +28,15 @@ class MessageStream implements ClientObserver, AsyncIterable<Uint8Array> {
   private readonly unread = new Ring<Uint8Array>(8);
   private reader: (() => void) | undefined = undefined;
   private writers: (() => void)[] = [];
-  /** Messages that were sent before the connection was made. */
+  /** The messages that were sent before the call was opened. */
   private readonly early: Uint8Array[] = [];
   private endWanted = false;
   private cancelWanted = false;
   private holding = false;
 
-  /** Sends a copy of the message; resolves when more may be sent. False when the call is over. */
+  /**
+   * Sends a copy of the message, and resolves when more may be sent. The result is false if the call is over.
+   */
   async send(message: Uint8Array): Promise<boolean> {
     if (this.status !== undefined || this.endWanted) return false;
     if (this.call === undefined) {
@@ -45,7 +48,7 @@ class MessageStream implements ClientObserver, AsyncIterable<Uint8Array> {
     return this.status === undefined;
   }
 
-  /** Half-closes. */
+  /** Half-closes the call. */
   end(): void {
     this.endWanted = true;
     this.call?.end();
@@ -56,7 +59,9 @@ class MessageStream implements ClientObserver, AsyncIterable<Uint8Array> {
     this.call?.cancel();
   }
 
-  /** The messages, in order. Returns when the server has ended the call with OK, else throws RpcStatusError. */
+  /**
+   * The messages, in order. Returns when the server has ended the call with OK, else throws RpcStatusError.
+   */
   async *[Symbol.asyncIterator](): AsyncIterator<Uint8Array> {
     try {
       for (;;) {
@@ -79,7 +84,7 @@ class MessageStream implements ClientObserver, AsyncIterable<Uint8Array> {
     }
   }
 
-  // -- for the call ------------------------------------------------------------------------------------------------
+  // -- for the call -------------------------------------------------------------------------------------
 
   attach(call: ClientCall): void {
     this.call = call;
