@@ -1,8 +1,12 @@
-// Runs a program from dist/bundle with the code that V8 has compiled before: parsing and compiling are most of a cold start.
+// Launches etcd, etcdctl, etcdutl or a worker thread from dist/bundle, using V8's code cache, because parsing
+// and compiling take most of a cold start. It also makes the process behave like the Go programs towards
+// signals and `ps`, and sets a member's V8 flags.
 //
-// Compiled code belongs to one version of Node, one processor and one set of V8's flags. The build rehearses the programs, which
-// leaves the code for its own Node in dist/bundle/compiled. Elsewhere the first run keeps what it has compiled when it ends: there,
-// or, if the package cannot be written to, in the user's cache folder. Without either the programs only start more slowly.
+// A code cache is valid for one Node version, one CPU architecture and one set of V8 flags. The build warms
+// the cache by running the programs (scripts/rehearse.mjs), which stores it for the build's Node in
+// dist/bundle/compiled. With any other Node, the first run saves its cache when it exits: in that directory
+// or, if the package is read-only, in the user's cache directory. Without a cache, the programs only start
+// more slowly.
 
 const fs = require("node:fs");
 const { basename, dirname, join, resolve } = require("node:path");
@@ -10,31 +14,36 @@ const { pathToFileURL } = require("node:url");
 const { Script } = require("node:vm");
 
 const BUNDLE = join(__dirname, "../dist/bundle");
-/** Each file of the bundle begins with a comment of this length, which names its content. */
+/** Each file of the bundle begins with a comment of this length, which contains a hash of the file. */
 const NAME_CHARS = 19;
 
-/** Modules, and files of the bundle, that most runs never need, or not at once. They are loaded when something in them is. */
-const SELDOM =
+/**
+ * Modules and bundle files that most runs need late or never. They are loaded when an export is first used.
+ */
+const LAZY =
   /^(?:node:(?:child_process|crypto|dns|\w+\/promises|https|module|tls|worker_threads|zlib)|ws|\.\/etcd-later-.*)$/;
-/** A thread is ended without notice, so it keeps its code after this time, when it has done everything once. */
-const THREAD_KEEPS_AFTER_MS = 2000;
+/** A worker thread is terminated without warning, so it saves its code cache after this time instead. */
+const THREAD_SAVES_AFTER_MS = 2000;
 
-/** Files that are loaded, by name. */
+/** The bundle files that have been loaded, by name. */
 const modules = new Map();
-/** Scripts without compiled code from an earlier run, by the name under which their code is kept. */
+/** The scripts whose code cache must be saved, by the name of the cache file. */
 const uncompiled = new Map();
-/** The build runs several commands, each of which adds to the code of those before. */
+/** True while the build warms the cache. It runs several commands, and each adds to the cache. */
 const isRehearsal = process.env.ETCD_TS_REHEARSAL !== undefined;
 
-/** Signals that a program in Go ignores. Node opens its debugger at the first, to every local user, and the others end it. SIGPROF is left
- *  to V8's profiler. */
+/**
+ * Signals that a Go program ignores. On SIGUSR1, Node would open its debugger to every local user, and the
+ * others would terminate it. SIGPROF is left to V8's profiler.
+ */
 const IGNORED = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGXCPU", "SIGXFSZ", "SIGIO", "SIGPWR"];
 
 /** The V8 flags of `etcd`. They are set once, before any of its code is loaded or a thread exists. */
 const MEMBER_FLAGS = {
   // Lets an idle member return memory to the system (src/cli/etcd/memory.ts).
   "expose-gc": "",
-  // V8 counts request buffers as heap growth. At its own pace, large writes cause a full collection every 12 MB.
+  // V8 counts request buffers as heap growth. At its own pace, large writes cause a full collection every 12
+  // MB.
   "heap-growing-percent": "=300",
   // By default V8 drops the shapes of short-lived objects after two full collections, and with them the
   // optimized code that handles requests.
@@ -42,36 +51,40 @@ const MEMBER_FLAGS = {
 };
 let isThread = false;
 
-/** Of the process. */
+/** The command-line flags of the Node process. */
 let flags = process.execArgv;
 
-/** @param flagsOfProcess given in a worker thread, which does not know them */
+/**
+ * @param flagsOfProcess the process's Node flags, which a worker thread must be given because it cannot see
+ *   them
+ */
 module.exports = function launch(program, flagsOfProcess) {
   flags = flagsOfProcess ?? flags;
   isThread = flagsOfProcess !== undefined;
   if (!isThread) becomeProgram(program);
   if (program === "etcd") setMemberFlags();
-  // A run that prints its version or help compiles too little to be remembered.
-  if (isThread) setTimeout(keepCompiled, THREAD_KEEPS_AFTER_MS).unref();
+  // A run that only prints its version or help compiles too little to be worth caching.
+  if (isThread) setTimeout(saveCodeCache, THREAD_SAVES_AFTER_MS).unref();
   else if (!process.argv.some((arg) => /^--?(?:version|help|h)$/.test(arg)))
-    process.once("exit", keepCompiled);
+    process.once("exit", saveCodeCache);
   load(`./${program}.js`);
 };
 
-/** Lets scripts and tools that know etcd find the process, and send it signals. */
+/** Sets the process name and the signal handling that scripts and tools expect from etcd. */
 function becomeProgram(program) {
   for (const signal of IGNORED) process.on(signal, () => {});
-  // A SIGUSR1 that arrived while Node was starting has opened the debugger, and its pending event opens it again.
+  // A SIGUSR1 that arrived while Node was starting has opened the debugger, and its pending event opens it
+  // again.
   const isDebugged = /--inspect(?!-p)/.test([...flags, process.env.NODE_OPTIONS].join(" "));
   if (process.features.inspector && !isDebugged) setImmediate(require("node:inspector").close);
   if (process.platform !== "linux") return;
-  // An executable that contains the package has the right arguments. Others with bytes that are no UTF-8 would be changed.
+  // The single executable already has the right title. Arguments that are not valid UTF-8 would be altered.
   const args = process.argv.slice(2).join(" ");
   if (basename(process.argv0) !== program && !args.includes("\ufffd")) process.title = `${program} ${args}`;
   try {
     fs.writeFileSync("/proc/self/comm", program);
   } catch {
-    // Some containers have no /proc that can be written to.
+    // Some containers have no writable /proc.
   }
 }
 
@@ -90,10 +103,11 @@ function load(name) {
 
 function requireFrom(id) {
   const requireNow = id.startsWith("./") ? load : require;
-  if (!SELDOM.test(id)) return requireNow(id);
+  if (!LAZY.test(id)) return requireNow(id);
   let module;
   const get = (_, name) => {
-    // A certificate that is taken apart before node:tls has loaded leaves that without `createSecureContext`, in all versions of Node.
+    // In all versions of Node, parsing a certificate before node:tls is loaded leaves that module without
+    // `createSecureContext`.
     if (name === "X509Certificate") require("node:tls");
     module ??= requireNow(id);
     return module[name];
@@ -101,7 +115,7 @@ function requireFrom(id) {
   return new Proxy({}, { get });
 }
 
-/** Leaves alone every flag that the operator gave, in any of the spellings that V8 accepts. */
+/** Sets MEMBER_FLAGS, except those that the operator has set in any spelling that V8 accepts. */
 function setMemberFlags() {
   const given = [...flags, ...(process.env.NODE_OPTIONS ?? "").split(/[\s"]+/)].map((flag) =>
     flag.replaceAll("_", "-").replace(/^--?(?:no-?)?|=.*$/g, ""),
@@ -112,7 +126,10 @@ function setMemberFlags() {
     if (!given.includes(name)) setFlag(`--${name}${value}`);
 }
 
-/** V8's flags are not a stable interface. A member runs without one that V8 does not accept, and logs a warning. */
+/**
+ * V8's flags are not a stable interface. A member runs without one that V8 does not accept, and logs a
+ * warning.
+ */
 function setFlag(flag) {
   const { cachedDataVersionTag, setFlagsFromString } = require("node:v8");
   // The tag is a hash of V8's version and flags.
@@ -125,17 +142,18 @@ function setFlag(flag) {
 }
 
 function compile(source, filename, content) {
-  // Members and tools have the same threads but different flags. A member's threads see the function `gc`.
+  // Members and tools run the same threads with different flags. Only a member's threads have `gc`.
   const name = isThread && globalThis.gc !== undefined ? `${content}-member` : content;
-  const cachedData = compiledBefore(name);
+  const cachedData = readCodeCache(name);
   const script = withSparkplug(() => new Script(source, { filename, cachedData }));
   if (cachedData === undefined || script.cachedDataRejected || isRehearsal) uncompiled.set(name, script);
   return script;
 }
 
 /**
- * A rehearsal runs without Sparkplug, V8's first compiler for machine code, except where the flags have to be those of a start. V8 would note the
- * functions that it has compiled, and compile all of them at each start, which then costs a twelfth more.
+ * Runs `work` with the V8 flags of a normal start. Otherwise, cache warming runs without Sparkplug, V8's
+ * baseline compiler, because V8 would record the functions that Sparkplug compiled and compile them all at
+ * every start, which would make a start about 8 % slower.
  */
 function withSparkplug(work) {
   if (!isRehearsal) return work();
@@ -146,9 +164,10 @@ function withSparkplug(work) {
   return result;
 }
 
-/** Where compiled code may be, the best place first. */
-function folders() {
-  // A flag of V8 makes other code. Most flags of Node do not, but to tell them apart costs more than a second copy.
+/** Returns the possible cache directories, in order of preference. */
+function cacheDirectories() {
+  // V8 flags change the compiled code. Most Node flags do not, but a second cache is cheaper than telling
+  // them apart.
   const suffix = [...flags, process.env.NODE_OPTIONS ?? ""].join("").replace(/[^\w]+/g, "_");
   const name = `${process.version}-${process.arch}${suffix.slice(0, 100)}`;
   const { HOME, XDG_CACHE_HOME = HOME && join(HOME, ".cache") } = process.env;
@@ -156,27 +175,28 @@ function folders() {
   return XDG_CACHE_HOME ? [own, resolve(XDG_CACHE_HOME, "etcd-ts", name)] : [own];
 }
 
-function compiledBefore(name) {
-  for (const [i, folder] of folders().entries()) {
+function readCodeCache(name) {
+  for (const [i, directory] of cacheDirectories().entries()) {
     try {
-      return i === 0 ? fs.readFileSync(join(folder, name)) : readOwn(join(folder, name));
+      return i === 0 ? fs.readFileSync(join(directory, name)) : readOwn(join(directory, name));
     } catch {
-      // It is not there, or not ours.
+      // The file is missing, or another user could have written it.
     }
   }
   return undefined;
 }
 
-/** Code from outside the package is run only if no other user can have written it. */
+/** Reads a cache file outside the package, but only if no other user can have written it. */
 function readOwn(path) {
   if (!isProtected(path)) throw new Error(`${path} may be another user's`);
   return fs.readFileSync(path);
 }
 
 /**
- * Whether only root and the current user can change what the absolute `path` leads to. The owner of the file
- * alone does not tell: under sudo, HOME may be the directory of a user who can put links there.
- * src/cli/command/privileges.ts has the same rule, but is part of the code that this one guards.
+ * Whether only root and the current user can change what the absolute `path` resolves to. The file's owner
+ * alone is not enough: under sudo, HOME may belong to a user who can plant symlinks there.
+ * src/cli/command/privileges.ts has the same rule, but cannot be used here, because it is part of the code
+ * that this check guards.
  */
 function isProtected(path) {
   const stats = fs.lstatSync(path);
@@ -197,22 +217,24 @@ function makeProtected(directory) {
   if (!isProtected(directory)) throw new Error(`${directory} may be another user's`);
 }
 
-function keepCompiled() {
+function saveCodeCache() {
   if (uncompiled.size === 0) return;
-  // An executable that contains the package takes what is written to it, and has forgotten it the next time.
-  const places = require("node:sea").isSea() ? folders().slice(1) : folders();
+  // In the single executable, writes to the package succeed but are not persisted.
+  const directories = require("node:sea").isSea() ? cacheDirectories().slice(1) : cacheDirectories();
   for (const [name, script] of uncompiled) {
     const data = withSparkplug(() => script.createCachedData());
-    places.some((folder) => write(folder, name, data));
+    directories.some((directory) => write(directory, name, data));
   }
 }
 
-/** A reader sees the whole file or none, after a loss of power too: V8 does not check what it gets. Returns whether it worked. */
-function write(folder, name, data) {
-  const path = join(folder, `${name}.${process.pid}`);
+/**
+ * Writes a cache file atomically and durably, because V8 does not validate it. Returns whether it succeeded.
+ */
+function write(directory, name, data) {
+  const path = join(directory, `${name}.${process.pid}`);
   try {
-    if (folder.startsWith(BUNDLE)) fs.mkdirSync(folder, { recursive: true, mode: 0o755 });
-    else makeProtected(folder);
+    if (directory.startsWith(BUNDLE)) fs.mkdirSync(directory, { recursive: true, mode: 0o755 });
+    else makeProtected(directory);
     const file = fs.openSync(path, "wx", 0o644);
     try {
       fs.writeFileSync(file, data);
@@ -220,9 +242,9 @@ function write(folder, name, data) {
     } finally {
       fs.closeSync(file);
     }
-    fs.renameSync(path, join(folder, name));
+    fs.renameSync(path, join(directory, name));
     return true;
   } catch {
-    return false; // a folder that is read-only, or a full disk
+    return false; // The directory is read-only, or the disk is full.
   }
 }

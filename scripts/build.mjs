@@ -1,10 +1,11 @@
 #!/usr/bin/env node
-// Compiles src into dist when something changed since the last time.
+// Builds the package if anything has changed since the last build: it compiles src into dist, and then runs
+// bundle.mjs and commonjs.mjs.
 //
 // usage: scripts/build.mjs [--rehearse] [--publish]
 //
-//   --rehearse   also runs the programs once, so that they start fast
-//   --publish    starts from nothing, rehearses, and leaves out source maps, whose sources npm does not get
+//   --rehearse   also warms V8's code cache (rehearse.mjs), so that the programs start fast
+//   --publish    builds from scratch, warms the cache, and omits source maps, whose sources are not published
 
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -18,7 +19,7 @@ const rehearsed = join(dist, ".rehearsed");
 const isPublished = process.argv.includes("--publish");
 const isRehearsed = isPublished || process.argv.includes("--rehearse");
 
-/** When the newest of all files and folders that a build reads changed. A folder changes when a file in it comes or goes. */
+/** Returns the latest modification time of the build's inputs. Directories count, to detect deleted files. */
 function newestInput() {
   const inputs = [
     "package.json",
@@ -32,7 +33,10 @@ function newestInput() {
   return Math.max(...inputs.map((name) => statSync(join(root, name)).mtimeMs));
 }
 
-/** The package's version and commit, as members report it. Without git, as in a source archive, only the version is known. */
+/**
+ * Returns the version and commit that members report. Without git, as in a source archive, it is only the
+ * version.
+ */
 function nameOfBuild() {
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const git = (...args) => spawnSync("git", args, { cwd: root, encoding: "utf8" });
@@ -42,12 +46,12 @@ function nameOfBuild() {
   return `${version}+${commit.stdout.trim()}${isChanged ? ".changed" : ""}`;
 }
 
-/** Replaces the placeholder in what was compiled. */
+/** Replaces the placeholder for the build's name in the compiled code. */
 function writeName(name) {
   const path = join(dist, "proto/version.js");
   const code = readFileSync(path, "utf8");
   const named = code.replace('BUILD = "source"', `BUILD = ${JSON.stringify(name)}`);
-  if (named === code) throw new Error(`${path} has no place for the name of the build`);
+  if (named === code) throw new Error(`${path} has no placeholder for the name of the build`);
   writeFileSync(path, named);
 }
 
@@ -80,8 +84,8 @@ if (timeOf(built) <= newestInput() || readFileSync(built, "utf8") !== name) {
   writeFileSync(built, name);
 }
 if (isRehearsed && timeOf(rehearsed) < timeOf(built)) {
-  // It needs ports and, on a busy machine, time. What is built works without it.
+  // Warming the cache needs free ports and can time out on a busy machine. The build works without it.
   if (!succeeds("scripts/rehearse.mjs"))
-    console.error("build: no rehearsal; the programs start more slowly until one has run");
+    console.error("build: warming the code cache failed; the first start of each program will be slower");
   writeFileSync(rehearsed, "");
 }

@@ -1,7 +1,8 @@
 #!/usr/bin/env node
-// Bundles the page of the console into dist/console, and the compiled etcd and etcdctl into dist/bundle, from where bin/launch.js starts
-// them with compiled code. The latter are scripts, not modules, because V8's compiled code can be kept for those in every version of Node.
-// Programs that import the package, and the simulation, use the plain modules in dist.
+// Bundles the web console into dist/console, and etcd, etcdctl, etcdutl and the worker threads into
+// dist/bundle, from where bin/launch.js starts them with V8's code cache. The bundles are scripts rather than
+// ES modules, because every version of Node supports a code cache for scripts. Applications that import the
+// package, and the simulation, use the unbundled modules in dist.
 
 import { createHash } from "node:crypto";
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -12,14 +13,14 @@ import { DESCRIPTORS } from "./descriptors.mjs";
 import { ownUrl } from "./own-url.mjs";
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
-const folder = join(root, "dist/bundle");
+const directory = join(root, "dist/bundle");
 
-/** What reads and writes of keys need is in one file: each more is two to open. */
+/** Keeps get, put and del in one file, because each further chunk means opening it and its code cache. */
 const ONE_FILE = {
   groups: [{ name: "kv", test: /dist.cli.(?:etcdctl.(?:commands.(?:get|put|del)|main)|print.simple)\.js$/ }],
 };
 
-/** What a start does not need: bin/launch.js loads each of these files when something in it is used. */
+/** Chunks that a member does not need at startup. bin/launch.js loads each when an export is first used. */
 const LATER = {
   includeDependenciesRecursively: false,
   groups: [
@@ -32,8 +33,9 @@ const LATER = {
     },
     { name: "later-json", test: /dist.(?:proxy.json\b|client.caller)/ },
     { name: "later-client", test: /dist.(?:client|proxy)\b/ },
-    // The rest of a member is one file: each use of a name from another one calls a getter. Only main.js stays out, as it may load one of the
-    // files above, which need the member's file to have run to its end.
+    // The rest of a member is one chunk, because each access across chunks goes through a getter. Only
+    // main.js stays outside: it may load one of the lazy chunks, which need the member's chunk to have
+    // finished loading.
     { name: "member", tags: ["$initial"], test: (path) => !/cli.etcd.main\.js$/.test(path) },
   ],
 };
@@ -43,27 +45,35 @@ async function bundle(program, options, output, input = { [program]: `dist/cli/$
     cwd: root,
     input,
     platform: "node",
-    plugins: [ownUrl(folder, "__url"), DESCRIPTORS],
+    plugins: [ownUrl(directory, "__url"), DESCRIPTORS],
     preserveEntrySignatures: false,
-    // It warns that the commands which load modules late load a few files more than they could, and that those of ONE_FILE are not loaded late.
+    // Silences two expected warnings: that lazily loaded commands include a few more files than necessary,
+    // and that the commands in ONE_FILE are not loaded lazily.
     checks: { ineffectiveChunkOptimization: false, ineffectiveDynamicImport: false },
     ...options,
   });
   const names = { entryFileNames: "[name].js", chunkFileNames: `${program}-[name]-[hash].js` };
-  // Each start reads the files whole.
+  // Doc comments are stripped, because every start reads these files completely.
   const comments = { jsdoc: false, annotation: false };
-  const { output: files } = await made.write({ dir: folder, format: "cjs", comments, ...names, ...output });
+  const { output: files } = await made.write({
+    dir: directory,
+    format: "cjs",
+    comments,
+    ...names,
+    ...output,
+  });
   await made.close();
-  for (const { fileName } of files) seal(join(folder, fileName));
+  for (const { fileName } of files) seal(join(directory, fileName));
   return files.map(({ fileName }) => fileName);
 }
 
-/** What bin/launch.js gives to each file. */
+/** The parameters that bin/launch.js passes to each file. */
 const PARAMETERS = "exports, require, module, __filename, __dirname, __url";
 
 /**
- * Makes a file ASCII, which is read faster, and a function, so that a start need not copy it into one. It begins with a name of its content,
- * under which its compiled code is kept.
+ * Prepares a file for bin/launch.js. It escapes the file to ASCII, which is faster to read, and wraps it in a
+ * function, so that a start need not copy it into one. The first line is a hash of the content, which names
+ * its code cache.
  */
 function seal(path) {
   const code = readFileSync(path, "utf8").replace(
@@ -74,16 +84,16 @@ function seal(path) {
   writeFileSync(path, `// ${name}\n(function (${PARAMETERS}) { ${code}\n})`);
 }
 
-/** Where each module begins in a file of the bundle: [line, path in dist], for the callers in log lines. */
+/** Returns [line, path in dist] for each module in a bundle file, for the `caller` field of log lines. */
 function modulesIn(name) {
-  const lines = readFileSync(join(folder, name), "utf8").split("\n");
+  const lines = readFileSync(join(directory, name), "utf8").split("\n");
   return lines.flatMap((line, i) => {
     const path = /^\/\/(?:#region)? (?:dist\/)?([\w./@-]+\.js)$/.exec(line)?.[1];
     return path === undefined ? [] : [[i + 1, path]];
   });
 }
 
-/** The page is one script and one style sheet: browsers are to ask for nothing else. */
+/** Bundles the console into one script and one style sheet, so that browsers request nothing else. */
 async function bundleConsole() {
   const [from, to] = [join(root, "src/console"), join(root, "dist/console")];
   const made = await rolldown({ cwd: root, input: { console: join(from, "main.ts") }, platform: "browser" });
@@ -94,18 +104,18 @@ async function bundleConsole() {
   writeFileSync(join(to, "console.css"), styles.map((path) => readFileSync(path, "utf8")).join("\n"));
 }
 
-/** Importing a module of ours does nothing by itself, so what is not used can be left out. There is one exception. */
+/** With one exception, importing our modules has no side effects, so unused ones can be dropped. */
 const treeshake = { moduleSideEffects: [join(root, "dist/certificates/reflect-metadata.js")] };
 
-rmSync(folder, { recursive: true, force: true });
+rmSync(directory, { recursive: true, force: true });
 await bundleConsole();
 await bundle(
   "etcdctl",
-  // The console needs the JSON gateway, which is among modules that load these.
+  // The console needs the JSON gateway, whose modules import these packages.
   { treeshake, external: /^(?:ws|koffi)(?:\/|$)/ },
   { minify: true, codeSplitting: ONE_FILE },
 );
-// Packages with native code, and those that are seldom needed, stay where they are.
+// Packages that have native code or are rarely needed are not bundled.
 const external = /^(?:ws|yaml|koffi|cli-table3|cli-progress)(?:\/|$)/;
 const files = await bundle("etcd", { external }, { codeSplitting: LATER });
 await bundle("etcdutl", { treeshake, external }, { minify: true });
@@ -116,6 +126,6 @@ const threads = {
 };
 await bundle("worker", { treeshake }, {}, threads);
 writeFileSync(
-  join(folder, "etcd.json"),
+  join(directory, "etcd.json"),
   JSON.stringify(Object.fromEntries(files.map((name) => [name, modulesIn(name)]))),
 );

@@ -1,9 +1,10 @@
 #!/usr/bin/env node
-// npm run cluster [-- --port 2379]: three members on this machine, with their logs in one. A number and Enter kills that
-// member, and starts it again the next time. Ctrl-C stops all and removes their data.
+// `npm run cluster [-- --port 2379]` runs a three-member cluster on this machine, and merges the members'
+// logs. Typing a member's number and Enter kills it, and doing so again restarts it. Ctrl-C stops all members
+// and removes their data.
 //
-// The client ports are those of etcd's own Procfile: 2379, 22379 and 32379. If one of them or of the peer ports beside them is
-// taken, the next free row is used.
+// The client ports are those of etcd's own Procfile: 2379, 22379 and 32379. If any of them or of the adjacent
+// peer ports is in use, the next free set of ports is used.
 
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -22,7 +23,7 @@ const etcd = resolve(import.meta.dirname, "../bin/etcd");
 const { values } = parseArgs({ options: { port: { type: "string", default: "2379" } } });
 
 const first = await findPorts(Number(values.port));
-const folder = mkdtempSync(join(tmpdir(), "etcd-cluster-"));
+const directory = mkdtempSync(join(tmpdir(), "etcd-cluster-"));
 const members = OFFSETS.map((offset, i) => ({
   name: `infra${i + 1}`,
   colour: COLOURS[i],
@@ -31,7 +32,7 @@ const members = OFFSETS.map((offset, i) => ({
   process: undefined,
   isReady: false,
 }));
-/** Member id -> name, learnt from the logs and shown in place of the ids. */
+/** Maps member IDs, as found in the logs, to the names that are printed instead. */
 const names = new Map();
 let isIntroduced = false;
 let isStopping = false;
@@ -39,14 +40,14 @@ let isStopping = false;
 for (const member of members) start(member);
 process.on("SIGINT", stop);
 process.on("SIGTERM", stop);
-// The terminal was closed, or the program behind a pipe has ended.
+// The terminal was closed, or the reader of our output has exited.
 process.on("SIGHUP", stop);
 process.stdout.on("error", stop);
 const input = createInterface({ input: process.stdin });
 input.on("line", toggle);
 input.on("SIGINT", stop);
 
-/** The first client port of a row of which all ports are free. */
+/** Returns the first client port of a set of ports that are all free. */
 async function findPorts(from) {
   for (let port = from; port < from + 2 * ROWS_TRIED; port += 2) {
     const row = OFFSETS.flatMap((offset) => [port + offset, port + offset + 1]);
@@ -68,7 +69,7 @@ function start(member) {
   // biome-ignore format: one flag a line
   const flags = [
     "--name", name,
-    "--data-dir", join(folder, name),
+    "--data-dir", join(directory, name),
     "--listen-client-urls", client,
     "--advertise-client-urls", client,
     "--listen-peer-urls", peer,
@@ -76,7 +77,8 @@ function start(member) {
     "--initial-cluster", members.map((other) => `${other.name}=${other.peer}`).join(","),
     "--initial-cluster-token", "local-cluster",
   ];
-  // In a process group of its own: ctrl-C reaches this program alone, which then stops each member once.
+  // The member gets its own process group, so that Ctrl-C reaches only this script, which stops each member
+  // once.
   const options = { stdio: ["ignore", "ignore", "pipe"], detached: true };
   const child = spawn(process.execPath, [etcd, ...flags], options);
   member.process = child;
@@ -99,7 +101,7 @@ function parse(line) {
   try {
     return JSON.parse(line);
   } catch {
-    return { msg: line }; // a crash of Node itself is no JSON
+    return { msg: line }; // Node's own crash output is not JSON.
   }
 }
 
@@ -132,7 +134,7 @@ function ended(member, how) {
   say(member, `ended: ${how}`);
   const areAllDown = members.every((other) => other.process === undefined);
   if (!areAllDown || !(isStopping || !isIntroduced)) return;
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
   process.exit(isStopping ? 0 : 1);
 }
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env node
-// Writes dist/cjs: the package as CommonJS, with its types, for programs that cannot `require` the ES modules. Node can since 20.19
-// and 22.12, and then both forms are the same modules; package.json says so by the condition `module-sync`. What remains are jest,
-// which has its own `require`, older releases of Node 22, and TypeScript with `node16` or `node10`.
+// Builds dist/cjs, a CommonJS version of the package with its types, for consumers that cannot `require` ES
+// modules. Node can do that since 20.19 and 22.12, where the condition `module-sync` in package.json makes
+// `require` and `import` load the same modules. That leaves jest, which has its own `require`, older releases
+// of Node 22, and TypeScript with the module resolution `node16` or `node10`.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -11,10 +12,10 @@ import { ownUrl } from "./own-url.mjs";
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");
-const folder = join(dist, "cjs");
+const directory = join(dist, "cjs");
 const { exports, imports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 
-/** The package's entries: [name in dist/cjs, its ES module, its types]. */
+/** The package's entry points, as [name in dist/cjs, ES module, type declarations]. */
 const entries = Object.entries(exports)
   .filter(([name]) => name.startsWith("./") && !name.endsWith(".json"))
   .map(([name, { import: form }]) => [name.slice(2).replaceAll("/", "-"), form.default, form.types]);
@@ -24,11 +25,11 @@ async function writeModules() {
     cwd: root,
     input: Object.fromEntries(entries.map(([name, module]) => [name, join(root, module)])),
     platform: "node",
-    plugins: [ownUrl(folder, "import.meta.url")],
+    plugins: [ownUrl(directory, "import.meta.url")],
     external: (id) => !/^[#./]/.test(id),
   });
   await made.write({
-    dir: folder,
+    dir: directory,
     format: "cjs",
     entryFileNames: "[name].js",
     chunkFileNames: "[name]-[hash].js",
@@ -36,7 +37,10 @@ async function writeModules() {
   await made.close();
 }
 
-/** Copies the types that the entries reach. The copies import each other by path, which every resolution understands. */
+/**
+ * Copies the declarations that the entry points need. `#module` imports become relative paths, which every
+ * module resolution understands.
+ */
 function copyTypes() {
   const waiting = entries.map(([, , types]) => join(root, types));
   const copied = new Set();
@@ -52,13 +56,13 @@ function copyTypes() {
       const between = relative(dirname(path), target);
       return quote + (between.startsWith(".") ? between : `./${between}`) + quote;
     });
-    const copy = join(folder, "types", relative(dist, path));
+    const copy = join(directory, "types", relative(dist, path));
     mkdirSync(dirname(copy), { recursive: true });
     writeFileSync(copy, text);
   }
 }
 
-rmSync(folder, { recursive: true, force: true });
+rmSync(directory, { recursive: true, force: true });
 await writeModules();
 copyTypes();
-writeFileSync(join(folder, "package.json"), `${JSON.stringify({ type: "commonjs" })}\n`);
+writeFileSync(join(directory, "package.json"), `${JSON.stringify({ type: "commonjs" })}\n`);

@@ -1,14 +1,15 @@
-// A plugin of rolldown that puts the schemas of the messages into a bundle as objects. The generated modules hold them in protobuf's own
-// format. To read that takes a program that has just started 50 ms: V8 compiles the readers, and finds them hot.
+// A rolldown plugin that embeds the protobuf schemas in a bundle as JSON. The generated modules contain them
+// as binary descriptors, and decoding those takes a freshly started process 50 ms, because V8 first has to
+// compile and optimize the decoder.
 
 import { pathToFileURL } from "node:url";
 import { create } from "@bufbuild/protobuf";
 import { file_google_protobuf_descriptor as DESCRIPTOR } from "@bufbuild/protobuf/wkt";
 
-/** Has 64-bit numbers and bytes, which no JSON holds. Only protoc's plugins meet one. */
+/** This type has 64-bit integers and bytes, which JSON cannot hold. Only protoc plugins ever encounter it. */
 const LEFT_OUT = "google.protobuf.UninterpretedOption";
 
-/** By type, also of the types in it, what a message has that says nothing. */
+/** Returns [type name, default field values] for a message type and its nested types. */
 function defaultsOf(schema) {
   if (schema.typeName === LEFT_OUT) return [];
   const message = create(schema);
@@ -16,7 +17,7 @@ function defaultsOf(schema) {
   return [[schema.typeName, all], ...schema.nestedMessages.flatMap(defaultsOf)];
 }
 
-/** Takes the place of protobuf's reader. */
+/** The source code that replaces protobuf's descriptor decoder. */
 const READER = `
 import { createEmbeddedFileRegistry } from "../registry.js";
 const DEFAULTS = ${JSON.stringify(Object.fromEntries(DESCRIPTOR.messages.flatMap(defaultsOf)))};
@@ -33,7 +34,7 @@ export function fileDesc(text, imports = []) {
   return createEmbeddedFileRegistry(file, find).getFile(file.name);
 }`;
 
-/** The schema in a generated module as JSON, without what is as by default. */
+/** Returns the schema of a generated module as JSON, without the fields that have default values. */
 async function schemaIn(path) {
   const { proto } = Object.values(await import(pathToFileURL(path).href)).find(({ kind }) => kind === "file");
   return JSON.stringify(proto, (_, value) => {
@@ -49,7 +50,7 @@ export const DESCRIPTORS = {
     handler: async (code, path) => {
       if (path.endsWith("file.js")) return READER;
       const [call] = /fileDesc\("[^"]*"/.exec(code) ?? [];
-      // The description of descriptors describes itself, as an object.
+      // The schema of descriptors themselves is already an object.
       if (call === undefined) return undefined;
       const schema = JSON.stringify(await schemaIn(path));
       return code.replace(call, () => `fileDesc(${schema}`);

@@ -1,14 +1,18 @@
-// For bundles of dist: modules find their worker threads and package.json beside themselves, not beside the bundle.
+// A rolldown plugin that makes `import.meta.url` in a bundled module keep pointing at the module's original
+// file in dist. Modules find worker threads, packages and other files relative to that URL.
 
 import { relative } from "node:path";
 
-/** A plugin of rolldown. @param folder of the bundle @param url the expression for the URL of a file in it */
-export const ownUrl = (folder, url) => ({
+/**
+ * @param directory the directory of the bundle
+ * @param url an expression that evaluates to the URL of a file in that directory
+ */
+export const ownUrl = (directory, url) => ({
   name: "own-url",
   transform: {
     filter: { id: /[/\\]dist[/\\]/, code: "import.meta.url" },
     handler(code, id) {
-      const path = relative(folder, id).replaceAll("\\", "/");
+      const path = relative(directory, id).replaceAll("\\", "/");
       return code.replaceAll("import.meta.url", `new URL(${JSON.stringify(path)}, ${url}).href`);
     },
   },

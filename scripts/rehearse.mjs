@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-// Runs the bundled programs once, so that bin/launch.js keeps the code that V8 compiles for them: a cluster of two members that lead
-// in turn, each kind of call, and a member that starts again.
+// Warms V8's code cache during the build, so that the programs start fast. It exercises the bundled programs,
+// and bin/launch.js saves the code that V8 compiles for them. The workload is a two-member cluster in which
+// each member leads once, every common kind of call, and a member restart.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,10 +11,10 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { Client, compare, op } from "../dist/client/index.js";
 
-/** A busy machine needs minutes for what is done in seconds otherwise. */
+/** This takes seconds normally, but can take minutes on a busy machine. */
 const TIMEOUT_MS = 300_000;
 const bin = resolve(import.meta.dirname, "../bin");
-const folder = mkdtempSync(join(tmpdir(), "etcd-rehearsal-"));
+const directory = mkdtempSync(join(tmpdir(), "etcd-rehearsal-"));
 const ports = await freePorts(6);
 const members = [0, 1].map((i) => {
   const [plain, tls, peer] = ports.slice(3 * i);
@@ -27,7 +28,7 @@ const members = [0, 1].map((i) => {
   };
 });
 const signal = AbortSignal.timeout(TIMEOUT_MS);
-/** With it bin/launch.js adds to the code of the runs before. */
+/** This variable makes bin/launch.js add to the code cache of earlier runs. */
 const env = { ...process.env, ETCD_TS_REHEARSAL: "" };
 let processes = members.map((member) => start(member, members));
 
@@ -36,7 +37,7 @@ try {
   for (const member of members) await lead(member);
   for (const command of ["put k v", "get k", "get k -w json", "del k", "member list -w table"])
     run("etcdctl", "--endpoints", members[0].client, ...command.split(" "));
-  const backup = join(folder, "backup.db");
+  const backup = join(directory, "backup.db");
   run("etcdctl", "--endpoints", members[0].client, "snapshot", "save", backup);
   run("etcdutl", "snapshot", "status", backup, "-w", "table");
   await stop();
@@ -52,10 +53,10 @@ try {
   process.exitCode = 1;
 } finally {
   for (const member of processes) member.kill("SIGKILL");
-  rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+  rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
 }
 
-/** Each member keeps its code when it ends; the last one has seen the most. */
+/** Each member saves its code cache when it exits. The last one to exit overwrites the others'. */
 async function stop() {
   for (const member of processes) {
     member.kill();
@@ -66,7 +67,7 @@ async function stop() {
 function start({ name, client, listen, peer }, cluster) {
   const flags = {
     name,
-    "data-dir": join(folder, name),
+    "data-dir": join(directory, name),
     "listen-client-urls": listen,
     "advertise-client-urls": client,
     "listen-peer-urls": peer,
@@ -79,7 +80,7 @@ function start({ name, client, listen, peer }, cluster) {
   return spawn(process.execPath, [join(bin, "etcd"), ...args], { stdio: "inherit", env });
 }
 
-/** All ports are held until the last one is known, so that none is given twice. */
+/** All ports stay bound until the last one is known, so that none is returned twice. */
 async function freePorts(count) {
   const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
   await Promise.all(servers.map((server) => once(server, "listening")));
@@ -92,14 +93,14 @@ async function healthy(url) {
   for (;;) {
     signal.throwIfAborted();
     if (processes.some(({ exitCode }) => exitCode !== null))
-      throw new Error("a member ended before it was ready");
-    const answer = await fetch(`${url}/health`, { signal }).catch(() => undefined);
-    if (answer?.ok) return;
+      throw new Error("a member exited before it was ready");
+    const response = await fetch(`${url}/health`, { signal }).catch(() => undefined);
+    if (response?.ok) return;
     await new Promise((done) => setTimeout(done, 50));
   }
 }
 
-/** Makes a member the leader and puts every kind of call to it and to its follower. */
+/** Makes a member the leader, and sends every kind of call to it and to its follower. */
 async function lead(member) {
   for (const other of members) {
     const { leader, header } = await statusOf(member);
@@ -147,14 +148,14 @@ async function grpc(config) {
 async function json(url) {
   const call = async (path, body, token) => {
     const headers = token === undefined ? {} : { authorization: token };
-    const answer = await fetch(`${url}/v3/${path}`, {
+    const response = await fetch(`${url}/v3/${path}`, {
       method: "POST",
       body: JSON.stringify(body),
       headers,
       signal,
     });
-    if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`);
-    return answer.json();
+    if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
+    return response.json();
   };
   const user = { name: "root", password: "p" };
   const key = "aw==";

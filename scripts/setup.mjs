@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Installs the dependencies when they are missing or are not those of the lock file, so that `npm start` and `npm test`
-// work on a fresh clone and cost nothing on a settled one.
+// Installs the dependencies if they are missing or differ from the lock file. This lets `npm start` and
+// `npm test` work in a fresh clone, and costs almost nothing once everything is installed.
 
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -16,20 +16,23 @@ function read(name) {
   return JSON.parse(readFileSync(join(root, name), "utf8"));
 }
 
-/** Optional packages are binaries of single platforms: most of them are missing everywhere. */
+/**
+ * Optional packages are ignored, because they are binaries for specific platforms and most are never
+ * installed.
+ */
 function isInstalled() {
   let installed;
   try {
     installed = read("node_modules/.package-lock.json").packages;
   } catch {
-    return false; // nothing is installed, or not by npm
+    return false; // Nothing is installed, or it was not installed by npm.
   }
   return Object.entries(locked).every(
     ([path, { optional, version }]) => path === "" || optional || installed[path]?.version === version,
   );
 }
 
-/** `npm ci` refuses a lock file with other dependencies than package.json; `npm install` brings it up to date. */
+/** `npm ci` rejects a lock file that disagrees with package.json, whereas `npm install` updates it. */
 function lockIsInSync() {
   const kinds = ["dependencies", "devDependencies"];
   return kinds.every((kind) => isDeepStrictEqual(manifest[kind], locked[""][kind]));

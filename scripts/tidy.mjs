@@ -1,8 +1,13 @@
 #!/usr/bin/env node
-// Fails the build when the house rules are broken: the import table of ARCHITECTURE.md, what pure modules must not touch,
-// objects spread into constructors, test code in what is published, sizes (the exceptions below may only shrink), files that nothing reaches,
-// files that import each other in a circle, options that say nothing on hover, leftover notes to self, tests that sleep, and a
-// lock file without the binaries of other platforms.
+// Checks the project's structural rules as part of `npm run check`. It fails on:
+//
+// - an import that the table in ARCHITECTURE.md does not allow, an import cycle, or a file that nothing
+//   imports
+// - I/O, timers or randomness in a pure module
+// - test code that published code imports, and tests that sleep
+// - an object that is spread into a constructor's argument
+// - a file that is too long, a public option without a doc comment, or a leftover note to self
+// - a lock file that lacks the binaries of other platforms
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -11,7 +16,7 @@ import { fileURLToPath } from "node:url";
 const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
 const problems = [];
 
-/** Files that may exceed the limit of 800 lines, with the size they may not exceed. Only ever lower or remove these. */
+/** Files that may exceed LINES_MAX, with their own limit. Only ever lower or remove these. */
 const SIZE_EXCEPTIONS = new Map([]);
 const LINES_MAX = 800;
 
@@ -34,7 +39,7 @@ const PURE_BANS = [
   [/\bprocess\./, "uses process"],
   [/(?<![.\w])async\s+(function\b|\w+\s*\(|\()|\bawait\b|\bPromise\b/, "is asynchronous"],
 ];
-/** Modules that put a server together: what a class uses is named where it is made. */
+/** The modules that assemble a server. There, a constructor call must name each dependency. */
 const NAMES_PARTS = new Set(["state", "server"]);
 /** Modules that may touch the file system directly. */
 const MAY_USE_FS = new Set([
@@ -54,9 +59,9 @@ const MAY_READ_SYSTEM_FILES = new Set([
   "src/rpc/search-list.ts",
   "src/rpc/hosts-file.ts",
 ]);
-/** Tests and what only tests use. tsconfig.build.json leaves the same files out. */
+/** Matches tests and their helpers. tsconfig.build.json excludes the same files. */
 const TEST_CODE = /\.test\.ts$|\/testkit\.ts$|\/testing\//;
-/** Entry files: run by path, so nothing imports them. */
+/** Matches entry points, which are run by path and therefore not imported. */
 const ENTRY = /\/public\.ts$|(^|\/)(index|main|[\w-]*worker)\.ts$/;
 
 function* walk(dir) {
@@ -68,7 +73,10 @@ function* walk(dir) {
   }
 }
 
-/** The table whose header starts with "| module | may import" as module -> set of modules. */
+/**
+ * Parses the table whose header starts with "| module | may import" into a map from module to allowed
+ * imports.
+ */
 function importTable() {
   const lines = readFileSync(join(root, "ARCHITECTURE.md"), "utf8").split("\n");
   const start = lines.findIndex((line) => line.startsWith("| module | may import"));
@@ -89,7 +97,7 @@ function importTable() {
   return table;
 }
 
-/** Comments and strings blanked, so that words in prose break no rule. */
+/** Blanks out the comments, so that words in prose cannot violate a rule. */
 function codeOf(text) {
   return text
     .replace(/\/\*[\s\S]*?\*\//g, (c) => c.replace(/[^\n]/g, " "))
@@ -103,19 +111,21 @@ function withoutStrings(code) {
   );
 }
 
-/** What users pass to the public modules. */
+/** Matches the option types that users pass to the public modules. */
 const OPTIONS = /^export interface (\w*(?:Options|Config))\b.*\{\n([\s\S]*?)^\}/gm;
 const PUBLIC = new Set(["client", "compat", "config", "embed", "offline", "backup", "observability"]);
 
-/** Options without a doc comment, which editors show. */
+/** Returns the options that lack a doc comment, which editors would show on hover. */
 function undocumented(text) {
   return [...text.matchAll(OPTIONS)].flatMap(([, type, body]) =>
     [...body.matchAll(/(?<!\*\/\n)^ {2}(?:readonly )?(\w+)\??:/gm)].map(([, option]) => `${type}.${option}`),
   );
 }
 
-/** Lines at which an object with another one spread into it is given to a constructor. TypeScript does not check what such an object has
- *  beyond the wanted properties, so the call would not say what the class uses. */
+/**
+ * Returns the lines on which an object with a spread is passed to a constructor. TypeScript does not check
+ * such an object for excess properties, so the call would not show what the class uses.
+ */
 function spreadsIntoConstructors(code) {
   const lines = [];
   for (const { index, 0: call } of code.matchAll(/\bnew [A-Z]\w*\(/g)) {
@@ -129,7 +139,10 @@ function spreadsIntoConstructors(code) {
   return lines;
 }
 
-/** Fields that a constructor only fills with a parameter of the same name and type: `constructor(private readonly x: X)` says it once. */
+/**
+ * Returns the fields that a constructor only copies from a parameter of the same name and type. A parameter
+ * property, `constructor(private readonly x: X)`, says the same without the repetition.
+ */
 function repeatedFields(code) {
   return [...code.matchAll(/^ +this\.(\w+) = \1;$/gm)].flatMap(([, name]) => {
     const type = code.match(new RegExp(`^ +(?:private |protected )?(?:readonly )?${name}: (.+);$`, "m"))?.[1];
@@ -138,11 +151,14 @@ function repeatedFields(code) {
   });
 }
 
-/** A promise that only time resolves, and the one that Node makes. */
+/** Matches a promise that is resolved by a timer, or the import of Node's equivalent. */
 const SLEEP =
   /new Promise(?:<\w+>)?\(\((\w+)\) => setTimeout\(\1\b|import \{[^}]*\bsetTimeout\b[^}]*\} from "node:timers\/promises"/g;
 
-/** Lines at which a test sleeps: too short for a busy machine, or too long for the others. */
+/**
+ * Returns the lines on which a test sleeps. A sleep is too short on a busy machine, and wastes time on
+ * others.
+ */
 function sleeps(code) {
   return [...code.matchAll(SLEEP)].map(({ index }) => lineOf(code, index));
 }
@@ -151,7 +167,7 @@ function lineOf(code, at) {
   return code.slice(0, at).split("\n").length;
 }
 
-/** Files that a source file loads when it runs; imports of types alone are gone by then. */
+/** Returns the files that a source file loads at run time, which excludes type-only imports. */
 function loadedBy(path, code) {
   const loaded = [];
   for (const [, kind, specifier] of code.matchAll(/^(?:import|export)\b([^;"]*)"([^"]+)"/gm)) {
@@ -162,8 +178,8 @@ function loadedBy(path, code) {
   return loaded;
 }
 
-/** The circles in a graph of imports: each is a group of files of which every one leads to every other. */
-function circlesOf(graph) {
+/** Returns the import cycles, each as a group of files that can all reach each other. */
+function cyclesOf(graph) {
   const reachable = (from) => {
     const seen = new Set();
     for (const left = [from]; left.length > 0; )
@@ -175,17 +191,20 @@ function circlesOf(graph) {
     return seen;
   };
   const ways = new Map([...graph.keys()].map((path) => [path, reachable(path)]));
-  const circles = new Map();
+  const cycles = new Map();
   for (const [path, seen] of ways) {
     if (!seen.has(path)) continue;
     const files = [...seen].filter((other) => ways.get(other)?.has(path)).sort();
-    circles.set(files[0], files.map((file) => relative(root, file)).join(", "));
+    cycles.set(files[0], files.map((file) => relative(root, file)).join(", "));
   }
-  return [...circles.values()];
+  return [...cycles.values()];
 }
 
-/** Optional packages that the lock file names and does not have: npm leaves those of other platforms out when it updates a lock file
- *  beside an installed node_modules, and `npm ci` then fails on these platforms. */
+/**
+ * Returns the optional packages that the lock file refers to but does not contain. npm omits those of other
+ * platforms when it updates a lock file while node_modules exists, and `npm ci` then fails on those
+ * platforms.
+ */
 function unlockedPackages() {
   const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
   const isLocked = (path, name) => {
@@ -200,7 +219,7 @@ function unlockedPackages() {
 const table = importTable();
 const loads = new Map();
 const imported = new Set();
-/** By module: its files, and which of its files each one imports. */
+/** Maps each module to its files, and each file to the files of the same module that it imports. */
 const inside = new Map();
 const sources = [...walk(join(root, "src"))].filter((path) => path.endsWith(".ts"));
 
@@ -275,10 +294,9 @@ for (const path of tests)
       `${relative(root, path)}:${line}: a test sleeps; \`until\` and \`turns\` of #testing wait for what happens`,
     );
 
-for (const files of circlesOf(loads)) problems.push(`files load each other in a circle: ${files}`);
+for (const files of cyclesOf(loads)) problems.push(`import cycle at run time: ${files}`);
 for (const graph of inside.values())
-  for (const files of circlesOf(graph))
-    problems.push(`files import each other in a circle, if only for their types: ${files}`);
+  for (const files of cyclesOf(graph)) problems.push(`import cycle, counting type-only imports: ${files}`);
 
 for (const name of unlockedPackages())
   problems.push(

@@ -1,5 +1,6 @@
-# An image that takes the place of etcd's own: the programs are in /usr/local/bin, settings are ETCD_* variables or flags.
-# Build it from the top of the repository: docker build -f contrib/docker/Dockerfile -t etcd-ts .
+# A drop-in replacement for etcd's image. The programs are in /usr/local/bin, and are configured with flags
+# or ETCD_* variables.
+# Build it from the root of the repository: docker build -f contrib/docker/Dockerfile -t etcd-ts .
 
 FROM node:24-slim AS build
 WORKDIR /src
@@ -10,8 +11,10 @@ FROM node:24-slim
 COPY --from=build /tmp/etcd-ts-*.tgz /tmp/
 RUN npm install --global /tmp/etcd-ts-*.tgz && rm -rf /tmp/etcd-ts-*.tgz /root/.npm \
   && install -d -m 0777 /var/lib/etcd
-# The user is root, as in etcd's image: Docker makes the folder of a volume for that one alone. The option --user works too.
-# The data directory is <name>.etcd below it. A variable would stand in the way of the flag --data-dir.
+# As in etcd's image the user is root, because only root can write to the directories that Docker creates for
+# volumes. --user works too.
+# The data directory is <name>.etcd in the working directory. Setting ETCD_DATA_DIR here would conflict with
+# the flag --data-dir.
 WORKDIR /var/lib/etcd
 VOLUME /var/lib/etcd
 EXPOSE 2379 2380

@@ -1,5 +1,6 @@
-// The Debian package: programs in /usr/bin, the unit of contrib/systemd, and what contrib/debian has. /etc/default/etcd is not in it: dpkg
-// would ask whose version to keep where etcd-server has left one.
+// Builds the Debian package from the programs, the systemd unit in contrib/systemd, and the control files in
+// contrib/debian. The package does not ship /etc/default/etcd, because dpkg would then ask which version to
+// keep on machines where etcd-server has left one.
 
 import * as fs from "node:fs";
 import { join } from "node:path";
@@ -7,10 +8,13 @@ import { copyGuide } from "./guide.mjs";
 import { packFolder } from "./tar.mjs";
 
 const DEBIAN_ARCH = { x64: "amd64", arm64: "arm64" };
-/** What the package runs when it is installed and removed. */
+/** The maintainer scripts, which dpkg runs on installation and removal. */
 const SCRIPTS = ["preinst", "postinst", "prerm", "postrm"];
 
-/** In the order of the commits: their hashes alone would make every other build an older one. The first releases had only those. */
+/**
+ * Prefixes the commit hash with the commit time, so that later builds sort higher. The first releases had
+ * only the hash, which sorts randomly.
+ */
 function versionOf({ version, date }) {
   const time = date.toISOString().replace(/\D/g, "").slice(0, 14);
   return version.replace("+", `+git${time}.`);
@@ -22,11 +26,11 @@ function write(path, text, mode = 0o644) {
   fs.chmodSync(path, mode);
 }
 
-/** Members of an \`ar\` archive, the outer form of the package. */
-function archive(folder, names, date) {
+/** Builds an `ar` archive, which is the outer format of a Debian package. */
+function archive(directory, names, date) {
   const parts = [Buffer.from("!<arch>\n")];
   for (const name of names) {
-    const data = fs.readFileSync(join(folder, name));
+    const data = fs.readFileSync(join(directory, name));
     const fields = [name.padEnd(16), String(date.getTime() / 1000).padEnd(12), "0     0     100644  "];
     parts.push(Buffer.from(`${fields.join("")}${String(data.length).padEnd(10)}\`\n`), data);
     if (data.length % 2 === 1) parts.push(Buffer.from("\n"));

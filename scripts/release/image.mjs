@@ -1,7 +1,7 @@
-// The OCI image: an index with one single-layer image for each CPU. A layer has the programs, the libraries that
-// they load, the CA certificates of this machine, and the manual. As in contrib/docker, the data directory is
-// below /var/lib/etcd and the default user is root, who can write to the directories that Docker creates for
-// volumes. Any other user works too, also with a read-only root file system.
+// The OCI image: an index with one single-layer image for each CPU. A layer has the programs, the libraries
+// that they load, the CA certificates of this machine, and the manual. As in contrib/docker, the data
+// directory is below /var/lib/etcd and the default user is root, who can write to the directories that Docker
+// creates for volumes. Any other user works too, also with a read-only root file system.
 
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
@@ -31,7 +31,7 @@ export function imageName({ root, version, date }) {
   return `${REPOSITORY}:${etcd}-ts.${time}.g${version.split("+")[1]}`;
 }
 
-/** @param contents of one CPU or a list of several, all of the same version */
+/** @param contents the contents for one CPU architecture, or a list for several, all of the same version */
 export function writeImage(contents, path) {
   const all = [contents].flat();
   const [{ work, date }] = all;

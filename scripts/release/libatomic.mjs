@@ -1,4 +1,5 @@
-// Node's binaries for Linux need GCC's libatomic, which few systems have. The archive has it beside the programs, and they look there first.
+// Ships GCC's libatomic with the Linux release, because Node's binaries need it and few systems have it. The
+// archive contains it next to the programs, which are patched to look there first.
 
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
@@ -14,7 +15,7 @@ export const LIBATOMIC_LICENSE = `
 Part of GCC, under the GNU General Public License 3 with the GCC Runtime Library Exception 3.1. Source: https://gcc.gnu.org
 `;
 
-/** @returns the path of a copy of the program that looks for its libraries beside itself first */
+/** Returns the path of a copy of the program that searches its own directory for libraries first. */
 export function lookBeside(program) {
   const copy = `${program}-beside`;
   fs.copyFileSync(program, copy);
@@ -22,6 +23,6 @@ export function lookBeside(program) {
   return copy;
 }
 
-export function copyLibatomic(arch, folder) {
-  fs.copyFileSync(findLibrary(NAME, arch), join(folder, NAME));
+export function copyLibatomic(arch, directory) {
+  fs.copyFileSync(findLibrary(NAME, arch), join(directory, NAME));
 }

@@ -1,4 +1,5 @@
-// The beginning of the executable: starts the program under whose name it was called, from the archive that it contains.
+// The entry point of the single executable for Linux. It starts etcd, etcdctl or etcdutl from the embedded
+// archive, depending on the name under which it was called.
 
 const { readFileSync } = require("node:fs");
 const { syncBuiltinESMExports } = require("node:module");
@@ -8,7 +9,9 @@ const threads = require("node:worker_threads");
 
 const root = join(__dirname, "node_modules/etcd-ts");
 
-/** Threads do not see the archive, so those that bin/worker.js would start get the text of their code. */
+/**
+ * Threads cannot see the archive, so those that would run bin/worker.js are given their source code instead.
+ */
 threads.Worker = class extends threads.Worker {
   constructor(file, options) {
     const isOurs = String(file) === pathToFileURL(join(root, "bin/worker.js")).href;

@@ -1,5 +1,5 @@
-// What a release needs on this machine. It is checked first, so that a missing tool costs no time and leaves
-// an earlier release in place.
+// Checks that this machine has the tools and libraries that a release needs. The check runs first, so that a
+// missing tool wastes no time and leaves the previous release in place.
 
 import { spawnSync } from "node:child_process";
 import { findLibrary } from "./libraries.mjs";
@@ -7,7 +7,9 @@ import { findLibrary } from "./libraries.mjs";
 const DEBIAN_ARCH = { x64: "amd64", arm64: "arm64" };
 const LIBRARIES = { "libatomic.so.1": "libatomic1", "libstdc++.so.6": "libstdc++6" };
 
-/** @returns a line for each program or library that is missing to release `systems`, with its Debian package */
+/**
+ * @returns a line for each program or library that is missing to release `systems`, with its Debian package
+ */
 export function missingFor(systems) {
   const archs = systems.filter((system) => system.startsWith("linux-")).map((system) => system.split("-")[1]);
   const programs = ["git", "gzip", "npm", "tar", ...(archs.length > 0 ? ["patchelf"] : [])];

@@ -1,9 +1,10 @@
-// Archives whose bytes depend on their content alone: names in order, root as the owner, one date.
+// Creates reproducible tar archives, whose bytes depend only on their content: the names are sorted, the
+// owner is root, and all files have the same date.
 
 import { execFileSync } from "node:child_process";
 
-/** Packs `names` from `folder` into `path`, whose name says whether it is compressed. */
-export function packFolder(folder, names, path, date) {
+/** Packs `names` from `directory` into `path`. The archive is compressed if `path` ends in .gz. */
+export function packFolder(directory, names, path, date) {
   const owner = [
     "--sort=name",
     "--owner=0",
@@ -12,5 +13,5 @@ export function packFolder(folder, names, path, date) {
     `--mtime=@${date.getTime() / 1000}`,
   ];
   const compress = path.endsWith(".gz") ? ["--use-compress-program", "gzip -n"] : [];
-  execFileSync("tar", [...owner, ...compress, "-cf", path, "-C", folder, ...names]);
+  execFileSync("tar", [...owner, ...compress, "-cf", path, "-C", directory, ...names]);
 }

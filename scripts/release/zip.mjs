@@ -1,4 +1,5 @@
-// A ZIP archive that is read in place: files are stored as they are, so that none has to be inflated when the program starts.
+// Writes the ZIP archive that is embedded in the single executable. The files are stored uncompressed, so
+// that Node can read them in place at startup.
 
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
@@ -8,10 +9,13 @@ const LOCAL_HEADER = 0x04034b50;
 const CENTRAL_HEADER = 0x02014b50;
 const END = 0x06054b50;
 const UTF8_NAMES = 0x0800;
-/** 1 January 1980, the first day of the format, so that equal files make equal archives. */
+/** 1 January 1980, the earliest date of the format. A fixed date makes the archive reproducible. */
 const DATE = 0x21;
 
-/** The part that both headers of a file have: version, flags, method 0 (stored), time, date, sum, sizes, length of the name. */
+/**
+ * The fields that a file's local and central headers share: version, flags, method 0 (stored), time, date,
+ * CRC, sizes and name length.
+ */
 function common(data, name) {
   const fields = Buffer.alloc(26);
   fields.writeUInt16LE(20, 0);
@@ -30,16 +34,16 @@ function uint32(value) {
   return bytes;
 }
 
-/** @param files their paths in the folder */
-export function zipFolder(folder, files, path) {
+/** @param files paths relative to `root` */
+export function zipFolder(root, files, path) {
   const fd = openSync(path, "w");
   const central = [];
   let offset = 0;
   for (const file of files) {
     const name = Buffer.from(file);
-    const data = readFileSync(join(folder, file));
+    const data = readFileSync(join(root, file));
     const fields = common(data, name);
-    const rest = Buffer.alloc(10); // comment, disk and attributes: none
+    const rest = Buffer.alloc(10); // There is no comment, disk number or attribute.
     central.push(uint32(CENTRAL_HEADER), Buffer.from([20, 3]), fields, rest, uint32(offset), name);
     const parts = [uint32(LOCAL_HEADER), fields, name, data];
     for (const part of parts) offset += writeSync(fd, part);
