@@ -1,4 +1,5 @@
-// What every part of a member works in, whatever its task: the settings, and the ports to the machine.
+// Defines the environment that every component of a member receives: the configuration, and the interfaces to
+// the clock, randomness and logging. The simulation passes virtual implementations of them.
 
 import type { Clock, Failure, Logger, Random } from "#base";
 import type { EtcdConfig } from "./settings.js";
@@ -8,30 +9,32 @@ export interface Environment {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Ends the member: its state cannot be trusted any more. */
+  /** Stops the member with a fatal error, because its state can no longer be trusted. */
   readonly failure: Pick<Failure, "report">;
   readonly bounds?: Bounds | undefined;
 }
 
-/** Limits that the simulation lowers in order to reach them. A missing field keeps the production value. */
+/**
+ * Limits that the simulation lowers so that it can reach them. An omitted field keeps the production value.
+ */
 export interface Bounds {
-  /** Bytes of a segment of the log. */
+  /** The size of a WAL segment. */
   readonly walSegmentBytes?: number;
-  /** Bytes that a member may hold in memory for a disk that is behind. */
+  /** How many bytes a member may hold in memory while its disk lags. */
   readonly diskBacklogBytes?: number;
-  /** The cost of the writes, and of the reads, that may be in flight. */
+  /** The total cost of the writes, and of the reads, that may be in flight. */
   readonly windowMax?: number;
   readonly watchQueueResponses?: number;
-  /** Watch responses above this size go out in fragments to clients that asked for them. */
+  /** Watch responses above this size are fragmented for clients that asked for fragments. */
   readonly watchFragmentBytes?: number;
   readonly leaseCheckpointIntervalMs?: number;
-  /** Bytes of a database from which on the member keeps what a start needs of it. */
+  /** The database size from which a member keeps the restart cache `keys.heads`. */
   readonly keptHeadsBytes?: number;
-  /** Keys from which on a member that stops keeps their index. */
+  /** The number of keys from which a member saves its key index when it stops. */
   readonly keptIndexKeys?: number;
-  /** Bytes of a database from which on a leader keeps entries in a file for members that lag. */
+  /** The database size from which a leader keeps old entries in a file for members that lag. */
   readonly spillFromBytes?: number;
-  /** Of raft's configuration: sizes of what it sends and of what it lets wait. */
+  /** Raft's limits on message size, on messages in flight, and on entries that are being applied. */
   readonly raft?: {
     readonly messageBytesMax?: number;
     readonly inflightMessagesMax?: number;

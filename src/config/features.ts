@@ -1,6 +1,7 @@
-// Feature gates: what --feature-gates switches.
+// The feature gates that --feature-gates can switch, their defaults, and the rule that decides whether a gate
+// is enabled.
 
-/** Feature gates and their defaults in 3.7. */
+/** The feature gates and their defaults in etcd 3.7. */
 export const FEATURE_GATES: Readonly<Record<string, boolean>> = Object.freeze({
   AllAlpha: false,
   AllBeta: false,
@@ -19,16 +20,19 @@ interface Gated {
   readonly featureGates: Readonly<Record<string, boolean>>;
 }
 
-/** Gates that are on here and off in etcd: comparing the members' data costs little, and damage must not stay unseen. */
+/**
+ * Gates that are enabled by default here but not in etcd. Comparing the members' data is cheap, and
+ * corruption must not go unnoticed.
+ */
 const ON_HERE: ReadonlySet<string> = new Set(["CompactHashCheck", "InitialCorruptCheck"]);
 
-/** All gates with the values in effect. */
+/** Returns the effective value of every gate. */
 export function effectiveGates(config: Gated): Record<string, boolean> {
   const gates = Object.keys(FEATURE_GATES).map((gate) => [gate, featureEnabled(config, gate)] as const);
   return Object.fromEntries(gates);
 }
 
-/** All gates with what `etcd_server_feature_enabled` says of them. */
+/** Returns every gate as the metric `etcd_server_feature_enabled` reports it. */
 export function featureList(config: Gated): { name: string; stage: string; enabled: boolean }[] {
   return Object.entries(FEATURE_GATES).map(([name, isBeta]) => ({
     name,
@@ -37,7 +41,9 @@ export function featureList(config: Gated): { name: string; stage: string; enabl
   }));
 }
 
-/** Whether a gate is on: named explicitly, else by its stage's switch, else by default. */
+/**
+ * Whether a gate is enabled. An explicit setting wins over AllAlpha and AllBeta, which win over the default.
+ */
 export function featureEnabled(config: Gated, gate: string): boolean {
   const explicit = config.featureGates[gate];
   if (explicit !== undefined) return explicit;

@@ -1,4 +1,5 @@
-// config: what a member can be told, and the texts in which it is told. Start with settings.ts.
+// The config module defines a member's settings with their defaults, and parses URLs and the initial cluster.
+// It is pure, and does not know what a setting does. Start reading at settings.ts.
 
 export * from "./environment.js";
 export * from "./features.js";

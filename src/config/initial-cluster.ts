@@ -1,9 +1,10 @@
-// The members of a new cluster, `name=url,name=url`: each is listed, under the URLs that it tells the others. Refusals are in etcd's words.
+// Parses and validates --initial-cluster, the list `name=url,name=url` of a new cluster's members. This
+// member must appear in it with exactly the peer URLs that it advertises. The error messages are etcd's.
 
 import { errorText, splitAddresses } from "#base";
 import { ConfigError, orConfigError, parsePeerUrls } from "./urls.js";
 
-/** What a member says of itself and of its cluster. */
+/** The settings that describe this member and its initial cluster. */
 export interface InitialCluster {
   readonly name: string;
   readonly initialCluster: string;
@@ -11,9 +12,10 @@ export interface InitialCluster {
 }
 
 /**
- * Reads `name=url,name=url` into name -> sorted URLs, in the order of the names. Spaces around names do not count.
- * @param localName found all the same when it has such spaces itself
- * @throws ConfigError for an entry without a URL, or with one that cannot be read
+ * Parses `name=url,name=url` into a map from names to sorted URLs, in order of appearance. Spaces around
+ * names are ignored.
+ * @param localName this member's name, which is matched even if it has surrounding spaces itself
+ * @throws ConfigError for an entry whose URL is missing or invalid
  */
 export function parseInitialCluster(text: string, localName = ""): Map<string, string[]> {
   const listed = new Map<string, string[]>();
@@ -25,8 +27,14 @@ export function parseInitialCluster(text: string, localName = ""): Map<string, s
   return new Map([...listed].map(([name, urls]) => [name, parsePeerUrls(urls)]));
 }
 
-/** The members of the configuration, itself among them. @throws ConfigError */
-export function listedMembers({ name, initialCluster }: Pick<InitialCluster, "name" | "initialCluster">) {
+/**
+ * Returns the members of the initial cluster.
+ * @throws ConfigError if the list is invalid or lacks this member
+ */
+export function listedMembers({
+  name,
+  initialCluster,
+}: Pick<InitialCluster, "name" | "initialCluster">): Map<string, string[]> {
   const listed = orConfigError(
     () => parseInitialCluster(initialCluster, name),
     (error) => `error setting up initial cluster: ${errorText(error)}`,
@@ -37,13 +45,13 @@ export function listedMembers({ name, initialCluster }: Pick<InitialCluster, "na
   );
 }
 
-/** Where a member is found: as it tells the others, and as the initial cluster has it. Both lists are sorted. */
+/** This member's peer URLs as it advertises them, and as the initial cluster lists them. Both are sorted. */
 export interface OwnUrls {
   readonly advertised: readonly string[];
   readonly listed: readonly string[];
 }
 
-/** @throws ConfigError */
+/** @throws ConfigError if the initial cluster is invalid or contains a URL twice */
 export function ownUrls(config: InitialCluster): OwnUrls {
   const members = listedMembers(config);
   const all = [...members.values()].flat();
@@ -55,8 +63,8 @@ export function ownUrls(config: InitialCluster): OwnUrls {
 }
 
 /**
- * @param resolved the same with addresses in place of names, or why there are none
- * @throws ConfigError unless both lists are the same
+ * @param resolved the same URLs with host names resolved to addresses, or the reason why that failed
+ * @throws ConfigError unless the advertised and the listed URLs are the same
  */
 export function checkOwnUrls(name: string, own: OwnUrls, resolved: OwnUrls | string = own): void {
   let difference = resolved;

@@ -1,15 +1,19 @@
-// What the log and the debugging pages may have of a command line and of environment variables: no password.
+// Redacts passwords from command lines and environment variables before they appear in the log or on the
+// debug endpoints.
 
-/** Stands in the place of a password. */
+/** The placeholder for a password. */
 const HIDDEN = "***";
 
-/** @param name of a flag or a variable, also of another program: images of etcd have ETCD_ROOT_PASSWORD */
+/**
+ * @param name the name of a flag or variable, which need not be ours: container images of etcd define
+ *   ETCD_ROOT_PASSWORD
+ */
 export function withoutPassword(name: string, value: string): string {
   if (/password/i.test(name)) return HIDDEN;
   return /discovery[-_]user$/i.test(name) ? value.replace(/:.*/s, `:${HIDDEN}`) : value;
 }
 
-/** A flag's value is behind `=`, or the next argument. */
+/** Redacts a command line. A flag's value either follows `=` or is the next argument. */
 export function withoutPasswords(args: readonly string[]): string[] {
   return args.map((arg, i) => {
     const at = arg.indexOf("=");

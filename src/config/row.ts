@@ -1,50 +1,58 @@
-// A row of the table of settings (settings.ts), and what the table makes of it: the type of a configuration, and its defaults.
+// Defines the format of a row in the table of settings (settings.ts), and derives the TypeScript type and the
+// default values of a configuration from such a table.
 
-/** The types of the table, and what a configuration has for each of them. */
+/** The value types that a row can have, and the TypeScript type of each. */
 export interface Kinds {
   string: string;
   bool: boolean;
   int: number;
   uint: number;
   uint32: number;
-  /** Milliseconds; written like 1h30m. */
+  /** Milliseconds. Flags give it as a Go duration, such as 1h30m. */
   duration: number;
-  /** Milliseconds; written in seconds. */
+  /** Milliseconds. Flags give it in seconds. */
   seconds: number;
   list: string[];
-  /** A list in which repetitions count once. */
+  /** A list without duplicates. */
   set: string[];
   urls: string[];
-  /** `*`, or URLs. */
+  /** `*`, or a list of URLs. */
   origins: string[];
-  /** Where the log goes: names of outputs, or files. */
+  /** Log destinations: the names of outputs, or file paths. */
   outputs: string[];
   /** Written as Name=true,Name=false. */
   gates: Readonly<Record<string, boolean>>;
 }
 
-/** A text of `values`. Another one is refused when it is read (enum, level), or with the rest of the configuration (word). */
+/**
+ * A string from `values`. Others are rejected by the flag parser (enum, level) or by `checkConfig` (word).
+ */
 type WordKind = "enum" | "level" | "word";
 export type Kind = keyof Kinds | WordKind;
 
 /** Properties that only some rows have. */
 export interface Extras {
   readonly values?: readonly string[];
-  /** 0 means the default. `shown`: the help and etcd have 0 for the default. */
+  /** 0 selects the default. With "shown", the help also prints 0 as the default, as etcd's does. */
   readonly zero?: "default" | "shown";
-  /** A smaller number other than 0 means this one. */
+  /** A smaller value other than 0 is raised to this one. */
   readonly min?: number;
-  /** An empty text means the default. For some types it always does. */
+  /** An empty string selects the default. For some types it always does. */
   readonly emptyIsDefault?: boolean;
-  /** Key in the configuration file, if it is not the flag's name: `a.b` for key `b` of the mapping `a`; "": none. */
+  /**
+   * The key in the configuration file, if it differs from the flag's name. `a.b` is the key `b` in the
+   * mapping `a`, and "" means that the file cannot set it.
+   */
   readonly inFile?: string;
-  /** The file has a YAML list, where the command line has text with commas. */
+  /** The configuration file has a YAML list where the command line has a comma-separated string. */
   readonly isFileList?: boolean;
-  /** Programs that were written before this setting have configurations without it. */
+  /**
+   * Makes the field optional, because applications that predate this setting build configurations without it.
+   */
   readonly isNew?: true;
 }
 
-/** A setting. Without a flag the name is "". */
+/** One setting. `flag` is "" if the setting has no flag. */
 export type Row = {
   [K in Kind]: readonly [
     flag: string,
@@ -55,7 +63,10 @@ export type Row = {
   ];
 }[Kind];
 
-/** Rows by the name of their field in the configuration. A row that sets no field has the name of its flag: `--logger`. */
+/**
+ * Maps the fields of the configuration to their rows. A flag that sets no field is keyed by its own name,
+ * such as `--logger`.
+ */
 export interface Rows {
   readonly [field: string]: Row | Rows;
 }
@@ -72,14 +83,14 @@ type ValuesOf<T, K extends keyof T> = {
     : ConfigOf<T[P]>;
 };
 
-/** The configuration that a table describes. What the comments of the table say is shown for its fields. */
+/** The configuration type for a table. Editors show the doc comments of the rows on its fields. */
 export type ConfigOf<T> = ValuesOf<T, Exclude<Fields<T>, NewFields<T>>> & Partial<ValuesOf<T, NewFields<T>>>;
 
 export function isRow(row: Row | Rows): row is Row {
   return Array.isArray(row);
 }
 
-/** A new configuration with the defaults of a table. */
+/** Creates a configuration with the defaults of a table. */
 export function defaultsOf(rows: Rows): Record<string, unknown> {
   const fields = Object.entries(rows).filter(([name]) => !name.startsWith("--"));
   return Object.fromEntries(

@@ -1,13 +1,17 @@
-// The URLs in a configuration: http, https, unix or unixs, an address, and nothing else. Refusals are in etcd's words.
+// Parses and validates the URLs in a configuration, and defines ConfigError. A URL consists of the scheme
+// http, https, unix or unixs and an address, and nothing else. The error messages are etcd's.
 
 import { errorText, splitAddresses, splitUrl, type UrlParts } from "#base";
 
-/** A configuration cannot be used; the text says why, in etcd's words where etcd has some. */
+/** The configuration is invalid. The message is etcd's wherever etcd reports the same problem. */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
 }
 
-/** The result of `work`. What it throws is a fault of the configuration. @param explain makes the text of the ConfigError */
+/**
+ * Returns the result of `work`, and turns anything that it throws into a ConfigError.
+ * @param explain builds the message of the ConfigError
+ */
 export function orConfigError<T>(work: () => T, explain: (error: unknown) => string = errorText): T {
   try {
     return work();
@@ -18,24 +22,25 @@ export function orConfigError<T>(work: () => T, explain: (error: unknown) => str
 
 export interface MemberUrl {
   readonly scheme: UrlParts["scheme"];
-  /** Host of http and https; empty otherwise. */
+  /** The host for http and https, and "" otherwise. */
   readonly host: string;
-  /** Port of http and https; 0 otherwise. */
+  /** The port for http and https, and 0 otherwise. */
   readonly port: number;
-  /** Where the socket file is: host and path of the URL as one; empty for http and https. */
+  /** The path of the Unix socket, which is the URL's host and path together, or "" for http and https. */
   readonly path: string;
   readonly text: string;
 }
 
 /**
- * What Go does not read as a part of a host: its members end when they are told of one with it. A percent sign may begin a byte of
- * another alphabet, or the zone of an IPv6 address. The first class is control characters and the space: by its Unicode name it slows each start.
+ * Matches what Go does not accept in a host name; a Go member crashes if it is told of such a peer. A percent
+ * sign is allowed if it escapes a non-ASCII byte or begins an IPv6 zone. The first class covers control
+ * characters and the space, because using their Unicode property would slow down startup.
  */
 const INVALID_IN_HOST = /[^!-~\xa0-\uffff]|[\\^`{|}]|(?<!:.*)%(?![89a-fA-F][0-9a-fA-F])/;
 
-/** @throws ConfigError */
+/** @throws ConfigError if the URL is invalid */
 export function parseMemberUrl(input: string): MemberUrl {
-  // The scheme is in lower case everywhere, because ids are made from the texts of URLs.
+  // The scheme is normalized to lowercase, because member IDs are derived from the URL strings.
   const text = input.trim().replace(/^\w+(?=:)/, (scheme) => scheme.toLowerCase());
   const url = splitUrl(text);
   if (url === undefined) throw new ConfigError(`URL scheme must be http, https, unix, or unixs: ${text}`);
@@ -55,17 +60,23 @@ export function parseMemberUrl(input: string): MemberUrl {
   return { scheme, host, port: Number(port), path: "", text };
 }
 
-/** Whether connections to the URL speak TLS. */
+/** Whether connections to the URL use TLS. */
 export function isSecure({ scheme }: MemberUrl): boolean {
   return scheme === "https" || scheme === "unixs";
 }
 
-/** The URLs of a list: checked, without repetitions, sorted. @throws ConfigError */
+/**
+ * Parses a comma-separated list of URLs, and returns them sorted and without duplicates.
+ * @throws ConfigError
+ */
 export function parseMemberUrls(list: string): string[] {
   return [...new Set(splitAddresses(list).map((part) => parseMemberUrl(part).text))].sort();
 }
 
-/** The peer URLs of one member, checked and sorted. @throws ConfigError */
+/**
+ * Validates and sorts the peer URLs of one member.
+ * @throws ConfigError
+ */
 export function parsePeerUrls(urls: readonly string[]): string[] {
   if (urls.length === 0) throw new ConfigError("no valid URLs given");
   return urls.map((url) => parseMemberUrl(url).text).sort();

@@ -1,5 +1,6 @@
-// raftpb.ConfState as JSON: the form in which the backend keeps it (bucket meta, key confState), as Go's encoding/json
-// prints it. Ids are bare 64-bit numbers, more than a JSON number of JavaScript can hold, so they are read as text.
+// Converts raftpb.ConfState to and from the JSON in which the database stores it (bucket meta, key
+// confState), exactly as Go's encoding/json prints it. Member IDs are bare 64-bit numbers, which JSON.parse
+// would round, so they are parsed as strings.
 
 import { panic } from "#base";
 import { ConfState, type MemberId } from "./raft.js";
@@ -14,7 +15,7 @@ export function confStateJson(state: ConfState): string {
   );
 }
 
-/** Reads what `confStateJson`, or a Go member, wrote. */
+/** Parses what `confStateJson` or a Go member has written. */
 export function parseConfState(text: string): ConfState {
   if (!/^\{.*\}$/s.test(text.trim())) panic("stored configuration is not JSON", { text });
   const list = (name: string): MemberId[] => {

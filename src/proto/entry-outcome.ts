@@ -1,26 +1,27 @@
-// What applying a log entry gave. The state machine fills it, the replica hands it to the request that waits for the entry.
+// The result of applying a log entry. The state machine fills it in, and the replica passes it to the request
+// that is waiting for the entry.
 
 import type { WireWriter } from "#base";
 import type { RpcError } from "./errors.js";
 
-/** A buffer that has grown beyond this for one entry is not used again. */
+/** A buffer that one entry has grown beyond this size is not reused. */
 const BODY_BYTES_KEPT = 8 * 1024 * 1024;
 
-/** One instance is reused for all entries: it holds only during `Waiter.onApplied`. */
+/** One instance is reused for all entries, so its contents are valid only during `Waiter.onApplied`. */
 export class EntryOutcome {
-  /** A refusal that is the same on every member, and itself the result of the entry. */
+  /** A deterministic error, which is the entry's result on every member. */
   error: RpcError | undefined = undefined;
-  /** Revision for the response header; 0 when the operation has none of its own. */
+  /** The revision for the response header, or 0 if the operation has none of its own. */
   revision = 0;
-  /** Whether a request waits for the response body; if not, the state machine leaves `body` empty. */
+  /** Whether a request is waiting for the response body. If not, the state machine leaves `body` empty. */
   wantsBody = true;
-  /** The entry changed more than keys: members, leases, alarms, users, or what is compacted. */
+  /** The entry changed more than keys: members, leases, alarms, users, or the compacted revision. */
   changesMore = false;
-  /** When applying it began, on the member's clock. */
+  /** When applying the entry began, on the member's clock. */
   beganMs = 0;
 
   constructor(
-    /** Fields of the response after the header, encoded; empty for most operations. */
+    /** The encoded fields of the response that follow the header. It is empty for most operations. */
     readonly body: WireWriter,
   ) {}
 

@@ -1,5 +1,6 @@
-// Every error that a client can see: one frozen row with its gRPC code and etcd's exact text. Modules return rows; the
-// API layer puts them on the wire; the client library recognises them by text. There is no other place for either.
+// The table of all errors that a client can receive. Each is a frozen row with its gRPC code and etcd's exact
+// message. Modules return these rows, the API layer sends them, and the client library recognizes them by
+// their message.
 //
 // biome-ignore-all format: a table, one error a line
 
@@ -12,7 +13,7 @@ export interface RpcError {
   readonly message: string;
 }
 
-/** What one part of a server answers another, or one member another: a value, or the error that a client would see. */
+/** The result of an operation inside a server or between members: a value, or an error for the client. */
 export type Outcome<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: RpcError };
@@ -21,12 +22,12 @@ function row(name: string, code: StatusCode, message: string): RpcError {
   return Object.freeze({ name, code, message });
 }
 
-const recognised: RpcError[] = [];
+const recognized: RpcError[] = [];
 
-/** A row that clients, ours too, recognise by its text. */
+/** Creates a row that clients, including ours, recognize by its message. */
 function known(name: string, code: StatusCode, message: string): RpcError {
   const error = row(name, code, message);
-  recognised.push(error);
+  recognized.push(error);
   return error;
 }
 
@@ -50,7 +51,7 @@ export const ErrLeaseTTLTooLarge = known("LeaseTTLTooLarge", OutOfRange, "etcdse
 export const ErrWatchCanceled = known("WatchCanceled", Canceled, "etcdserver: watch canceled");
 export const ErrMemberExist = known("MemberExist", FailedPrecondition, "etcdserver: member ID already exist");
 export const ErrPeerURLExist = known("PeerURLExist", FailedPrecondition, "etcdserver: Peer URLs already exists");
-// etcd emits this one with code Unknown: its mapping to a status misses it, and clients have come to rely on that.
+// etcd sends this with the code Unknown because its status mapping omits it, and clients rely on that.
 export const ErrMemberNotEnoughStarted = known("MemberNotEnoughStarted", Unknown, "etcdserver: re-configuration failed due to not enough started members");
 export const ErrMemberBadURLs = known("MemberBadURLs", InvalidArgument, "etcdserver: given member URLs are invalid");
 export const ErrMemberNotFound = known("MemberNotFound", NotFound, "etcdserver: member not found");
@@ -59,7 +60,7 @@ export const ErrLearnerNotReady = known("LearnerNotReady", FailedPrecondition, "
 export const ErrTooManyLearners = known("TooManyLearners", FailedPrecondition, "etcdserver: too many learner members in cluster");
 export const ErrClusterIDMismatch = known("ClusterIDMismatch", FailedPrecondition, "etcdserver: cluster ID mismatch");
 export const ErrRequestTooLarge = known("RequestTooLarge", InvalidArgument, "etcdserver: request is too large");
-// etcd emits this one with code Unknown: its mapping to a status misses it, and clients have come to rely on that.
+// etcd sends this with the code Unknown because its status mapping omits it, and clients rely on that.
 export const ErrRequestTooManyRequests = known("RequestTooManyRequests", Unknown, "etcdserver: too many requests");
 export const ErrRootUserNotExist = known("RootUserNotExist", FailedPrecondition, "etcdserver: root user does not exist");
 export const ErrRootRoleNotExist = known("RootRoleNotExist", FailedPrecondition, "etcdserver: root user does not have root role");
@@ -99,31 +100,31 @@ export const ErrNoInflightDowngrade = known("NoInflightDowngrade", FailedPrecond
 export const ErrCanceled = known("Canceled", Canceled, "etcdserver: request canceled");
 export const ErrDeadlineExceeded = known("DeadlineExceeded", DeadlineExceeded, "etcdserver: context deadline exceeded");
 
-// etcd emits these with code Unknown, and with the texts of the module that they come from: clients of etcd do not know
-// them by text, and neither does ours.
+// etcd sends these with the code Unknown and the message of the package that they come from. Neither etcd's
+// clients nor ours recognize them by their message.
 export const ErrNoPasswordUser = row("NoPasswordUser", Unknown, "auth: authentication failed, password was given for no password user");
 export const ErrTokenVerifyOnly = row("TokenVerifyOnly", Unknown, "auth: token signing attempted with verify-only key");
 export const ErrPasswordTooLong = row("PasswordTooLong", Unknown, "bcrypt: password length exceeds 72 bytes");
 
 export const ErrUnknownMethod = row("UnknownMethod", Unknown, "etcdserver: unknown method");
 export const ErrLeaderTransferTooLong = row("LeaderTransferTooLong", Unknown, "etcdserver: request timed out, leader transfer took too long");
-/** Raft refused the proposal. The text is that of etcd's raft library. */
+/** Raft dropped the proposal. The message is that of etcd's raft library. */
 export const ErrProposalDropped = row("ProposalDropped", Unknown, "raft proposal dropped");
-/** A write waited for a leader until the server's own timeout. The text is that of Go's context package. */
+/** A write waited for a leader until the server's timeout. The message is that of Go's context package. */
 export const ErrProposalDeadline = row("ProposalDeadline", DeadlineExceeded, "context deadline exceeded");
 
-// What etcd does not have.
+// The errors that etcd does not have.
 export const ErrUnreadRenewals = row("UnreadRenewals", ResourceExhausted, "etcdserver: lease keepalive stream has too many unread responses");
 export const ErrUnreadWatchResponses = row("UnreadWatchResponses", ResourceExhausted, "etcdserver: watch stream has too many unread responses");
-/** The request had no effect, and may be sent to another member. */
+/** The request had no effect, and may be retried on another member. */
 export const ErrDiskBehind = row("DiskBehind", Unavailable, "etcdserver: the disk of this member is too far behind; use another member");
 export const ErrTooManyThrottles = row("TooManyThrottles", ResourceExhausted, "etcdserver: too many throttles are in force; lift one first");
 export const ErrNoBcrypt = row("NoBcrypt", FailedPrecondition, "etcdserver: this member cannot check passwords, as its package @node-rs/bcrypt has no binary that works here: run `npm install --include=optional`, and start it again");
 
-/** All rows that `known` has made. */
-export const RPC_ERRORS: readonly RpcError[] = Object.freeze(recognised);
+/** All rows that clients recognize by their message. */
+export const RPC_ERRORS: readonly RpcError[] = Object.freeze(recognized);
 
-/** An answer that is longer than its limit, in the words of Go's gRPC. */
+/** The error for a response that exceeds its size limit, with the message of Go's gRPC. */
 export function messageTooLarge(bytes: number, bytesMax: number): RpcError {
   const message = `trying to send message larger than max (${bytes} vs. ${bytesMax})`;
   return row("MessageTooLarge", ResourceExhausted, message);

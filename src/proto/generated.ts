@@ -1,4 +1,5 @@
-// The types generated from the schemas, a namespace per file: their names would collide with the hot classes.
+// Re-exports the types that are generated from the protobuf schemas. Each schema gets its own namespace,
+// because the names would collide with the hand-written classes in kv.ts and raft.ts.
 
 export * as authpb from "./gen/authpb/auth_pb.js";
 export * as serverpb from "./gen/etcdserverpb/etcdserver_pb.js";

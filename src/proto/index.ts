@@ -1,4 +1,6 @@
-// proto: the words on the wire. Schemas (schema/), types generated from them (gen/), and hand codecs of the hot messages.
+// The proto module defines the messages on the wire and on disk: the protobuf schemas (schema/), the types
+// generated from them (gen/), hand-written codecs for the messages on the hot path, and the errors that
+// clients see.
 
 export type * from "./backend.js";
 export * from "./conf-state-json.js";

@@ -1,4 +1,5 @@
-// The client library's answers as generated messages again: printers and proxies hand them on.
+// Converts the client library's response headers and key-value pairs back into generated protobuf messages,
+// which etcdctl's printers and the proxies need.
 
 import { create } from "@bufbuild/protobuf";
 import { mvccpb, rpcpb } from "./generated.js";

@@ -1,14 +1,14 @@
-// The hot messages of etcdserverpb and mvccpb as plain classes, with their codecs. Revisions, versions, limits and counts are numbers
-// (clamped to ±(2^53 - 1) at decode); lease ids are bigint. `Uint8Array` fields of a decoded message are views into the buffer it was
-// decoded from: copy what must outlive the call.
+// Hand-written classes and protobuf codecs for the key-value messages on the hot path (etcdserverpb, mvccpb).
+// Revisions, versions, limits and counts are numbers, clamped to ±(2^53 - 1) when decoded; lease IDs are
+// bigints. The `Uint8Array` fields of a decoded message are views into the input buffer, so copy any that
+// must outlive the call.
 //
-// Decoders accept any legal protobuf (fields in any order, repeated, unknown ones skipped; a repeated sub-message field of a oneof
-// merges, as protobuf prescribes, by the last one winning, which is how every known client is seen to write). Encoders leave out zero
-// values, as proto3 does.
+// The decoders accept fields in any order, and skip unknown ones. If a field occurs more than once, including
+// a member of a oneof, the last occurrence wins. The encoders omit zero values, as proto3 does.
 
 import { EMPTY_BYTES, varintSize, WireReader, type WireWriter, writeUint64BE } from "#base";
 
-/** A lease id: int64, opaque; 0n means "no lease". */
+/** An opaque 64-bit lease ID. 0n means "no lease". */
 export type LeaseId = bigint;
 export const NO_LEASE: LeaseId = 0n;
 
@@ -52,7 +52,7 @@ export class RangeRequest {
   maxCreateRevision = 0;
 }
 
-/** What a put may be refused for before it is proposed: everything but the bytes of its key and value. */
+/** What is needed to validate a put before it is proposed: everything but the bytes of its key and value. */
 export interface PutShape {
   readonly keyLength: number;
   readonly valueLength: number;
@@ -61,7 +61,7 @@ export interface PutShape {
   readonly ignoreLease: boolean;
 }
 
-/** The shape of an encoded put, whose key and value need not be cut out for it. */
+/** The shape of an encoded put, which can be read without creating views of its key and value. */
 export class PutHead implements PutShape {
   keyLength = 0;
   valueLength = 0;
@@ -101,7 +101,7 @@ export class Compare {
   target = 0;
   key: Uint8Array = EMPTY_BYTES;
   rangeEnd: Uint8Array = EMPTY_BYTES;
-  /** The field of the target_union that was sent, 0 for none: the wire's field number (4 to 8). */
+  /** The protobuf field number (4 to 8) of the target_union member that was sent, or 0 for none. */
   unionField = 0;
   version = 0;
   createRevision = 0;
@@ -110,7 +110,7 @@ export class Compare {
   lease: LeaseId = NO_LEASE;
 }
 
-/** One operation of a transaction; `undefined` when the client set none of the oneof. */
+/** One operation of a transaction. It is `undefined` if the client set no member of the oneof. */
 export type RequestOp = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest | undefined;
 
 export class TxnRequest {
@@ -119,10 +119,10 @@ export class TxnRequest {
   failure: RequestOp[] = [];
 }
 
-/** Reads messages without sub-messages: such a read is over before the next one begins, so one reader serves all. */
+/** A shared reader for messages without sub-messages, whose decoding never nests. */
 const flat = new WireReader();
 
-/** A transaction nested deeper than this is refused at decode: the operation budget forbids it long before. */
+/** Deeper transactions are rejected while decoding. The default --max-txn-ops rejects them much earlier. */
 const TXN_DEPTH_MAX = 128;
 
 export function encodeKeyValue(w: WireWriter, kv: KeyValue): void {
@@ -159,11 +159,11 @@ export function writeResponseHeader(w: WireWriter, header: ResponseHeader): void
   w.bigintField(0x10, header.memberId);
   w.int64Field(0x18, header.revision);
   w.int64Field(0x20, header.raftTerm);
-  // At most 4 fields of 11 bytes: the length always fits one byte.
+  // Four fields of at most 11 bytes each, so the length always fits into one byte.
   w.buf[lengthAt] = w.length - lengthAt - 1;
 }
 
-/** Writes a header that holds only a revision (inner responses of a transaction) as field 1. */
+/** Writes a header with only a revision as field 1, as the inner responses of a transaction have it. */
 export function writeRevisionHeader(w: WireWriter, revision: number): void {
   w.byte(0x0a);
   if (revision === 0) return w.byte(0);
@@ -233,7 +233,7 @@ export function decodePutRequest(
   return into;
 }
 
-/** Reads the shape of a put into `into`, all of whose fields are set. */
+/** Decodes the shape of a put, overwriting all fields of `into`. */
 export function decodePutHead(buf: Uint8Array, start: number, end: number, into: PutHead): PutHead {
   const r = flat.reset(buf, start, end);
   into.keyLength = into.valueLength = 0;
@@ -281,15 +281,15 @@ export function encodeDeleteRangeRequest(w: WireWriter, q: DeleteRangeRequest): 
   w.boolField(0x18, q.prevKv);
 }
 
-/** How many comparisons and operations may still come. */
+/** How many more comparisons and operations are allowed. */
 interface Allowance {
   parts: number;
 }
 
 /**
  * Decodes a transaction.
- * @param partsMax comparisons and operations, all nesting included
- * @returns undefined when there are more, or when transactions nest deeper than any operation budget allows
+ * @param partsMax the limit on comparisons and operations, including those of nested transactions
+ * @returns undefined if there are more than that, or if the nesting is too deep
  */
 export function decodeTxnRequest(
   buf: Uint8Array,
@@ -402,7 +402,9 @@ export function writeRevisionKey(
   return 18;
 }
 
-/** Passes over an encoded KeyValue up to the end of its value. @returns where the field of the value begins */
+/**
+ * Advances `reader` over an encoded KeyValue to the end of its value. Returns where the value field begins.
+ */
 export function passValue(reader: WireReader): number {
   while (!reader.done) {
     const start = reader.pos;

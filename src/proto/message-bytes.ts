@@ -1,8 +1,9 @@
-// Apart from the operations of the log, whose schemas cost a run of `etcdctl get` a fifth of its time.
+// A helper that encodes a generated protobuf message from its fields. It is separate from operations.ts,
+// because loading that file's schemas would add a fifth to the run time of `etcdctl get`.
 
 import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 
-/** The encoded message that `fields` describes; what is left out has its default. */
+/** Encodes the message that `fields` describes. Omitted fields have their defaults. */
 export function messageBytes<Desc extends DescMessage>(
   schema: Desc,
   fields: MessageInitShape<Desc>,

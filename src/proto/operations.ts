@@ -1,14 +1,16 @@
-// The operations of the log: what a normal entry can ask for. A row is the one place that knows an operation's number in
-// InternalRaftRequest, its message and its name.
+// The table of the operations that a normal Raft log entry can contain. Each row defines an operation's name,
+// its field number in InternalRaftRequest, and its message type.
 
 import { type DescMessage, fromBinary, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
 import { internalpb, membershippb, rpcpb } from "./generated.js";
 import { messageBytes } from "./message-bytes.js";
 
 export class LogOperation<Desc extends DescMessage = DescMessage, Field extends number = number> {
-  /** @param schemaOf its message. A schema costs a start milliseconds, and is loaded when it is first asked for */
+  /**
+   * @param schemaOf returns the message's schema. It is loaded on demand, because that takes milliseconds.
+   */
   constructor(
-    /** Its field in InternalRaftRequest. */
+    /** The operation's field number in InternalRaftRequest. */
     readonly field: Field,
     private readonly schemaOf: () => Desc,
   ) {}
@@ -17,12 +19,12 @@ export class LogOperation<Desc extends DescMessage = DescMessage, Field extends 
     return this.schemaOf();
   }
 
-  /** The bytes of a request, as they stand in the log. */
+  /** Encodes a request as it is stored in the log. */
   encode(request: MessageInitShape<Desc>): Uint8Array {
     return messageBytes(this.schema, request);
   }
 
-  /** Reads the request in `data[start, end)`. */
+  /** Decodes the request in `data[start, end)`. */
   decode(data: Uint8Array, start: number, end: number): MessageShape<Desc> {
     return fromBinary(this.schema, data.subarray(start, end));
   }

@@ -1,4 +1,5 @@
-// etcd-ts/proto: the module's exports, and in place of those that have changed what earlier releases exported.
+// The public entry point `etcd-ts/proto`. It exports the proto module, but replaces the exports that have
+// changed with versions that are compatible with earlier releases.
 
 import { Operation as OPERATIONS } from "./operations.js";
 
@@ -8,7 +9,7 @@ type Fields = {
   readonly [Name in keyof typeof OPERATIONS]: (typeof OPERATIONS)[Name]["field"];
 };
 
-/** Numbers of the operations in an entry of the log. */
+/** The field numbers of the operations in a log entry. */
 export const Operation = {
   None: 0,
   ...(Object.fromEntries(Object.entries(OPERATIONS).map(([name, { field }]) => [name, field])) as Fields),

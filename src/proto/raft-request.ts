@@ -1,14 +1,15 @@
-// InternalRaftRequest, the payload of a normal log entry: a header that identifies the request, and one
-// operation. The operation's bytes are the client's own, copied once and never re-encoded. Hot: one wrap and
-// one parse per write (bench: put rows of `npm run bench`).
+// Encodes and parses InternalRaftRequest, the payload of a normal Raft log entry. It consists of a header
+// that identifies the request, and one operation. The operation's bytes are the client's own, which are never
+// re-encoded. This is on the hot path, with one wrap and one parse per write (see the put rows of
+// `npm run bench`).
 //
 //   field 100  header { 1 ID uint64, 2 username string, 3 auth_revision uint64, 2047 proposer fixed64 }
 //   field N    the operation: 3 range, 4 put, 5 delete_range, 6 txn, 7 compaction, 8 lease_grant, …
 //
-// The id is a 16-bit prefix and a 48-bit counter, which are kept apart so that both are plain numbers.
-// Username and auth revision are present while authentication is enabled. The proposer identifies the member
-// and the run that proposed the entry. It is our addition, which etcd skips as an unknown field;
-// replica/request-ids.ts gives the reason.
+// The ID consists of a 16-bit prefix and a 48-bit counter, which are kept separate so that both are plain
+// numbers. The username and auth revision are present while authentication is enabled. The proposer
+// identifies the member, and the run of that member, that proposed the entry. It is our addition, which etcd
+// skips as an unknown field; replica/request-ids.ts explains why it is needed.
 
 import {
   BytePages,
@@ -22,9 +23,9 @@ import {
   writeVarint,
 } from "#base";
 
-/** `ParsedRequest.field` of an entry that asks for nothing. */
+/** The `ParsedRequest.field` of an entry without an operation. */
 export const NO_OPERATION = 0;
-/** In place of an operation's number: a v2 request, which has no header and is not an InternalRaftRequest. */
+/** The `ParsedRequest.field` of a v2 request, which has no header and is not an InternalRaftRequest. */
 export const V2_REQUEST = -1;
 
 const HEADER_FIELD = 100;
@@ -32,15 +33,18 @@ const HEADER_FIELD = 100;
 const PROPOSER_TAG = 2047 * 8 + 1;
 const TWO_32 = 0x100000000;
 
-/** Entries are kept for about as long as their neighbours: until the log is cut behind a snapshot. */
+/** Entries share pages, because neighbors live about equally long: until the log is compacted. */
 const pages = new BytePages();
 
-/** Bytes of the header field without the caller: tag, length, tag of the id, id. */
+/** The size of the header field without the caller: its tag and length, and the ID with its tag. */
 const HEADER_BYTES = 2 + 1 + 1 + 9;
-/** The header's length must fit into one byte; longer user names take two, see `wrapRequest`. */
+/** The longest header whose length fits into one byte. With a long user name, `wrapRequest` needs more. */
 const SHORT_HEADER_MAX = 0x7f;
 
-/** Header fields 2 and 3, as `wrapRequest` takes them: who proposes, and at which auth revision that was checked. */
+/**
+ * Encodes header fields 2 and 3 for `wrapRequest`: the user, and the auth revision at which they were
+ * checked.
+ */
 export function encodeCaller(username: string, authRevision: number): Uint8Array {
   const out = new WireWriter(16 + username.length * 3);
   out.byte(0x12);
@@ -50,7 +54,7 @@ export function encodeCaller(username: string, authRevision: number): Uint8Array
   return out.finish();
 }
 
-/** One run of one member, as its entries name it. */
+/** Identifies one run of one member in the entries that it proposes. */
 export class EntryProposer {
   /** The encoded header field, as `wrapRequest` takes it. */
   readonly field: Uint8Array;
@@ -71,11 +75,11 @@ export class EntryProposer {
 }
 
 /**
- * The entry payload for one operation.
- * @param caller as `encodeCaller` makes it; empty while authentication is off
- * @param field the number of the operation (operations.ts)
- * @param body the operation's encoded message, `buf[start, end)`; copied, or kept with the memory in front of it (room-ahead.ts)
- * @param proposer `EntryProposer.field` of the member that proposes the entry
+ * Builds the entry payload for one operation, whose encoded message is `buf[start, end)`. The message is
+ * copied, unless its buffer has space in front of it for the header (room-ahead.ts).
+ * @param caller the result of `encodeCaller`, or empty while authentication is disabled
+ * @param field the operation's field number (operations.ts)
+ * @param proposer the `EntryProposer.field` of the member that proposes the entry
  */
 export function wrapRequest(
   prefix: number,
@@ -123,7 +127,7 @@ export function wrapRequest(
   return new Uint8Array(out.buffer, begin, at + length - begin);
 }
 
-/** A v2 request is the whole payload. It has the id and the proposer in fields of the same numbers as a header. */
+/** A v2 request is the whole payload. Its ID and proposer have the same field numbers as in a header. */
 function withId(prefix: number, counter: number, request: Uint8Array, proposer: Uint8Array): Uint8Array {
   const out = new WireWriter(32 + request.length);
   out.bigintField(0x08, (BigInt(prefix) << 48n) | BigInt(counter));
@@ -132,18 +136,18 @@ function withId(prefix: number, counter: number, request: Uint8Array, proposer: 
   return out.finish();
 }
 
-/** What `parseRequest` found. One instance is reused: its fields hold until the next parse. */
+/** The result of `parseRequest`. One instance is reused, so its fields are valid until the next parse. */
 export class ParsedRequest {
   prefix = 0;
   counter = 0;
-  /** The halves of the proposer, as int32. Both are 0 if the entry does not name its proposer. */
+  /** The two int32 halves of the proposer. Both are 0 if the entry does not name its proposer. */
   proposerLow = 0;
   proposerHigh = 0;
-  /** The user who asked for it; empty when authentication was off. */
+  /** The user who made the request, or "" if authentication was disabled. */
   username = "";
   /** The auth revision at which the user's permissions were checked. */
   authRevision = 0;
-  /** The number of the operation (operations.ts), of one that this version does not know, NO_OPERATION or V2_REQUEST. */
+  /** The operation's field number, which this version may not know, or NO_OPERATION or V2_REQUEST. */
   field = 0;
   /** The operation's bytes are `data[start, end)`. */
   start = 0;
@@ -152,7 +156,10 @@ export class ParsedRequest {
 
 const reader = new WireReader();
 
-/** Reads an entry payload. Throws WireError for bytes that are no InternalRaftRequest. */
+/**
+ * Parses an entry payload.
+ * @throws WireError if the bytes are not an InternalRaftRequest
+ */
 export function parseRequest(data: Uint8Array, into: ParsedRequest): void {
   into.prefix = 0;
   into.counter = 0;
@@ -214,8 +221,8 @@ function int32At(data: Uint8Array, at: number): number {
 }
 
 /**
- * A field of the header that etcd does not know and skips. Members build the header themselves, so unlike a field of the
- * operation, it cannot come from a client, not even by way of a Go member.
+ * A field of the header that etcd does not know and skips. Members build the header themselves, so unlike a
+ * field of the operation, it cannot come from a client, not even by way of a Go member.
  */
 const EXTENSION_TAG = 1000 * 8 + 2;
 

@@ -1,20 +1,21 @@
-// raftpb as plain classes, with their codecs: what raft consumes and emits, what the WAL stores and what members send each other. One
-// shape per class: every field is set in the constructor.
+// Hand-written classes and protobuf codecs for the raftpb messages, which Raft consumes and produces, the WAL
+// stores, and members send to each other. Every field is set in the constructor, so that V8 sees one shape
+// per class.
 //
-// Readers accept what every release writes; writers emit every scalar field, zeros included, since members up to 3.6 have fixed fields
-// there and Go's log tools compare bytes. Fields go out in the order of their numbers. Hot: Entry (each write of the log) and RaftMessage
-// (each append to a follower); bench: bench:raft.
+// The decoders accept what every etcd release writes. The encoders write the fields in order of their
+// numbers, and write scalar fields even if they are zero, because etcd up to 3.6 does so and Go's log tools
+// compare bytes. Entry and RaftMessage are on the hot path of every write (`npm run bench:raft`).
 
 import { EMPTY_BYTES, varintSize, WireError, WireReader, WireWriter } from "#base";
 
-/** A member's id: 64 bits, opaque; 0n means "none". */
+/** An opaque 64-bit member ID. 0n means "none". */
 export type MemberId = bigint;
 export const NO_MEMBER: MemberId = 0n;
 
 export const EntryType = { Normal: 0, ConfChange: 1, ConfChangeV2: 2 } as const;
 export type EntryType = (typeof EntryType)[keyof typeof EntryType];
 
-/** One slot of the replicated log. `data` is owned by the entry and never changes. */
+/** One entry of the replicated log. It owns `data`, which never changes. */
 export class Entry {
   constructor(
     public term = 0,
@@ -26,7 +27,10 @@ export class Entry {
 
 export const NO_ENTRIES: readonly Entry[] = Object.freeze([]);
 
-/** What must survive a restart besides the log: Figure 2 of the paper, plus the commit index as a hint. */
+/**
+ * The state that must survive a restart besides the log: that of the Raft paper's Figure 2, plus the commit
+ * index as a hint.
+ */
 export class HardState {
   constructor(
     public term = 0,
@@ -35,7 +39,7 @@ export class HardState {
   ) {}
 }
 
-/** The members as of some log index. In a joint configuration `votersOutgoing` is not empty. */
+/** The membership at some log index. In a joint configuration, `votersOutgoing` is not empty. */
 export class ConfState {
   constructor(
     public voters: readonly MemberId[] = [],
@@ -46,7 +50,7 @@ export class ConfState {
   ) {}
 }
 
-/** The state machine up to and including `index`. `data` is opaque to raft. `index` 0 means "no snapshot". */
+/** The state machine up to and including `index`, where 0 means "no snapshot". `data` is opaque to Raft. */
 export class Snapshot {
   constructor(
     public index = 0,
@@ -84,7 +88,7 @@ export const MessageType = {
 } as const;
 export type MessageType = (typeof MessageType)[keyof typeof MessageType];
 
-/** Names of the message types as logs and scenarios print them, indexed by type. */
+/** The names of the message types for logs and scenarios, indexed by type. */
 export const MESSAGE_TYPE_NAMES: readonly string[] = Object.keys(MessageType);
 
 /** Messages that a member sends only to itself. */
@@ -100,10 +104,10 @@ export const LOCAL_MESSAGES: ReadonlySet<MessageType> = new Set([
   MessageType.StorageApplyResp,
 ]);
 
-/** A raft message, between members or between a member and its storage threads. */
+/** A Raft message between members, or between a member and its storage threads. */
 export class RaftMessage {
   term = 0;
-  /** Term of the entry at `index`, for appends and votes. */
+  /** The term of the entry at `index`, for appends and votes. */
   logTerm = 0;
   index = 0;
   entries: readonly Entry[] = NO_ENTRIES;
@@ -127,7 +131,10 @@ export const NO_MESSAGES: readonly RaftMessage[] = Object.freeze([]);
 export const ConfChangeType = { AddNode: 0, RemoveNode: 1, UpdateNode: 2, AddLearnerNode: 3 } as const;
 export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType];
 
-/** Auto: simple when one change suffices, otherwise joint with automatic leave. */
+/**
+ * Auto uses a simple change if there is only one, and otherwise a joint configuration that it leaves
+ * automatically.
+ */
 export const ConfChangeTransition = { Auto: 0, JointImplicit: 1, JointExplicit: 2 } as const;
 export type ConfChangeTransition = (typeof ConfChangeTransition)[keyof typeof ConfChangeTransition];
 
@@ -148,7 +155,9 @@ export class ConfChange {
   ) {}
 }
 
-/** The V2 form: several changes through a joint configuration; with no changes it leaves the joint configuration. */
+/**
+ * The V2 form: several changes through a joint configuration. Without changes, it leaves that configuration.
+ */
 export class ConfChangeV2 {
   constructor(
     public transition: ConfChangeTransition = ConfChangeTransition.Auto,
@@ -158,13 +167,13 @@ export class ConfChangeV2 {
 }
 
 /**
- * A consistent copy of the whole database, as a bbolt file. In contrast, a Raft `Snapshot` holds only metadata:
- * the index, term and membership at which the log was compacted.
+ * A consistent copy of the whole database, as a bbolt file. In contrast, a Raft `Snapshot` holds only
+ * metadata: the index, term and membership at which the log was compacted.
  */
 export interface DatabaseSnapshot {
   /** The exact size in bytes, so that a sender can report how much remains. */
   readonly size: number;
-  /** The file's bytes in order. Taking the next chunk releases the previous one. */
+  /** The file's bytes in order. Requesting the next chunk releases the previous one. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
@@ -294,8 +303,11 @@ export function encodeMessage(w: WireWriter, m: RaftMessage): void {
   for (const response of m.responses) writeMessage(w, 0x72, (inner) => encodeMessage(inner, response));
 }
 
-/** Decodes a Message. Entry data, context and snapshot data are views into `buf`.
- *  @param isResponse the message is one of another's responses, which have none of their own: depth is bounded */
+/**
+ * Decodes a Message. Entry data, context and snapshot data are views into `buf`.
+ * @param isResponse true for a message nested in another one's `responses`. It may not have responses itself,
+ *   which bounds the recursion.
+ */
 export function decodeMessage(buf: Uint8Array, start = 0, end = buf.length, isResponse = false): RaftMessage {
   const r = new WireReader(buf, start, end);
   const m = new RaftMessage();
@@ -314,7 +326,7 @@ export function decodeMessage(buf: Uint8Array, start = 0, end = buf.length, isRe
     } else if (tag === 0x40) m.commit = r.uint64();
     else if (tag === 0x4a) {
       const snapshot = r.message(decodeSnapshot);
-      // Members up to 3.6 send an empty snapshot with every message; only a real one counts.
+      // etcd up to 3.6 sends an empty snapshot with every message, which is ignored.
       if (snapshot.index !== 0) m.snapshot = snapshot;
     } else if (tag === 0x50) m.reject = r.bool();
     else if (tag === 0x58) m.rejectHint = r.uint64();
@@ -390,7 +402,7 @@ function readConfChangeSingle(r: WireReader): ConfChangeSingle {
   return single;
 }
 
-/** Bytes that `encodeEntry` writes for the entry. */
+/** Returns the number of bytes that `encodeEntry` writes for the entry. */
 export function entrySize(entry: Entry): number {
   const data = entry.data.length;
   return (

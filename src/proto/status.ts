@@ -1,4 +1,4 @@
-// gRPC status codes (grpc/doc/statuscodes.md): what a call ended with.
+// The status codes with which a gRPC call can end (grpc/doc/statuscodes.md), and their names.
 
 export const StatusCode = {
   OK: 0,
@@ -22,5 +22,5 @@ export const StatusCode = {
 
 export type StatusCode = (typeof StatusCode)[keyof typeof StatusCode];
 
-/** Names as gRPC prints them, indexed by code. */
+/** The names as gRPC prints them, indexed by code. */
 export const STATUS_NAMES: readonly string[] = Object.keys(StatusCode);

@@ -1,6 +1,7 @@
-// What a message of a client looks like to the generated codecs. They go by field numbers and trust the wire type, so that
-// a number sent as text is read as garbage, and bytes after it as fields. Go's protobuf takes a known field with a wire
-// type that is not its own for an unknown one, and refuses what no wire type explains; so does this, before they decode.
+// Sanitizes a client's message before the generated codecs decode it. Those codecs go by field number and do
+// not check the wire type, so a number that was sent as a string would be decoded as garbage, and the bytes
+// after it as further fields. Go's protobuf instead treats a known field with the wrong wire type as unknown,
+// and rejects invalid wire types. This file does the same.
 
 import type { DescField, DescMessage } from "@bufbuild/protobuf";
 import { ScalarType } from "@bufbuild/protobuf";
@@ -12,12 +13,13 @@ const DELIMITED = 2;
 const FIXED32 = 5;
 const DEPTH_MAX = 100;
 
-/** Fields by number, made once for each type. */
+/** Caches each message type's fields by number. */
 const tables = new WeakMap<DescMessage, Map<number, DescField>>();
 
 /**
- * The message without the fields that are not what the schema says; `bytes` itself when there are none.
- * @throws WireError for bytes that are no message at all
+ * Returns the message without the fields whose wire type contradicts the schema, or `bytes` itself if there
+ * are none.
+ * @throws WireError if the bytes are not a valid protobuf message
  */
 export function withoutMisreadFields(desc: DescMessage, bytes: Uint8Array): Uint8Array {
   if (isClean(desc, new WireReader(bytes), 0)) return bytes;
@@ -26,7 +28,10 @@ export function withoutMisreadFields(desc: DescMessage, bytes: Uint8Array): Uint
   return out.finish();
 }
 
-/** Whether all fields are what the schema says. @param out gets those that are */
+/**
+ * Whether all fields match the schema.
+ * @param out receives the fields that do
+ */
 function isClean(desc: DescMessage, reader: WireReader, depth: number, out?: WireWriter): boolean {
   if (depth > DEPTH_MAX) throw new WireError("proto: exceeded maximum recursion depth");
   const fields = tableOf(desc);
@@ -51,7 +56,7 @@ function isClean(desc: DescMessage, reader: WireReader, depth: number, out?: Wir
   return clean;
 }
 
-/** A reader of the message that is next, which `reader` passes over. */
+/** Returns a reader for the sub-message at `reader`, and advances `reader` past it. */
 function nested(reader: WireReader): WireReader {
   const end = reader.delimited();
   const inner = new WireReader(reader.buf, reader.pos, end);
@@ -62,7 +67,7 @@ function nested(reader: WireReader): WireReader {
 function isOwnType(field: DescField, wireType: number): boolean {
   if (field.fieldKind === "map" || field.message !== undefined) return wireType === DELIMITED;
   const own = field.enum === undefined ? wireTypeOf(field.scalar) : VARINT;
-  // Repeated numbers come packed or one by one.
+  // Repeated numbers may be packed or unpacked.
   return wireType === own || (wireType === DELIMITED && field.fieldKind === "list");
 }
 

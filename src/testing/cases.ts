@@ -1,4 +1,5 @@
-// How many random cases a test runs. `npm test` takes few of each; TEST_CASES=10 runs ten times as many.
+// Scales the number of random cases that property tests run. `npm test` runs a few of each, and TEST_CASES=10
+// runs ten times as many.
 
 const FACTOR = Number(process.env["TEST_CASES"] ?? 1);
 
@@ -6,7 +7,7 @@ export function cases(few: number): number {
   return Math.ceil(few * FACTOR);
 }
 
-/** `cases(few)` seeds from `first` on. */
+/** Returns `cases(few)` consecutive seeds, starting at `first`. */
 export function seeds(first: number, few: number): number[] {
   return Array.from({ length: cases(few) }, (_, i) => first + i);
 }

@@ -1,4 +1,5 @@
-// testing: what the tests of several modules share. Only tests import it, and it is not part of the published build.
+// The testing module holds the helpers that the tests of several modules share. Only tests import it, and it
+// is not published.
 
 export { cases, seeds } from "./cases.js";
 export { ManualClock } from "./manual-clock.js";

@@ -1,4 +1,5 @@
-// A clock whose time passes when a test says so. `setNext` is the real one: sockets go on in real time.
+// A `Clock` for tests, whose time advances only when the test says so. `setNext` uses the real event loop, so
+// sockets keep working in real time.
 
 import type { Clock, Timer } from "#base";
 
@@ -33,7 +34,7 @@ export class ManualClock implements Clock {
     setImmediate(callback);
   }
 
-  /** The process stands still: what falls due meanwhile is called once, afterwards. */
+  /** Simulates a stalled process: time jumps, and the timers that expired meanwhile fire only afterwards. */
   standStill(ms: number): void {
     this.time += ms;
     this.advance(0);
@@ -43,7 +44,7 @@ export class ManualClock implements Clock {
     return this.alarms.length;
   }
 
-  /** Lets time pass; what falls due is called in order, at its own time. */
+  /** Advances the time, and fires the timers that expire in order, each at its own time. */
   advance(ms: number): void {
     const until = this.time + ms;
     for (;;) {

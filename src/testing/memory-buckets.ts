@@ -1,4 +1,5 @@
-// The buckets of a database, in memory.
+// An in-memory stand-in for the small buckets of the database, for testing the modules that store leases,
+// users and members without a real backend.
 
 import { hexOf, printable } from "#base";
 
@@ -22,7 +23,7 @@ export class MemoryBuckets {
       if (where === bucket && visit(key, value) === false) return;
   }
 
-  /** A line per record: bucket, key, value. */
+  /** Returns one line per record, with bucket, key and value. */
   dump(textOf: (value: Uint8Array) => string = hexOf): string {
     return this.sorted()
       .map(([bucket, key, value]) => `${bucket} ${printable(key)} ${textOf(value)}`)

@@ -1,4 +1,6 @@
-// Protobuf messages as words of a scenario: `key=a lease=7 success.0.requestPut.key=b`. Lists have numbers, bytes are printable text.
+// Converts protobuf messages to and from the compact text that scenario files use, such as
+// `key=a lease=7 success.0.requestPut.key=b`. List elements are numbered, and bytes are written as printable
+// text.
 
 import {
   type DescField,
@@ -32,7 +34,7 @@ export function parseMessage<Desc extends DescMessage>(
   return fromJson(schema, jsonOf(schema, root));
 }
 
-/** The words of a message; fields with their default value have none. */
+/** Formats a message, omitting the fields that have their default value. */
 export function messageText<Desc extends DescMessage>(schema: Desc, message: MessageShape<Desc>): string {
   return wordsOf(schema, toJson(schema, message) as JsonObject, "").join(" ");
 }

@@ -1,17 +1,21 @@
-// Scenarios: tests that are text. A file of `testdata/` is a list of blocks, separated by blank lines; a block is
-// comments (`#`) and commands, then `----` and everything that the commands printed. Indented lines belong to the command
-// above them. A block whose commands print nothing has no `----`, unless the module names a word for silence.
+// Runs data-driven tests, called scenarios. A file in `testdata/` consists of blocks that are separated by
+// blank lines. Each block has comments (`#`) and commands, then `----`, then the expected output. Indented
+// lines belong to the command above them. A block without output has no `----`, unless the module defines a
+// placeholder for empty output.
 //
-// All blocks of a file run in one session. The test replays the file and compares it with itself; with REWRITE=1 it
-// writes what came out instead, and the diff is then read line by line.
+// All blocks of a file run in one session. The test replays the file and compares the actual output with the
+// expected one. With REWRITE=1 it writes the actual output into the file instead, and you review the diff.
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 
-/** What a scenario talks to. */
+/** The system under test, which executes a scenario's commands. */
 export interface ScenarioSession {
-  /** Executes a command. @param below the indented lines under it @returns its output, "" for none */
+  /**
+   * Executes a command, and returns its output or "".
+   * @param below the indented lines under the command
+   */
   run(line: string, below: string[]): string | Promise<string>;
 }
 
@@ -22,8 +26,10 @@ export type CommandTable<Output = string> = Readonly<
 
 const SEPARATOR = "----";
 
-/** A test for each `*.txt` in `directory`, every one with a session of its own.
- *  @param silence stands below `----` when the commands of a block print nothing */
+/**
+ * Defines a test for each `*.txt` file in `directory`, each with its own session.
+ * @param silence the placeholder below `----` for a block without output
+ */
 export function testScenarios(directory: string, begin: () => ScenarioSession, silence = ""): void {
   for (const name of readdirSync(directory).sort()) {
     if (!name.endsWith(".txt")) continue;
@@ -37,7 +43,7 @@ export function testScenarios(directory: string, begin: () => ScenarioSession, s
   }
 }
 
-/** The scenario with the output that really came. */
+/** Runs a scenario, and returns its text with the actual output. */
 export async function replay(text: string, session: ScenarioSession, silence = ""): Promise<string> {
   const blocks: string[] = [];
   for (const block of text.trimEnd().split(/\n{2,}/))
@@ -45,7 +51,9 @@ export async function replay(text: string, session: ScenarioSession, silence = "
   return `${blocks.join("\n\n")}\n`;
 }
 
-/** Runs the command that a line names with the words that follow it. Throws for a name that the table does not have. */
+/**
+ * Runs the command that a line names, with the remaining words as arguments. Throws for an unknown command.
+ */
 export function runCommand<Output>(
   commands: CommandTable<Output>,
   line: string,
