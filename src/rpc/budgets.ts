@@ -1,9 +1,10 @@
-// Every limit of this module. A peer may be slow, broken or hostile. All memory, work and time that it can cause is counted
-// against a number in this file, and a connection that exceeds one is closed without harm to the others. The relations
-// between the numbers are asserted at load.
+// Defines every limit and timeout of the rpc module. A peer may be slow, broken or hostile, so all memory,
+// work and time that it can consume is counted against a number in this file. A connection that exceeds a
+// limit is throttled or closed without harming the others. The relations between the numbers are asserted at
+// load time.
 //
-// Rates are token buckets that refill once a second (abuse.ts). Times are in milliseconds; the sweep checks them once a second,
-// so they are exact to one second.
+// Rates are enforced by token buckets that refill once a second (abuse.ts). Times are in milliseconds, but
+// the sweep checks them only once a second (connection-group.ts), so they are accurate to one second.
 
 import { assert } from "#base";
 import { DEFAULT_HEADER_TABLE_BYTES, FRAME_BYTES_MIN, WINDOW_BYTES_MAX } from "./protocol.js";
@@ -12,138 +13,170 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 export const BUDGETS = {
-  // -- frames and header blocks ---------------------------------------------------------------------------------
+  // -- frames and header blocks -------------------------------------------------------------------------
 
-  /** Largest frame payload that is accepted and sent: the protocol's minimum, as in Go's gRPC. */
+  /** The largest frame payload that is accepted or sent. It is the protocol's minimum, as in Go's gRPC. */
   frameBytes: FRAME_BYTES_MIN,
-  /** Compressed bytes of one header block over HEADERS and CONTINUATION frames. */
+  /** The compressed size of one header block, across its HEADERS and CONTINUATION frames. */
   headerBlockBytes: 64 * KIB,
-  /** CONTINUATION frames of one header block (CVE-2024-28182). */
+  /** The number of CONTINUATION frames in one header block (CVE-2024-28182). */
   continuationFrames: 32,
-  /** Decoded size of one header list (names + values + 32 each), announced as SETTINGS_MAX_HEADER_LIST_SIZE. */
+  /** The decoded size of one header list, announced as SETTINGS_MAX_HEADER_LIST_SIZE. */
   headerListBytes: 64 * KIB,
-  /** Dynamic table of the decoder. A peer that uses more makes a connection error. */
+  /** The size of the HPACK decoder's dynamic table. Using more is a connection error. */
   headerTableBytes: DEFAULT_HEADER_TABLE_BYTES,
-  /** Head of a request in HTTP/1.1 that is kept until it shows how its lines end. */
+  /** How much of an HTTP/1.1 request is buffered to check its line endings (typed-request.ts). */
   typedHeadBytes: 8 * KIB,
-  /** Parameters in one SETTINGS frame. */
+  /** The number of parameters in one SETTINGS frame. */
   settingsPerFrame: 32,
-  /** Decoded header blocks cached by their bytes, per connection. */
+  /** The number of decoded header blocks that each connection caches. */
   headerBlockCacheEntries: 8,
-  /** Characters of a status message that are sent. Escaped, each takes up to nine bytes. */
+  /**
+   * Status messages are truncated to this many characters. Each takes up to nine bytes when it is escaped.
+   */
   statusMessageChars: 4 * KIB,
 
-  // -- memory ----------------------------------------------------------------------------------------------------
+  // -- memory -------------------------------------------------------------------------------------------
 
-  /** Receive window of one stream. */
+  /** The receive window of a stream. */
   streamWindowBytes: MIB,
-  /** Receive window of a connection. */
+  /** The receive window of a connection. */
   connectionWindowBytes: 2 * MIB,
-  /** Streams open at a time on one connection, unless the configuration allows fewer. */
+  /** The number of concurrent streams on one connection, unless the configuration allows fewer. */
   concurrentStreams: 131_072,
-  /** Bytes of the headers of open streams, per connection and over all connections of a server. Beyond the total, a connection may
-   *  still hold headerListBytes. Equal headers count once. */
+  /**
+   * The memory for the headers of open streams, per connection and per server. When the total is exceeded,
+   * each connection may still hold headerListBytes. Identical headers are counted once.
+   */
   headBytesPerConnection: 256 * MIB,
   headBytesTotal: 512 * MIB,
-  /** Bytes of half-received messages, per connection and over all connections of a server. */
+  /** The memory for partially received messages, per connection and per server. */
   assemblyBytesPerConnection: 64 * MIB,
   assemblyBytesTotal: 256 * MIB,
-  /** First allocation for a message that arrives in pieces. Its declared length alone allocates nothing. */
+  /** The first allocation for a message that spans frames. Its declared length alone allocates nothing. */
   assemblyFirstBytes: 16 * KIB,
-  /** Queued bytes on one stream above which `send` asks its caller to wait for onDrain. */
+  /** When a stream has this much output queued, `send` tells its caller to wait for onDrain. */
   streamQueueHighBytes: 64 * KIB,
-  /** Bytes handed to a socket and not yet taken by the kernel, above which the connection stops producing. */
+  /**
+   * When a socket buffers this much that the kernel has not accepted, the connection stops producing output.
+   */
   socketBufferBytes: 512 * KIB,
-  /** Queued bytes of a connection above which its next calls wait before they reach a handler. */
+  /** When a connection has this much output queued, its next calls are not dispatched. */
   parkCallsBytes: 4 * MIB,
-  /** Queued bytes over all connections above which the sweep cuts connections that do not read. */
+  /** When all connections together have this much output queued, the sweep closes those that do not read. */
   queuedBytesTotal: 512 * MIB,
-  /** Calls of one connection that wait for their handler, and the bytes of their messages, above which the connection is
-   *  not read from. Where it has to be read, because its replies wait for a window, its own window is not granted again. */
+  /**
+   * When this many calls, or bytes of their messages, wait for dispatch, the connection is no longer read. If
+   * it must be read because its responses wait for a WINDOW_UPDATE, its window is not replenished instead.
+   */
   queuedCalls: 4_096,
   queuedCallBytes: 4 * MIB,
-  /** Calls of one connection that are with their handlers, and the bytes of their messages; then those over all connections. */
+  /** The number and total message size of the calls in flight, per connection and then per server. */
   callsInFlight: 1_024,
   callBytesInFlight: 4 * MIB,
   callsInFlightTotal: 65_536,
   callBytesInFlightTotal: 32 * MIB,
-  /** A connection with fewer calls and bytes than this in flight may send another call, whatever the totals are. */
+  /** A connection with less than this in flight may always dispatch another call, whatever the totals are. */
   callsReserved: 8,
   callBytesReserved: 16 * KIB,
-  /** Calls of urgent methods that one connection may have ahead of its queue, and the size of each. */
+  /** How many urgent calls of one connection may overtake its queue, and the maximum size of each. */
   urgentCalls: 16,
   urgentCallBytes: KIB,
 
-  // -- rates, per connection ---------------------------------------------------------------------------------------
+  // -- rates, per connection ----------------------------------------------------------------------------
 
-  /** Streams that end by RST_STREAM of either side (rapid reset, MadeYouReset): at once, and each second. */
+  /** The burst and rate of stream resets by either side (the Rapid Reset and MadeYouReset attacks). */
   resetBurst: 2_000,
   resetsPerSecond: 100,
-  /** What the reset of a call costs whose handler had not begun: reading it was all the work. */
+  /** The cost of resetting a call whose handler has not run, so that only reading it was wasted. */
   earlyResetCost: 0.2,
-  /** What it costs when the call had waited for lateResetMs, and when the client has reset no more streams in a second than it had open
-   *  at once: it may give up all of them together. */
+  /**
+   * The cost of resetting a call that has been open for lateResetMs. It also applies while the client has
+   * reset no more streams within a second than it had open at once, so that it may cancel all its calls
+   * together.
+   */
   lateResetCost: 0.01,
   lateResetMs: 1_000,
-  /** Frames that carry no work: empty, unknown, PING, SETTINGS, PRIORITY, tiny DATA, WINDOW_UPDATE. */
+  /**
+   * The burst and rate of idle frames, which carry no work: empty or unknown frames, PING, SETTINGS,
+   * PRIORITY, WINDOW_UPDATE and tiny DATA.
+   */
   idleFrameBurst: 10_000,
   idleFramesPerSecond: 1_000,
-  /** Idle frames given back for each message that arrives and each DATA frame that leaves. Window updates and bandwidth
-   *  probes of normal clients come in proportion to those. */
+  /**
+   * The idle frames that are refunded for each message received and each DATA frame sent. Normal clients send
+   * window updates and bandwidth probes in proportion to those.
+   */
   idleFramesPerUnit: 8,
-  /** Bytes that gzip messages unfold to beyond inflationRatio times their own size: at once, and each second. */
+  /** The burst and rate of the bytes that gzip messages expand to beyond inflationRatio times their size. */
   inflationRatio: 64,
   inflationBurst: 32 * MIB,
   inflationPerSecond: 4 * MIB,
-  /** What a SETTINGS frame costs in idle frames. A DATA frame below tinyDataBytes that ends no stream costs 1. */
+  /**
+   * The cost of a SETTINGS frame, in idle frames. A DATA frame below tinyDataBytes without END_STREAM costs
+   * 1.
+   */
   settingsCost: 50,
-  /** Open streams that a larger INITIAL_WINDOW_SIZE has to look at for the price of one. */
+  /** Raising INITIAL_WINDOW_SIZE visits every open stream, and costs one idle frame per this many streams. */
   streamsPerIdleFrame: 200,
   tinyDataBytes: 64,
-  /** PINGs that break the keepalive policy before GOAWAY; Go's gRPC allows two. */
+  /** How many PINGs may violate the keepalive policy before GOAWAY is sent. Go's gRPC allows two. */
   pingStrikes: 2,
 
-  // -- times -------------------------------------------------------------------------------------------------------
+  // -- new connections and timeouts ---------------------------------------------------------------------
 
-  /** Connections that the kernel may hold until they are accepted; it refuses more. Thousands of clients connect at once when a
-   *  member comes back. */
+  /**
+   * The kernel's accept backlog. It is large because thousands of clients reconnect when a member returns.
+   */
   listenBacklog: 4_096,
-  /** Connections that may wait at a port that is not served yet; a further one closes the oldest. */
+  /** The connections that may wait at a port that is not served yet. One more closes the oldest. */
   earlyConnections: 1024,
-  /** From accept to the first bytes, the TLS handshake, and the client's preface and SETTINGS; from the first byte of an HTTP/1.1
-   *  request to the end of its headers. */
+  /**
+   * The timeout from accept to the first bytes, the TLS handshake, and the client's preface and SETTINGS. It
+   * also limits the time from the first byte of an HTTP/1.1 request to the end of its headers.
+   */
   handshakeMs: 4_000,
-  /** Connections of a listener that have not decided on a protocol, or not finished their handshake. */
+  /** The connections of a listener that have not revealed their protocol or finished their handshake. */
   undecidedConnections: 4_096,
-  /** From the first byte of a frame or a header block to its last. */
+  /** The timeout from the first byte of a frame or header block to its last. */
   partialFrameMs: 10_000,
-  /** From the end of an answer over HTTP to the reset of a request whose body still comes. */
+  /** How long after the end of an HTTP response a request that is still sending its body is reset. */
   answeredBodyMs: 10_000,
-  /** From the headers of a unary request to the end of its message. */
+  /** The timeout from the headers of a unary request to the end of its message. */
   halfSentCallMs: 60_000,
-  /** A socket takes no byte for this long although some wait. */
+  /** How long a socket may accept no data while output is waiting. */
   socketStallMs: 20_000,
-  /** The same at a server where more than heavyQueueBytes wait, which a client that stands still for a moment does not have. */
+  /**
+   * The same for a server connection with more than heavyQueueBytes queued, which a brief pause does not
+   * cause.
+   */
   heavyStallMs: 3_000,
   heavyQueueBytes: MIB,
-  /** The window of a stream stays shut for this long although bytes wait. */
+  /** How long a stream's window may stay closed while output is waiting. */
   streamStallMs: 60_000,
-  /** While queuedBytesTotal is exceeded, a connection has to read as fast as it takes to empty its queue in queueDrainMs.
-   *  One that has been slower for unreadMs has stopped reading. */
+  /**
+   * While queuedBytesTotal is exceeded, a connection must read fast enough to empty its queue within
+   * queueDrainMs. One that has been slower for unreadMs counts as not reading.
+   */
   queueDrainMs: 60_000,
   unreadMs: 5_000,
-  /** From the last GOAWAY, or the last byte that a slow reader has taken after it, until the socket is destroyed, and the bytes
-   *  that are read and dropped in between. */
+  /**
+   * How long a socket stays open after the final GOAWAY, or after a slow reader's last progress, and how much
+   * input is read and discarded in the meantime.
+   */
   lingerMs: 1_000,
   lingerBytes: 4 * MIB,
-  /** How often the sweep looks at all of these. */
+  /** The interval of the sweep, which checks all of these timeouts. */
   sweepMs: 1_000,
-  /** Graceful stop: after this time without an answer to its PING, a client is assumed to have seen the first GOAWAY. */
+  /**
+   * In a graceful stop, a client that has not acknowledged the PING by then is assumed to have seen the
+   * GOAWAY.
+   */
   drainPingMs: 1_000,
 
-  // -- turns of the event loop -----------------------------------------------------------------------------------------
+  // -- event-loop iterations ("turns") ------------------------------------------------------------------
 
-  /** Stream resets after which a connection is not read until the next turn. */
+  /** After this many stream resets, a connection is not read again until the next iteration. */
   turnResets: 200,
   /** Time for the calls of one connection before it is the next one's turn, and for all that wait, in one turn of the event
    *  loop. A handler that takes longer is not interrupted. */
@@ -154,41 +187,42 @@ export const BUDGETS = {
   /** A connection with no more calls than this has them handled on arrival, even when the turn's time is used up. */
   lightCalls: 4,
 
-  // -- output buffers ------------------------------------------------------------------------------------------------
+  // -- output buffers -----------------------------------------------------------------------------------
 
-  /** Sizes of the two output buffers: small for a turn with a few replies, large when those do not fit. */
+  /** The two sizes of output buffer: small for a few responses, and large when those do not fit. */
   outputSmallBytes: 8 * KIB,
   outputLargeBytes: 64 * KIB,
-  /** Free buffers kept in each pool. The sweep frees those that were not needed for a second. */
+  /** How many free buffers each pool keeps. The sweep frees those that were unused for a second. */
   outputSmallPooled: 512,
   outputLargePooled: 1024,
-  /** Bytes from this size on leave as a view beside the output buffer; shorter ones are copied into it. */
+  /**
+   * Output of at least this size is written as a view with writev. Shorter output is copied into the buffer.
+   */
   scatterBytes: 4 * KIB,
-  /** Bytes of DATA that a connection may write in one turn of the event loop, so that one fast reader does not hold up the
-   *  other connections. */
+  /** How much DATA a connection may write per iteration, so that one fast reader cannot starve the others. */
   turnBytes: 256 * KIB,
-  /** Bytes that one stream may write before it is the turn of the connection's next waiting stream. */
+  /** How much one stream may write before the connection's next waiting stream is served. */
   sendQuantumBytes: 64 * KIB,
 } as const;
 
-/** Defaults of gRPC and etcd. The options of a server or connection replace them. */
+/** The defaults of gRPC and etcd. The options of a server or connection override them. */
 export const DEFAULTS = {
   maxReceiveBytes: 4 * MIB,
   maxSendBytes: 0x7fff_ffff,
-  /** Shortest time between a client's pings: etcd's grpc-keepalive-min-time. */
+  /** The minimum interval between a client's pings, which is etcd's --grpc-keepalive-min-time. */
   keepaliveMinTimeMs: 5_000,
-  /** The same for a client that has no stream open and may not ping then. */
+  /** The same for a client that has no open stream, and is not permitted to ping without one. */
   keepaliveIdleMinTimeMs: 7_200_000,
-  /** The server's own pings: grpc-keepalive-interval and -timeout. */
+  /** The server's own pings: --grpc-keepalive-interval and --grpc-keepalive-timeout. */
   keepaliveIntervalMs: 7_200_000,
   keepaliveTimeoutMs: 20_000,
   connectTimeoutMs: 20_000,
 } as const;
 
-/** How often node:http looks for connections whose headers are late. */
+/** How often node:http checks for connections whose headers are overdue. */
 const HTTP_CHECK_MS = 250;
 
-/** Options of the HTTP/1.1 servers that get connections from a listener. */
+/** The options of the HTTP/1.1 servers to which a listener passes connections. */
 export const HTTP_LIMITS = {
   maxHeaderSize: BUDGETS.headerListBytes,
   headersTimeout: BUDGETS.handshakeMs - HTTP_CHECK_MS,

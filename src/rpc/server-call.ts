@@ -1,11 +1,14 @@
-// One call at the server, and its method. The HTTP/2 stream, its gRPC messages and the handler's interface are one object, so a unary call
-// allocates no other: no promise and no closure.
+// The server side of one gRPC call, and the types that describe a method. The HTTP/2 stream, its gRPC
+// messages and the interface for the handler are a single object, so a unary call allocates no promise and no
+// closure.
 //
-// HEADERS open a call. Its handler is called with the one message (unary and server streaming) or at the beginning (client
-// streaming and bidirectional). The handler answers once, by reply, end or fail. The call is over when both sides have ended. If
-// the peer or the transport ends it earlier, it is `cancelled`, and further calls by the handler have no effect.
+// A HEADERS frame opens the call. For unary and server-streaming methods, the handler is called with the
+// request message; for client-streaming and bidirectional methods, it is called when the call opens. The
+// handler completes the call once, with `reply`, `end` or `fail`. If the client or the transport ends the
+// call first, it is marked as `cancelled`, and anything that the handler does with it afterwards has no
+// effect.
 
-import { assert, copyInto, EMPTY_BYTES, errorStack, errorText, Panic, WireError, writeUint32 } from "#base";
+import { assert, EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
 import { messageTooLarge, type RpcError, StatusCode } from "#proto";
 import { BUDGETS } from "./budgets.js";
 import type { CallMeter, ConnectionSlot } from "./call-meter.js";
@@ -15,62 +18,68 @@ import { writeHeaders } from "./frame-writer.js";
 import { OK_TRAILERS, RESPONSE_HEADERS, statusBlock } from "./grpc-status.js";
 import { GrpcStream, MESSAGE_PREFIX_BYTES } from "./grpc-stream.js";
 import type { Metadata } from "./metadata.js";
-import { ErrorCode, Flag, FRAME_HEADER_BYTES, FrameType, writeFrameHeader } from "./protocol.js";
+import { ErrorCode } from "./protocol.js";
 import type { RequestHead } from "./request-head.js";
+import { writeUnaryResponse } from "./unary-response.js";
 
 export type MethodKind = "unary" | "serverStream" | "clientStream" | "bidi";
 
-/** Callbacks of a streaming handler, which leaves out what it need not know. Message views are valid only during the call. */
+/** The optional callbacks of a streaming handler. A message view is valid only until the callback returns. */
 export interface CallObserver {
   onMessage?(message: Uint8Array): void;
-  /** The client will send no more. */
+  /** The client will send no more messages. */
   onHalfClose?(): void;
-  /** The call was cancelled, its deadline has passed, or the connection is lost. Nothing can be sent. */
+  /** The call was cancelled, its deadline expired, or the connection was lost. Nothing more can be sent. */
   onCancel?(): void;
-  /** There is room again after `send` returned false. */
+  /** The send queue has drained after `send` returned false. */
   onDrain?(): void;
 }
 
 /**
- * What a method does. Message views are valid only during the call.
+ * Implements a method. The message view is valid only until the handler returns.
  *
- *   unary                 called with the message; answers with `call.reply` or `call.fail`, at once or later
- *   serverStream          called with the message; may return an observer for onCancel and onDrain
- *   clientStream, bidi    called when the call begins; returns the observer of its messages, or undefined when it has ended the call
+ * - unary: gets the message, and responds with `call.reply` or `call.fail`, either at once or later.
+ * - serverStream: gets the message, and may return an observer for onCancel and onDrain.
+ * - clientStream and bidi: is called when the call opens. It returns the observer for the messages, or
+ *   undefined if it has already ended the call.
  *
- * Streams answer with `call.send`, and end with `call.end` or `call.fail`.
+ * Streaming handlers respond with `call.send`, and finish with `call.end` or `call.fail`.
  */
 export type Handler =
   | ((call: ServerCall, message: Uint8Array) => void)
   | ((call: ServerCall, message: Uint8Array) => CallObserver | undefined);
 
-/** Called at the end of every call of a method. Must not throw. */
+/** Is notified at the end of every call of a method. It must not throw. */
 export interface CallTimer {
-  /** @param tookMs from the arrival of the headers until the status was written
-   *  @param text the message of the status */
+  /**
+   * @param tookMs the time from the arrival of the headers until the status was written
+   * @param text the status message
+   */
   onHandled(call: ServerCall, code: StatusCode, tookMs: number, text: string): void;
 }
 
-/** Counters of one method, for /metrics. */
+/** The counters of one method, for /metrics. */
 export class MethodStats {
   started = 0;
   messagesReceived = 0;
   messagesSent = 0;
-  /** Calls ended, indexed by status code. */
+  /** The number of finished calls, indexed by status code. */
   readonly handled: number[] = new Array(17).fill(0);
 }
 
 export class Method {
   /** "/service/name", as in :path. */
   readonly path: string;
-  /** True when the handler is called with the request message, false when it is called at the beginning of the call. */
+  /**
+   * True if the handler is called with the request message, and false if it is called when the call opens.
+   */
   readonly takesOneMessage: boolean;
-  /** True when the calls of the method count against `callsInFlight` of their connection. */
+  /** Whether the method's calls count against their connection's `callsInFlight`. */
   readonly isBounded: boolean;
-  /** True when its calls overtake those that wait in the queue of their connection. */
+  /** Whether the method's calls overtake those in their connection's queue. */
   isUrgent = false;
   readonly stats = new MethodStats();
-  /** Set by the metrics to measure how long calls take. */
+  /** Set by the metrics to measure the latency of calls. */
   timer: CallTimer | undefined = undefined;
   constructor(
     readonly service: string,
@@ -85,29 +94,11 @@ export class Method {
   }
 }
 
-/** Error texts of Go's gRPC for bytes that cannot be decoded, on a unary call and on a stream. */
+/** The messages of Go's gRPC for a request that cannot be decoded, on a unary call and on a stream. */
 const UNMARSHAL_UNARY = "grpc: error unmarshalling request";
 const UNMARSHAL_STREAM = "grpc: failed to unmarshal the received message";
 
-/** The frames of a unary reply, that of the message up to its first byte. Stream id and lengths are written into them. */
-const REPLY_HEAD = frameTemplate(FrameType.Headers, RESPONSE_HEADERS, Flag.EndHeaders);
-const REPLY_DATA = frameTemplate(FrameType.Data, new Uint8Array(MESSAGE_PREFIX_BYTES), 0);
-const REPLY_TAIL = frameTemplate(FrameType.Headers, OK_TRAILERS, Flag.EndHeaders | Flag.EndStream);
-
-function frameTemplate(type: number, block: Uint8Array, flags: number): Uint8Array {
-  const frame = new Uint8Array(FRAME_HEADER_BYTES + block.length);
-  writeFrameHeader(frame, 0, block.length, type, flags, 0);
-  frame.set(block, FRAME_HEADER_BYTES);
-  return frame;
-}
-
-function writeTemplate(out: Uint8Array, at: number, template: Uint8Array, streamId: number): number {
-  for (let i = 0; i < template.length; i++) out[at + i] = template[i];
-  writeUint32(out, at + 5, streamId);
-  return at + template.length;
-}
-
-/** What a call needs of its connection. */
+/** The part of `ServerConnection` that a call uses. */
 interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly queue: CallQueue;
   readonly maxReceiveBytes: number;
@@ -121,37 +112,42 @@ interface CallOwner extends Http2Connection, ConnectionSlot {
 export class ServerCall extends GrpcStream {
   /** Free for use by the handler. */
   context: unknown = undefined;
-  /** When the cluster had agreed on the request, on the server's clock; 0 before. Set by the handler, read by the metrics. */
+  /**
+   * When the request was committed, on the server's clock, or 0 until then. The handler sets it for the
+   * metrics.
+   */
   agreedMs = 0;
-  /** Set by the handler to learn what the call costs. */
+  /** Set by the handler to measure what the call costs. */
   meter: CallMeter | undefined = undefined;
-  /** Set by the handler for the log: what the request is about. */
+  /** Set by the handler to tell the log what the request is about. */
   subject: Uint8Array | undefined = undefined;
-  /** Bytes of the messages sent so far. */
+  /** The total size of the messages sent so far. */
   sentBytes = 0;
-  /** Callbacks of a streaming handler. A unary handler may set it to be called when the call is cancelled. */
+  /** The callbacks of a streaming handler. A unary handler may set it to learn of a cancellation. */
   observer: CallObserver | undefined = undefined;
-  /** The call's deadline on the server's clock; Infinity without one. */
+  /** The call's deadline on the server's clock, or Infinity if it has none. */
   deadline = Number.POSITIVE_INFINITY;
-  /** True when the client, its deadline or a lost connection has ended the call. Nothing can be sent; a handler that works for
-   *  long checks it now and then and stops. */
+  /**
+   * True once the client, the deadline or a lost connection has ended the call. Nothing more can be sent, so
+   * a long-running handler should check this periodically and stop.
+   */
   cancelled = false;
-  /** The handler was called. */
+  /** The handler has been called. */
   dispatched = false;
-  /** The one message of a call that has not been dispatched yet. */
+  /** The request message, while the call is waiting to be dispatched. */
   pending: Uint8Array | undefined = undefined;
   /** Size of the one message. */
   messageBytes = 0;
   /** Messages of a stream that came in the chunk in which it began, until its handler is called. */
   private early: Uint8Array[] | undefined = undefined;
-  /** Counted against `callsInFlight` of its connection. */
-  private isEntered = false;
-  /** The second in which it was opened. */
+  /** The call is counted against its connection's `callsInFlight`. */
+  private isInFlight = false;
+  /** The second in which the call was opened. */
   readonly openedAt: number;
   private headersSent = false;
-  /** Bytes still missing of a reply that is written in pieces. */
+  /** How many bytes are still missing from a response that `beginReply` has begun. */
   private pieceBytesLeft = 0;
-  /** When the chunk that it began in was read, on the server's clock. */
+  /** When the chunk that opened the call was read, on the server's clock. */
   readonly beganMs: number;
   readonly metadata: Metadata;
 
@@ -170,7 +166,7 @@ export class ServerCall extends GrpcStream {
     if (head.timeoutMs >= 0) this.deadline = owner.group.clock.now() + head.timeoutMs;
   }
 
-  /** Address of the client, as `host:port`. */
+  /** The client's address, as `host:port`. */
   get remote(): string {
     return this.owner.remote;
   }
@@ -180,20 +176,24 @@ export class ServerCall extends GrpcStream {
     return this.owner;
   }
 
-  /** The address at which the client has reached the server; undefined for a unix socket, and once the connection is lost. */
+  /**
+   * The server address that the client connected to. It is undefined for a Unix socket or a lost connection.
+   */
   get local(): { readonly host: string; readonly port: number } | undefined {
     const { localAddress: host, localPort: port } = this.owner.socket;
     return host === undefined || port === undefined ? undefined : { host, port };
   }
 
-  /** The common name in the client's certificate, which the handshake has verified: "" if it has none, undefined without a certificate. */
+  /**
+   * The common name in the client's verified certificate: "" if it has none, undefined without a certificate.
+   */
   get commonName(): string | undefined {
     return this.owner.commonName;
   }
 
-  // -- for the handler -------------------------------------------------------------------------------------------------
+  // -- for the handler ----------------------------------------------------------------------------------
 
-  /** Answers a unary call: headers, `message[start, end)`, OK. The bytes are copied before this returns. */
+  /** Completes a unary call with `message[start, end)` and OK. The bytes are copied before this returns. */
   reply(message: Uint8Array, start = 0, end = message.length): void {
     if (this.ended) return;
     const size = end - start;
@@ -207,25 +207,17 @@ export class ServerCall extends GrpcStream {
       this.writeMessage(message, start, end);
       return this.finish(StatusCode.OK, OK_TRAILERS);
     }
-    // The usual case: three frames, one reservation.
-    const begin = out.reserve(REPLY_HEAD.length + REPLY_DATA.length + size + REPLY_TAIL.length);
-    const { buf } = out;
-    const dataAt = writeTemplate(buf, begin, REPLY_HEAD, this.id);
-    const messageAt = writeTemplate(buf, dataAt, REPLY_DATA, this.id);
-    buf[dataAt] = total >>> 16;
-    buf[dataAt + 1] = total >>> 8;
-    buf[dataAt + 2] = total;
-    writeUint32(buf, messageAt - 4, size);
-    copyInto(buf, messageAt, message, start, end);
-    writeTemplate(buf, messageAt + size, REPLY_TAIL, this.id);
+    writeUnaryResponse(out, this.id, message, start, end);
     sender.countSent(this, total);
     this.close(StatusCode.OK, "");
     this.leaveTable();
     this.owner.touch();
   }
 
-  /** As `reply`, for a large message: its bytes are not copied, and must not change until `giveBack` is called. That does not happen
-   *  if the call ends before. */
+  /**
+   * Like `reply`, but does not copy the message, which must not change until `giveBack` is called. `giveBack`
+   * is never called if the call ends before the message is sent.
+   */
   replyLent(message: Uint8Array, giveBack: () => void): void {
     if (!this.beginMessage(message.length)) return;
     this.writePrefix(message.length);
@@ -233,23 +225,30 @@ export class ServerCall extends GrpcStream {
     this.finish(StatusCode.OK, OK_TRAILERS);
   }
 
-  /** Sends one message of a streaming response; the bytes are copied before this returns.
-   *  @returns false when the handler should wait for onDrain (further messages are queued), or when the call is over */
+  /**
+   * Sends one message of a streaming response. The bytes are copied before this returns.
+   * @returns false if the call is over, or if the handler should wait for onDrain. Further messages are still
+   *   queued in the latter case.
+   */
   send(message: Uint8Array, start = 0, end = message.length): boolean {
     return this.sendWithBody(message, start, end, EMPTY_BYTES);
   }
 
-  /** As `send`, of the message that `head[start, end)` begins and `body` ends. The body may be sent to others too; its
-   *  bytes are not copied and must never change. */
+  /**
+   * Like `send`, for the message that consists of `head[start, end)` followed by `body`. The body is not
+   * copied, so that many calls can share it, and must never change.
+   */
   sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean {
     if (!this.beginMessage(end - start + body.length)) return false;
     this.writeMessage(head, start, end, body);
     return this.hasRoom;
   }
 
-  /** Begins the answer to a unary call when its message is too large to be built as a whole: `length` bytes follow by
-   *  `writePiece`, and the last of them ends the call. The handler sets `observer` before, for onDrain and onCancel. Until the
-   *  last byte it may still `fail`; the client then gets no message. */
+  /**
+   * Begins a unary response that is too large to build in memory. Its `length` bytes follow through
+   * `writePiece`, and the last of them completes the call. The handler must set `observer` first, for onDrain
+   * and onCancel. Until the last byte it may still `fail`, in which case the client receives no message.
+   */
   beginReply(length: number): void {
     if (!this.beginMessage(length)) return;
     this.pieceBytesLeft = length;
@@ -257,8 +256,10 @@ export class ServerCall extends GrpcStream {
     if (length === 0) this.finish(StatusCode.OK, OK_TRAILERS);
   }
 
-  /** Writes the next bytes of the message that `beginReply` has announced. They are copied before this returns.
-   *  @returns false when the handler has to wait for onDrain before it goes on, or when the call is over */
+  /**
+   * Writes the next bytes of the response that `beginReply` has begun. They are copied before this returns.
+   * @returns false if the call is over, or if the handler must wait for onDrain before it continues
+   */
   writePiece(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     if (this.ended) return false;
     assert(end - start <= this.pieceBytesLeft, "a reply in pieces is not longer than announced");
@@ -269,7 +270,10 @@ export class ServerCall extends GrpcStream {
     return this.hasRoom;
   }
 
-  /** Counts a message of `size` bytes and sends the headers before it. @returns false when the call is over, or fails for the size */
+  /**
+   * Counts a message and sends the response headers. Returns false if the call is over or the message too
+   * large.
+   */
   private beginMessage(size: number): boolean {
     if (this.ended) return false;
     if (size > this.owner.maxSendBytes) {
@@ -288,7 +292,7 @@ export class ServerCall extends GrpcStream {
     this.meter?.onSent(size);
   }
 
-  /** False when the handler has to wait; onDrain follows. */
+  /** False if the handler must wait, in which case onDrain will follow. */
   private get hasRoom(): boolean {
     if (this.ended) return false;
     if (this.queuedBytes < BUDGETS.streamQueueHighBytes) return true;
@@ -322,9 +326,9 @@ export class ServerCall extends GrpcStream {
     this.fail(error.code, error.message);
   }
 
-  // -- for the transport -----------------------------------------------------------------------------------------------
+  // -- for the transport --------------------------------------------------------------------------------
 
-  /** Calls the handler of a method that takes a stream, and delivers the messages that have arrived. */
+  /** Calls the handler of a client-streaming method, and delivers the messages that have already arrived. */
   dispatchOpen(): void {
     if (this.ended) return;
     this.dispatched = true;
@@ -354,14 +358,14 @@ export class ServerCall extends GrpcStream {
     const isLimited = this.deadline !== Number.POSITIVE_INFINITY;
     if (isLimited && this.deadline <= this.owner.group.clock.now()) return this.onDeadline();
     if (this.method.isBounded) {
-      this.isEntered = true;
+      this.isInFlight = true;
       this.owner.queue.countInFlight(1, this);
     }
     this.callHandler(message);
     if (isLimited) this.armDeadline();
   }
 
-  /** @param message empty for a method that takes a stream of messages */
+  /** @param message empty for a client-streaming method */
   private callHandler(message: Uint8Array): void {
     try {
       this.observer = this.method.handler(this, message) ?? this.observer;
@@ -379,8 +383,10 @@ export class ServerCall extends GrpcStream {
     }
   }
 
-  /** A message that cannot be decoded ends the call as in Go's gRPC. A panic goes to `onPanic`. Any other error is a bug in a
-   *  handler: it is logged, and the call fails. */
+  /**
+   * Handles an exception from a handler. A message that cannot be decoded fails the call as in Go's gRPC, and
+   * a Panic goes to `onPanic`. Any other error is a bug in the handler, which is logged and fails the call.
+   */
   private onHandlerError(error: unknown): void {
     if (error instanceof Panic) {
       if (this.owner.onPanic === undefined) throw error;
@@ -398,9 +404,12 @@ export class ServerCall extends GrpcStream {
     this.onFault(StatusCode.Internal, "internal error");
   }
 
-  /** A client that has waited for half of its timeout or more is not charged: its deadline has passed. The client's clock started
-   *  earlier than the server's, by the latency and by any pause of either process. A call that has waited for long costs little: it
-   *  kept its place among the streams of the connection, so such resets cannot be rapid. */
+  /**
+   * A reset is free once half of the call's timeout has passed, because the client's deadline may have
+   * expired: its timer started earlier than the server's, by the network latency and any pause of either
+   * process. Resetting a long-running call is cheap, because the call has occupied a stream, so such resets
+   * cannot be rapid.
+   */
   override get resetCost(): number {
     if (this.served) return 0;
     const waited = this.owner.group.clock.now() - this.beganMs;
@@ -409,7 +418,7 @@ export class ServerCall extends GrpcStream {
     return this.dispatched ? 1 : BUDGETS.earlyResetCost;
   }
 
-  /** Arms the deadline unless the handler has already answered. */
+  /** Arms the deadline, unless the handler has already responded. */
   armDeadline(): void {
     if (this.deadline === Number.POSITIVE_INFINITY || this.ended) return;
     this.owner.group.deadlines.arm(this, this.deadline);
@@ -461,7 +470,9 @@ export class ServerCall extends GrpcStream {
     this.notify("onDrain");
   }
 
-  /** The trailers are sent. RST_STREAM stops a client that is still sending (RFC 9113 §8.1). */
+  /**
+   * Called when the trailers have been sent. RST_STREAM stops a client that is still sending (RFC 9113 §8.1).
+   */
   override onSent(): void {
     if (!this.closed && this.localClosed && !this.hasQueued) this.leaveTable();
   }
@@ -471,14 +482,17 @@ export class ServerCall extends GrpcStream {
     else this.owner.resetStream(this, ErrorCode.NoError);
   }
 
-  /** The client may have sent many large messages in turns. It can repeat a call whose handler has not begun. */
+  /**
+   * The client may have interleaved many large messages. REFUSED_STREAM lets it retry a call that has not
+   * begun.
+   */
   protected override onCrowded(): void {
     if (this.dispatched) return super.onCrowded();
     this.owner.resetStream(this, ErrorCode.RefusedStream);
     this.receiveReset(ErrorCode.RefusedStream, "");
   }
 
-  /** Ends the call with an error that its handler does not know of: the handler is told, to let go what it holds for the call. */
+  /** Fails the call without the handler's involvement, and notifies the handler so that it can clean up. */
   protected override onFault(code: StatusCode, text: string): void {
     this.fail(code, text);
     this.cancel();
@@ -491,13 +505,13 @@ export class ServerCall extends GrpcStream {
     this.notify("onCancel");
   }
 
-  /** Nothing follows this status. */
+  /** Records the final status. Nothing can be sent after it. */
   private close(code: StatusCode, text: string): void {
     this.localClosed = true;
     this.ended = true;
-    if (this.isEntered) {
+    if (this.isInFlight) {
       const { queue } = this.owner;
-      this.isEntered = false;
+      this.isInFlight = false;
       queue.countInFlight(-1, this);
       if (queue.calls.length > 0) this.owner.awaitTurn();
     }

@@ -1,5 +1,6 @@
-// The server's side of a connection: opens calls from header blocks, decides when the handler of a call runs, and limits the
-// client's pings.
+// The server side of an HTTP/2 connection. It opens a gRPC call for each request, decides when the handlers
+// of its calls run, enforces the keepalive policy on the client's pings, and drains the connection on a
+// graceful stop.
 
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
@@ -24,7 +25,10 @@ import { type Method, ServerCall } from "./server-call.js";
 import { QueueWatch, StallWatch } from "./stall-watch.js";
 import type { Http2Stream } from "./stream.js";
 
-/** Graceful stop: not begun; announced (streams that the client opened before it knew still arrive); or final. */
+/**
+ * The phases of a graceful stop. While it is only announced, streams that the client opened earlier still
+ * arrive.
+ */
 const DRAIN_NONE = 0;
 const DRAIN_ANNOUNCED = 1;
 const DRAIN_FINAL = 2;
@@ -33,22 +37,22 @@ const DRAIN_PING = Buffer.from("drain...", "latin1");
 const BAD_REQUEST = literalBlock([[":status", "400"]]);
 
 export interface ServerConnectionOptions {
-  /** Largest message that a client may send, in bytes. */
+  /** The largest message that a client may send, in bytes. */
   readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
-  /** Streams open at a time on one connection; capped by the budget. 0: the budget. */
+  /** The limit on concurrent streams per connection. BUDGETS.concurrentStreams caps it, and is used for 0. */
   readonly maxConcurrentStreams: number;
-  /** Shortest time between a client's pings, and whether it may ping while no stream is open. */
+  /** The minimum interval between a client's pings, and whether it may ping while no stream is open. */
   readonly keepaliveMinTimeMs: number;
   readonly keepalivePermitWithoutStream: boolean;
-  /** The server's own pings; 0 turns them off. */
+  /** The interval and timeout of the server's own pings; 0 disables them. */
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** Called with a panic in a handler; without it, a panic is thrown out of the event that led to it. */
+  /** Receives a Panic from a handler. Without it, the Panic is thrown from the event that caused it. */
   readonly onPanic: ((panic: Panic) => void) | undefined;
 }
 
-/** What a connection needs of its server. */
+/** The part of `RpcServer` that a connection uses. */
 interface ConnectionOwner {
   readonly options: ServerConnectionOptions;
   readonly group: ConnectionGroup;
@@ -61,18 +65,23 @@ export class ServerConnection extends Http2Connection {
   readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
   readonly onPanic: ((panic: Panic) => void) | undefined;
-  /** Streaming calls that have begun in the chunk being read. Their handlers are called at its end, when a reset that follows has been read
-   *  too. */
+  /**
+   * The streaming calls that were opened in the current chunk. Their handlers are called at the end of the
+   * chunk, so that a reset later in the same chunk is seen first.
+   */
   private opening: ServerCall[] = [];
   /** Calls that have their message are dispatched from here at the end of the chunk, for the same reason. */
   readonly queue: CallQueue;
   /** True while the connection waits for a turn of the dispatcher. */
   private awaitsTurn = false;
-  /** The last second in which the queue was full, so that clients had to wait with their messages. */
+  /** The last second in which the queue was full, so that the client could not send its messages. */
   private fullAt = 0;
-  /** Bytes of the headers of open streams. */
+  /** The memory used by the headers of open streams. */
   private headBytes = 0;
-  /** Of the client's certificate, once it is asked for. A client inside this process has none to show, and is believed. */
+  /**
+   * Caches the common name of the client certificate. An in-process client has none, and is trusted to set
+   * it.
+   */
   provedName: string | undefined = undefined;
   attachment: Attachment | undefined = undefined;
   private readonly keepalive: Keepalive;
@@ -83,7 +92,7 @@ export class ServerConnection extends Http2Connection {
   private sentAtLastPing = 0;
   private drain = DRAIN_NONE;
   private drainAnnouncedAt = 0;
-  /** The highest stream that is still served after the final GOAWAY. */
+  /** The highest stream ID that is still served after the final GOAWAY. */
   private drainLimit: number = STREAM_ID_MAX;
 
   constructor(
@@ -106,7 +115,7 @@ export class ServerConnection extends Http2Connection {
     this.touch();
   }
 
-  // -- opening calls ---------------------------------------------------------------------------------------------------
+  // -- opening calls ------------------------------------------------------------------------------------
 
   override onHeaders(streamId: number, block: HeaderBlock, endStream: boolean): void {
     if (streamId <= this.lastStreamId) return this.onLaterHeaders(streamId, block, endStream);
@@ -114,7 +123,7 @@ export class ServerConnection extends Http2Connection {
       return this.connectionError(ErrorCode.ProtocolError, "HEADERS on a stream of the server's");
     }
     this.lastStreamId = streamId;
-    // The final GOAWAY excludes these streams. The client repeats them on another connection.
+    // The final GOAWAY has excluded these streams, so the client retries them on another connection.
     if (streamId > this.drainLimit) return this.closedStreams.note(streamId, CLOSED_BY_US);
     if (block.oversize)
       return this.errorOnStream(streamId, ErrorCode.EnhanceYourCalm, "the header list is too large");
@@ -140,7 +149,7 @@ export class ServerConnection extends Http2Connection {
   private open(streamId: number, head: RequestHead<Method>, endStream: boolean): void {
     const method = head.route;
     if (head.refusal !== undefined || method === undefined) {
-      return this.refuse(streamId, head.refusal ?? head.unknownMethod(), endStream);
+      return this.reject(streamId, head.refusal ?? head.unknownMethod(), endStream);
     }
     if (!this.holdHead(streamId, head)) return;
     const call = new ServerCall(this, streamId, method, head);
@@ -152,7 +161,7 @@ export class ServerConnection extends Http2Connection {
   }
 
   private openBridge(streamId: number, head: RequestHead, endStream: boolean, http: HttpServer): void {
-    if (!isBridgeable(head)) return this.refuse(streamId, BAD_REQUEST, endStream);
+    if (!isBridgeable(head)) return this.reject(streamId, BAD_REQUEST, endStream);
     if (!this.holdHead(streamId, head)) return;
     const stream = new HttpBridgeStream(this, streamId, head, !endStream, http);
     this.streams.add(stream);
@@ -160,8 +169,10 @@ export class ServerConnection extends Http2Connection {
     if (endStream) stream.receiveEnd();
   }
 
-  /** Counts the head of a new stream. When the heads of open streams take too much memory, the stream is refused, and false returned.
-   *  That is not charged: the client could not know, and repeats the call. */
+  /**
+   * Accounts for the headers of a new stream. If open streams' headers use too much memory, it sends
+   * REFUSED_STREAM and returns false. The client is not charged, because it could not know, and will retry.
+   */
   private holdHead(streamId: number, head: RequestHead): boolean {
     const { group } = this;
     if (this.countHead(head, 1) === 0 || this.headBytes <= BUDGETS.headerListBytes) return true;
@@ -173,7 +184,10 @@ export class ServerConnection extends Http2Connection {
     return false;
   }
 
-  /** One stream more (`by` 1) or less (-1) has this head. @returns the change of the memory that is held */
+  /**
+   * Counts a stream with these headers as opened (`by` is 1) or closed (-1). Returns the change in memory
+   * use.
+   */
   countHead(head: RequestHead, by: 1 | -1): number {
     const bytes = head.countStream(by);
     this.headBytes += bytes;
@@ -181,8 +195,8 @@ export class ServerConnection extends Http2Connection {
     return bytes;
   }
 
-  /** Answers with a header block alone. */
-  private refuse(streamId: number, block: Uint8Array, endStream: boolean): void {
+  /** Rejects a request with a response that consists only of a header block. */
+  private reject(streamId: number, block: Uint8Array, endStream: boolean): void {
     writeHeaders(this.out, streamId, block, true);
     this.sender.framesSent++;
     if (endStream) return;
@@ -190,7 +204,7 @@ export class ServerConnection extends Http2Connection {
     this.sendReset(streamId, ErrorCode.NoError);
   }
 
-  /** HEADERS on a stream that exists or existed: trailers, or an error. */
+  /** Handles HEADERS on a stream that was opened before, which are either trailers or an error. */
   private onLaterHeaders(streamId: number, block: HeaderBlock, endStream: boolean): void {
     const stream = this.streams.get(streamId);
     if (stream === undefined) return this.onFrameForClosed(streamId, "HEADERS");
@@ -207,7 +221,9 @@ export class ServerConnection extends Http2Connection {
     stream.receiveEnd();
   }
 
-  /** The common name in the client's certificate, which the handshake has verified: "" if it has none, undefined without a certificate. */
+  /**
+   * The common name in the client's verified certificate: "" if it has none, undefined without a certificate.
+   */
   get commonName(): string | undefined {
     this.provedName ??= commonNameOf(this.socket);
     return this.provedName;
@@ -217,7 +233,7 @@ export class ServerConnection extends Http2Connection {
     return streamId > this.lastStreamId || (streamId & 1) === 0;
   }
 
-  // -- dispatch --------------------------------------------------------------------------------------------------------
+  // -- dispatch -----------------------------------------------------------------------------------------
 
   protected override onChunkEnd(): void {
     if (this.opening.length > 0) this.beginStreams();
@@ -247,7 +263,7 @@ export class ServerConnection extends Http2Connection {
     for (const call of opening) call.dispatchOpen();
   }
 
-  /** More waiting calls may go to their handlers. */
+  /** Asks the dispatcher for a turn, because more of the queued calls may be dispatched. */
   awaitTurn(): void {
     if (this.awaitsTurn) return;
     this.awaitsTurn = true;
@@ -271,7 +287,7 @@ export class ServerConnection extends Http2Connection {
       nowMs = this.group.clock.now();
       call?.meter?.onWorked(nowMs - beforeMs);
     }
-    // The queue may have room for more input.
+    // The queue may now have space, so the flush may resume reading.
     this.touch();
     return this.awaitsTurn;
   }
@@ -286,15 +302,17 @@ export class ServerConnection extends Http2Connection {
     return !this.out.blocked && (!this.queue.isFull || this.sender.queuedBytes > BUDGETS.parkCallsBytes);
   }
 
-  /** Calls that are read for the sake of WINDOW_UPDATE are bounded by the connection's window, and by the number of streams. */
+  /** While the socket is read only for WINDOW_UPDATE, the window and the stream limit bound the new calls. */
   protected override get wantsData(): boolean {
     return !this.queue.isFull;
   }
 
-  // -- pings -----------------------------------------------------------------------------------------------------------
+  // -- pings --------------------------------------------------------------------------------------------
 
-  /** Keepalive enforcement as in Go's gRPC: a ping too soon after the previous one is a strike. Answers sent in between reset the
-   *  strikes. */
+  /**
+   * Enforces the keepalive policy as Go's gRPC does: a ping that comes too soon after the previous one is a
+   * strike, and sending a response resets the strikes.
+   */
   override onPing(): boolean {
     const now = this.group.clock.now();
     const since = now - this.lastPingAt;
@@ -317,10 +335,13 @@ export class ServerConnection extends Http2Connection {
     this.decideDrain();
   }
 
-  // -- the end ---------------------------------------------------------------------------------------------------------
+  // -- shutdown and timeouts ----------------------------------------------------------------------------
 
-  /** Graceful stop (RFC 9113 §6.8): sends a GOAWAY that excludes no stream, and a PING. When the PING is answered, all streams have
-   *  arrived that the client opened before it knew. A second GOAWAY then excludes further ones. */
+  /**
+   * Begins a graceful stop (RFC 9113 §6.8) with a GOAWAY that excludes no stream, followed by a PING. When
+   * the PING is acknowledged, all streams that the client opened before it saw the GOAWAY have arrived. A
+   * second GOAWAY then excludes any further ones.
+   */
   startDrain(): void {
     if (this.drain !== DRAIN_NONE || this.stopped) return;
     this.drain = DRAIN_ANNOUNCED;
@@ -365,8 +386,8 @@ export class ServerConnection extends Http2Connection {
     const isHeavy = socket.writableLength > 0 && sender.queuedBytes > BUDGETS.heavyQueueBytes;
     if (this.heavyWatch.isStuck(isHeavy, out.bytesWritten - socket.writableLength, second))
       return this.cut("socket-stalled", "the peer does not read");
-    this.queueWatch.look(sender.queuedBytes, sender.bytesSent, second);
-    // Calls may wait for room that calls of other connections have left.
+    this.queueWatch.sample(sender.queuedBytes, sender.bytesSent, second);
+    // Queued calls may be waiting for capacity that other connections have freed in the meantime.
     if (this.queue.calls.length > 0) this.awaitTurn();
     if (this.drain === DRAIN_ANNOUNCED && second - this.drainAnnouncedAt > sweeps(BUDGETS.drainPingMs)) {
       this.decideDrain();
@@ -376,7 +397,7 @@ export class ServerConnection extends Http2Connection {
     this.cutHalfSent(second);
   }
 
-  /** Ends calls whose client has not finished a message in `halfSentCallMs`. */
+  /** Resets the calls whose client has not finished a message within `halfSentCallMs`. */
   private cutHalfSent(second: number): void {
     const limit = sweeps(BUDGETS.halfSentCallMs);
     if (!this.wantsData) this.fullAt = second;
@@ -388,7 +409,10 @@ export class ServerConnection extends Http2Connection {
   }
 }
 
-/** The second since which a call waits for the rest of a message, or for its only one; Infinity when it does not. */
+/**
+ * Returns the second since which a call has been waiting for (the rest of) a message, or Infinity if it is
+ * not.
+ */
 function waitsSince(stream: Http2Stream): number {
   if (!(stream instanceof ServerCall) || stream.remoteClosed) return Number.POSITIVE_INFINITY;
   if (stream.partial !== undefined) return stream.partial.startedAt;

@@ -41,7 +41,7 @@ export class QueueWatch {
    * Called once a second.
    * @param sent the total number of DATA bytes sent
    */
-  look(queued: number, sent: number, second: number): void {
+  sample(queued: number, sent: number, second: number): void {
     const isSlow = (sent - this.sentBefore) * sweeps(BUDGETS.queueDrainMs) < queued;
     this.sentBefore = sent;
     this.second = second;
