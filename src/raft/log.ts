@@ -27,7 +27,10 @@ export interface LogPosition {
   readonly term: number;
 }
 
-/** §5.4.1: whether a log that ends with the entry `last` is at least as up to date as one that ends with `other`. */
+/**
+ * §5.4.1: whether a log that ends with the entry `last` is at least as up to date as one that ends with
+ * `other`.
+ */
 export function isUpToDate(last: LogPosition, other: LogPosition): boolean {
   return last.term > other.term || (last.term === other.term && last.index >= other.index);
 }
@@ -212,7 +215,9 @@ export class RaftLog {
     return this.slice(first, end, Number.POSITIVE_INFINITY) ?? NO_ENTRIES;
   }
 
-  /** Returns the snapshot for a follower that needs compacted entries, or undefined while storage has none. */
+  /**
+   * Returns the snapshot for a follower that needs compacted entries, or undefined while storage has none.
+   */
   snapshot(): Snapshot | undefined {
     return this.newSnapshot ?? this.storage.snapshot();
   }

@@ -72,9 +72,9 @@ export class RawNode {
   }
 
   /**
-   * Starts a new cluster on empty storage. The log begins with one committed change per member, in ascending order of id
-   * and in term 1, so all members of the new cluster begin with the same log. The next Ready returns these entries to be
-   * applied.
+   * Starts a new cluster on empty storage. The log begins with one committed change per member, in ascending
+   * order of id and in term 1, so all members of the new cluster begin with the same log. The next Ready
+   * returns these entries to be applied.
    */
   bootstrap(peers: readonly BootstrapPeer[]): void {
     bootstrap(this.raft, peers);

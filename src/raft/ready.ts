@@ -42,7 +42,9 @@ export class SoftState {
 
 const NO_READ_STATES: readonly ReadState[] = Object.freeze([]);
 
-/** One round of work. Its arrays are shared with raft: they never change, and the driver must not change them. */
+/**
+ * One round of work. Its arrays are shared with raft: they never change, and the driver must not change them.
+ */
 export class Ready {
   /** Set when leader or role changed. */
   softState: SoftState | undefined = undefined;

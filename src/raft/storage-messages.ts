@@ -21,16 +21,19 @@ import type { Raft } from "./raft.js";
 import type { Ready } from "./ready.js";
 import { Role } from "./role.js";
 
-/** In another term the entries may have been replaced since. An installed snapshot is valid in any. */
+/**
+ * Handles the response to an append. Its entries count as durable only in the same term, because they may
+ * have been replaced since. An installed snapshot is valid in any term.
+ */
 export function onStorageAppendResponse(raft: Raft, { index, logTerm, snapshot, term }: RaftMessage): void {
   if (term === raft.term && index !== 0) raft.log.stableTo(index, logTerm);
   if (snapshot !== undefined) onInstalled(raft, snapshot);
 }
 
-/** The snapshot has replaced the state of the application. */
+/** Called when a snapshot has replaced the application's state. */
 export function onInstalled(raft: Raft, snapshot: Snapshot): void {
   const { log, tracker } = raft;
-  // Otherwise a newer one has come since.
+  // Keep `newSnapshot` if a newer one has arrived meanwhile.
   if (log.newSnapshot?.index === snapshot.index) log.newSnapshot = undefined;
   log.appliedTo(Math.max(snapshot.index, log.applied), 0);
   if (tracker.configuration.autoLeave) leaveJoint(raft);
@@ -48,8 +51,8 @@ export function onApplied(raft: Raft, entries: readonly Entry[]): void {
 /** Leaves a joint configuration once it is applied. */
 function leaveJoint(raft: Raft): void {
   if (raft.role !== Role.Leader || raft.log.applied < raft.pendingConfIndex) return;
-  // If the proposal is dropped (a transfer is under way), the next applied
-  // entry repeats it, on this leader or on the next.
+  // If the proposal is dropped during a leadership transfer, the next applied entry retries it, on this
+  // leader or the next.
   handleProposal(raft, [new Entry(0, 0, EntryType.ConfChangeV2, EMPTY_BYTES)]);
 }
 

@@ -28,7 +28,7 @@ export class KeptTokens {
     const tokens = auth.saveTokens(this.clock.now());
     if (tokens.length === 0) return;
     const content: Content = { authRevision: auth.revision, writtenAt: this.clock.wallTime(), tokens };
-    await this.file.save("cannot keep the tokens of users; they log in again after the next start", (file) =>
+    await this.file.save("cannot save the auth tokens; users must log in again after a restart", (file) =>
       file.write(0, utf8(JSON.stringify(content))),
     );
   }
@@ -42,7 +42,9 @@ export class KeptTokens {
       if (authRevision === auth.revision) auth.restoreTokens(tokens, this.clock.now() - away);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error; // not written to its end
-      this.logger.info("the kept tokens are damaged; users log in again", { error: errorText(error) });
+      this.logger.info("the saved auth tokens are corrupt; users must log in again", {
+        error: errorText(error),
+      });
     }
   }
 }

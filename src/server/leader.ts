@@ -1,7 +1,7 @@
-// Forwards to the leader what only the leader can do: promotions, lease renewals, and the remaining TTLs of leases.
-// A request is abandoned when the leadership changes, because a frozen or partitioned leader never responds, and
-// is sent to the next leader. Without a leader it waits until the request timeout, as in etcd. Only a client that
-// requires a leader is told at once that this member is partitioned from the quorum.
+// Forwards to the leader what only the leader can do: promotions, lease renewals, and the remaining TTLs of
+// leases. A request is abandoned when the leadership changes, because a frozen or partitioned leader never
+// responds, and is sent to the next leader. Without a leader it waits until the request timeout, as in etcd.
+// Only a client that requires a leader is told at once that this member is partitioned from the quorum.
 
 import { type Clock, sleep } from "#base";
 import type { Membership } from "#cluster";

@@ -1,9 +1,10 @@
-// Keeps an entry that makes etcd 3.7 panic from reaching other members. Release 8d5462df published a member by a
-// wrapped v2 request (state/v2-request.ts), and a member that joins may be sent the log from its first entry.
+// Keeps an entry that makes etcd 3.7 panic from reaching other members. Release 8d5462df published a member
+// by a wrapped v2 request (state/v2-request.ts), and a member that joins may be sent the log from its first
+// entry.
 //
-// Such an entry is sent as the v3 request with the same effect. The WALs then differ in that entry's bytes, but
-// not in its index, its term or its result. Our own WAL can stay as it is: etcd 3.7 starts on it, because it
-// does not look at the operation of an entry that the database has already applied.
+// Such an entry is sent as the v3 request with the same effect. The WALs then differ in that entry's bytes,
+// but not in its index, its term or its result. Our own WAL can stay as it is: etcd 3.7 starts on it, because
+// it does not look at the operation of an entry that the database has already applied.
 
 import type { Membership } from "#cluster";
 import { MessageType, RaftMessage } from "#proto";

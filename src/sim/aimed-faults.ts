@@ -1,5 +1,6 @@
-// Faults that begin at a chosen moment. They read the messages that members send and begin when raft is most sensitive.
-// Random faults reach the same moments, but rarely.
+// Faults that the simulation injects at a precisely chosen moment. They watch the messages that members send,
+// and strike when Raft is most vulnerable, for example right after a vote or a new leader's first append.
+// Random faults reach the same moments, but too rarely.
 
 import type { SeededRandom } from "#base";
 import { type MemberId, MessageType, type RaftMessage } from "#proto";
@@ -34,8 +35,8 @@ export class AimedFaults {
   }
 
   /**
-   * Cuts off the next few leaders at their first append, which reaches one follower or none. Each of them then has entries
-   * that no other log has, and returns in a later term with them.
+   * Partitions each of the next few leaders at its first append, which reaches one follower or none. Each of
+   * them then has entries that no other log has, and returns with them in a later term.
    */
   flapLeader(random: SeededRandom): string {
     const { electionTimeoutMs } = this.plan;
@@ -53,8 +54,8 @@ export class AimedFaults {
   }
 
   /**
-   * Cuts off a leader as it appends. Its appends reach each follower right after the follower has acknowledged another
-   * entry with the same index, of a later leader.
+   * Partitions a leader as it appends. Its appends reach each follower right after that follower has
+   * acknowledged a later leader's entry with the same index.
    */
   delayAppends(random: SeededRandom): void {
     const { electionTimeoutMs } = this.plan;
@@ -96,7 +97,7 @@ export class AimedFaults {
     return leader === undefined ? "" : `m${leader.place} leads`;
   }
 
-  /** Delays the next image, so that it arrives after a later one. */
+  /** Delays the next snapshot, so that it arrives after a later one. */
   lateSnapshot(lastsMs: number): void {
     const { network } = this;
     network.lateSnapshots++;
@@ -106,8 +107,8 @@ export class AimedFaults {
   }
 
   /**
-   * Liveness phase: restarts the leader and another voter, and drops all messages to that voter. A majority stays
-   * connected.
+   * Liveness phase: restarts the leader and another voter, and drops all messages to that voter. A majority
+   * stays connected.
    * @returns false if the cluster was not ready for it
    */
   turnDeaf(random: SeededRandom): boolean {

@@ -1,5 +1,6 @@
-// Hunts for planted bugs: how many seeds each takes, and which checker finds it. A change of the simulation is complete
-// when every bug is found again.
+// Measures how well the simulation finds each planted bug: how many seeds it takes, and which checker reports
+// it. The results are the table in LEDGER.md. After a change to the simulation, every bug must be found
+// again.
 
 import { bugNamed } from "./bugs/all.js";
 import { buildWith } from "./bugs/build.js";

@@ -1,5 +1,6 @@
-// Calls of clients through the network to a member's services and back. Requests and replies are delayed and lost. A member
-// that stops breaks the connections of its callers. A client that gives up never learns whether its call had an effect.
+// Carries the calls of simulated clients to a member's services and back, and records them in the history.
+// Requests and responses are delayed or lost, and a member that stops breaks its clients' connections. A
+// client that times out never learns whether its call had an effect.
 
 import { ErrDiskBehind, ErrNoLeader, StatusCode } from "#proto";
 import { HeaderField, Metadata } from "#rpc";
@@ -15,7 +16,7 @@ import { encodeRequest } from "./requests.js";
 import { decodeResult } from "./results.js";
 import type { World } from "./world.js";
 
-/** Error codes of refused requests. Such a request has no effect, now or later. */
+/** The status codes of rejected requests. Such a request has no effect, now or later. */
 const REFUSALS: ReadonlySet<number> = new Set([
   StatusCode.InvalidArgument,
   StatusCode.NotFound,
@@ -89,7 +90,7 @@ export class Caller {
 
 const HAS_LEADER = new Metadata([new HeaderField("hasleader", "true")]);
 
-/** One call under way. */
+/** One call in flight. */
 class Attempt {
   private readonly world: World;
   private readonly network: Network;
@@ -150,7 +151,7 @@ class Attempt {
     scribble(message);
   }
 
-  /** Handles the member's answer, which now travels back. */
+  /** Sends the member's response back to the client. */
   private answered(life: Life, answer: Answer): void {
     if (this.network.losesClientMessage()) return void this.caller.lost.add(this);
     const busy = Math.max(0, life.busyUntil - this.world.now);
@@ -200,7 +201,7 @@ class Attempt {
 export const REFUSED = "connection refused";
 
 export function errorOutcome(code: number, message: string): Outcome {
-  // Clients may repeat elsewhere what was refused for want of a leader.
+  // A request that was rejected for lack of a leader had no effect, so clients may retry it elsewhere.
   return {
     kind: "error",
     code,

@@ -1,6 +1,6 @@
-// The calls that a member's services see, recorded instead of carried by HTTP/2. A service may reuse its buffers after a
-// call returns, so responses are copied at once. Requests are overwritten after the handler returns, which exposes a
-// service that keeps a view of them.
+// The simulation's implementation of the gRPC calls that a member's services see, in place of HTTP/2. A
+// service may reuse its buffers after a call returns, so responses are copied immediately. Requests are
+// overwritten after the handler returns, which exposes a service that keeps a view of them.
 
 import { concatBytes, copyBytes, EMPTY_BYTES } from "#base";
 import type { CallObserver, Metadata } from "#rpc";
@@ -24,7 +24,7 @@ export class SimUnaryCall implements UnaryCall {
   cancelled = false;
   observer: CallObserver | undefined;
   private isAnswered = false;
-  /** A reply that is written in pieces, and how much of it is there. */
+  /** A response that is written in chunks, and how much of it has arrived. */
   private pieces = EMPTY_BYTES;
   private piecesEnd = 0;
 
@@ -74,10 +74,13 @@ export interface StreamListener {
   onEnd(reason: "member" | "network" | "server", text: string): void;
 }
 
-/** Messages under way before the member has to wait. */
+/** How many messages may be in flight before the member sees backpressure. */
 const WINDOW = 8;
 
-/** A stream between a client and a member. Both directions keep their order. Either end or the connection may break. */
+/**
+ * A stream between a client and a member. Both directions keep their order. Either end or the connection may
+ * break.
+ */
 export class SimStream implements SharingCall {
   cancelled = false;
   observer: CallObserver | undefined;
@@ -98,7 +101,7 @@ export class SimStream implements SharingCall {
     life.onOver.push(() => this.break("member"));
   }
 
-  // -- the member's side ---------------------------------------------------------------------------------------------
+  // -- the member's side ------------------------------------------------------------------------------------
 
   send(message: Uint8Array): boolean {
     return this.sendWithBody(message, 0, message.length, EMPTY_BYTES);
@@ -125,7 +128,7 @@ export class SimStream implements SharingCall {
     this.toClient(() => this.finish("server", `${code} ${text}`));
   }
 
-  // -- the client's side ---------------------------------------------------------------------------------------------
+  // -- the client's side ------------------------------------------------------------------------------------
 
   /** Sends a message to the member. */
   ask(message: Uint8Array): void {

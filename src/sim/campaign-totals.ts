@@ -1,5 +1,6 @@
-// The totals of a campaign. Reports are counted in the order of their seeds. An interrupted campaign has therefore counted
-// all seeds before `next`, and another one can continue there.
+// Adds up and prints the results of a campaign, which is a run of many seeds. Reports are counted in the
+// order of their seeds, so an interrupted campaign has counted exactly the seeds before `next`, and can be
+// resumed there.
 
 import type { SeedReport } from "./seed-worker.js";
 

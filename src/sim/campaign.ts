@@ -1,5 +1,5 @@
-// Runs many seeds on all cores. Each core has a process that runs one seed after the other. A campaign ends after the last
-// seed, after a given time, or after too many failures.
+// Runs many seeds on all cores. Each core has a process that runs one seed after the other. A campaign ends
+// after the last seed, after a given time, or after too many failures.
 
 import { type ChildProcess, fork } from "node:child_process";
 import { availableParallelism } from "node:os";
@@ -8,9 +8,10 @@ import type { CampaignTotals } from "./campaign-totals.js";
 import type { SeedReport } from "./seed-worker.js";
 
 /**
- * Of a worker process. The workers use all cores, so threads of the garbage collector beside them only cost time; with a
- * larger young generation it runs less often. Both together give a fifth more seeds an hour. Flags of the campaign's own
- * process are not inherited: those of a test runner would make `#raft` resolve to the TypeScript sources.
+ * The V8 flags of a worker process. The workers already use all cores, so parallel garbage collection only
+ * costs time, and a larger young generation makes it rarer. Together they give a fifth more seeds per hour.
+ * The parent's flags are not inherited, because a test runner's would make `#raft` resolve to the TypeScript
+ * sources.
  */
 const WORKER_FLAGS = ["--single-threaded-gc", "--min-semi-space-size=64", "--max-semi-space-size=64"];
 

@@ -1,4 +1,5 @@
-// The machines of a simulation and the members that run on them.
+// The simulated cluster: it creates a machine (host.ts) for each member, gives it its configuration, and lets
+// the rest of the simulation find the leader and the members that are serving.
 
 import { createHash } from "node:crypto";
 import { clusterIdOf, initialMembers } from "#cluster";
@@ -131,7 +132,7 @@ export class SimCluster {
   }
 }
 
-/** What the simulation has otherwise than a member in production. */
+/** The settings that are the same in every simulated run. */
 const FIXED = {
   ...defaultConfig(),
   dataDir: "/data",

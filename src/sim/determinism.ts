@@ -1,5 +1,5 @@
-// Runs the same seeds twice in different processes and compares their traces. A run that depends on more than its seed
-// could not be replayed.
+// Runs the same seeds twice in different processes and compares their traces. A run that depends on more than
+// its seed could not be replayed.
 
 import { DIST } from "./bugs/build.js";
 import { Campaign } from "./campaign.js";

@@ -1,9 +1,11 @@
-// The disk of a machine is lost, or an old copy of it is put back, as after the restoration of a virtual machine. Alone either is
-// harmless: the other members have everything. So another member first misses what is written, and then all of them restart: the
-// two that lack entries are a majority, and must not elect a leader.
+// Simulates the loss of a machine's disk, or its replacement by an old copy, as after restoring a virtual
+// machine. Either is harmless on its own, because the other members have everything. So a second member first
+// misses some writes, and then all members restart. The two that lack entries form a majority, and must not
+// elect a leader.
 //
-// Only what the product promises is asked of it (server/voting/DESIGN.md). A lost disk may come back in any order of starts. With an old
-// copy the member that has everything starts about as early as the others. No other fault of members or links runs beside these.
+// Only what the product promises is tested (server/voting/DESIGN.md). After a lost disk, members may start in
+// any order. After an old copy, the member that has everything starts at about the same time as the others.
+// No other member or link fails meanwhile.
 
 import type { SeededRandom } from "#base";
 import type { SimCluster } from "./cluster.js";
@@ -25,7 +27,7 @@ export class DiskLosses {
     private readonly network: Network,
   ) {}
 
-  /** @returns what happens, or undefined if the cluster is not whole */
+  /** Returns a description of the fault, or undefined if the cluster is not healthy enough for it. */
   begin(random: SeededRandom, kind: "lost disk" | "old disk"): string | undefined {
     const hosts = this.cluster.active;
     const configuration = this.cluster.leader?.server?.replica.node.configuration;

@@ -1,5 +1,6 @@
-// The faults of a run. At random times one of the plan's kinds of fault begins. Most faults end by themselves after a
-// while, and several may be active at once. `stop` ends all of them and starts every machine again.
+// Injects the faults of a simulated run: crashes, pauses, disk failures, network partitions and more. At
+// random times it starts one of the kinds that the plan allows. Most faults end by themselves after a while,
+// and several may be active at once. `stop` ends all of them and restarts every machine.
 
 import type { SeededRandom } from "#base";
 import { EntryType } from "#proto";
@@ -143,7 +144,7 @@ export class Faults {
     }
   }
 
-  // -- processes -------------------------------------------------------------------------------------------------------
+  // -- processes --------------------------------------------------------------------------------------------
 
   private crash(host: Host, kind: "crash" | "power loss"): string {
     host.crash(kind);
@@ -153,7 +154,7 @@ export class Faults {
   }
 
   private crashAtStep(host: Host): string {
-    // The log takes most of the steps: half of these faults wait for one of the database, which has few.
+    // Most disk operations belong to the WAL, so half of these faults wait for one of the database.
     const directory = this.random.below(2) === 0 ? DATABASE_DIRECTORY : "";
     const countdown = 1 + this.random.below(pick(this.random, directory === "" ? [5, 40, 200] : [4, 16]));
     const kind = this.random.below(2) === 0 ? "crash" : "power loss";
@@ -167,7 +168,9 @@ export class Faults {
     return `m${host.place} for ${Math.round(ms)} ms`;
   }
 
-  /** Chooses a voter that may stop. None while the voters change: a quorum of either half may need that one. */
+  /**
+   * Chooses a voter that may stop. None while the voters change: a quorum of either half may need that one.
+   */
   private holdOneDown(): void {
     const driver = this.cluster.leader?.server?.replica.driver;
     if (driver === undefined || isChanging(driver)) return;
@@ -179,7 +182,7 @@ export class Faults {
     host.crash("crash", "stays down");
   }
 
-  // -- disks -----------------------------------------------------------------------------------------------------------
+  // -- disks ------------------------------------------------------------------------------------------------
 
   private hangDisk(host: Host): string {
     const ms = Math.min(300 + around(this.random, pick(this.random, [500, 3000, 10_000])), this.msLeft);
@@ -187,7 +190,10 @@ export class Faults {
     return `m${host.place} for ${Math.round(ms)} ms`;
   }
 
-  /** Lets a disk hang or slows it down, the leader's half of the time, but only while all other disks are well. */
+  /**
+   * Lets a disk hang or slows it down, the leader's half of the time, but only while all other disks are
+   * well.
+   */
   private grayDisk(other: Host): string | undefined {
     const { now } = this.world;
     if (now < this.grayUntil) return undefined;
@@ -218,7 +224,7 @@ export class Faults {
     const isFull = kind === "full disk";
     const countdown = isFull ? 1 : 1 + this.random.below(60);
     const lasts = isFull || this.random.below(2) === 0;
-    // The log has its space ahead of time, so the database may be all that finds the disk full.
+    // The WAL is preallocated, so the database may be the only one to find the disk full.
     const directory = isFull && this.random.below(2) === 0 ? DATABASE_DIRECTORY : "";
     const fault = { countdown, kind: isFull ? ("ENOSPC" as const) : ("EIO" as const), lasts, directory };
     disk.fault = fault;
@@ -228,7 +234,7 @@ export class Faults {
     return `m${host.place}`;
   }
 
-  // -- network ---------------------------------------------------------------------------------------------------------
+  // -- network ----------------------------------------------------------------------------------------------
 
   private injectNetworkFault(kind: FaultKind, host: Host): string | undefined {
     const { random, network } = this;
@@ -269,7 +275,9 @@ export class Faults {
     return `${what} ${value.toFixed(2)}`;
   }
 
-  /** Slows the links of one member, mostly in both directions. Its information is outdated when it arrives. */
+  /**
+   * Slows the links of one member, mostly in both directions. Its information is outdated when it arrives.
+   */
   private slowMember(host: Host, lastsMs: number): string {
     const { slowHosts } = this.network;
     const inMs = pick(this.random, [50, 200, 400, 600, 900]) * (0.75 + 0.5 * this.random.float());
@@ -279,7 +287,10 @@ export class Faults {
     return `m${host.place} by ${Math.round(inMs)} ms in, ${Math.round(outMs)} ms out`;
   }
 
-  /** Cuts a member off until the leader has compacted the entries that it lacks. It then needs an image. */
+  /**
+   * Partitions a member until the leader has compacted the entries that it lacks, so that it needs a
+   * snapshot.
+   */
   private starve(host: Host): string | undefined {
     const { network, plan, cluster } = this;
     const hosts = cluster.active.filter((other) => other !== host);

@@ -1,4 +1,5 @@
-// The end of a run: waits until the cluster is at rest, then records the state of each member.
+// Ends a simulated run. It detects when the cluster has become idle, with all entries applied and all leases
+// expired, and then records each member's state for the checkers to compare.
 
 import { WireWriter } from "#base";
 import { hexId } from "#cluster";

@@ -1,9 +1,11 @@
-// The history of a run, which the checkers read. It does not depend on how the run was made, so tests of checkers use
-// histories written by hand.
+// The types of a run's history: every client call, watch response, applied entry and member event, which the
+// checkers then read. A history does not depend on how it was produced, so the checkers also judge real
+// clusters and hand-written histories.
 //
-// Times are milliseconds of the simulation. Members do not see them: their clocks have offset, drift and jumps. Keys and
-// values are text, because the workload is ASCII only. Members are named by their place (0, 1, 2, …). A member that returns
-// with an empty disk gets a new place and a new id.
+// Times are milliseconds of the simulation. Members do not see them, because their clocks have offset, drift
+// and jumps. Keys and values are strings, because the workload is ASCII only. Members are identified by their
+// place (0, 1, 2, …), which is the number of their machine. A member that is replaced gets a new place and a
+// new ID.
 
 /** The number of a machine in the simulation. */
 export type Place = number;
@@ -18,7 +20,7 @@ export interface Kv {
   readonly lease: bigint;
 }
 
-// -- requests ------------------------------------------------------------------------------------------------------------
+// -- requests -----------------------------------------------------------------------------------------------
 
 export interface PutOp {
   readonly type: "put";
@@ -155,9 +157,12 @@ export type Op =
   | MemberListOp
   | ReconfigureOp;
 
-// -- responses -----------------------------------------------------------------------------------------------------------
+// -- responses ----------------------------------------------------------------------------------------------
 
-/** `revision` is that of the response header, or inside a transaction that of the inner header (0 without one). */
+/**
+ * `revision` is that of the response header, or inside a transaction that of the inner header (0 without
+ * one).
+ */
 export interface PutResult {
   readonly type: "put";
   readonly revision: number;
@@ -272,9 +277,9 @@ export type Result =
 
 export type Outcome =
   | { readonly kind: "ok"; readonly result: Result }
-  /** The member answered with an error. `isDefinite`: the call was refused, so it has no effect, now or later. */
+  /** The member responded with an error. `isDefinite` means that the call had no effect, and never will. */
   | { readonly kind: "error"; readonly code: number; readonly message: string; readonly isDefinite: boolean }
-  /** The client received no answer. The call may have had an effect, may have one later, or never. */
+  /** The client received no response. The call may have had an effect, may have one later, or never. */
   | { readonly kind: "unknown"; readonly reason: string };
 
 /** One call of a client. */
@@ -290,7 +295,7 @@ export interface OperationRecord {
   outcome: Outcome;
 }
 
-// -- watches -------------------------------------------------------------------------------------------------------------
+// -- watches ------------------------------------------------------------------------------------------------
 
 export interface WatchCreate {
   readonly kind: "create";
@@ -350,7 +355,7 @@ export interface WatchStreamRecord {
   endReason: "" | "client" | "member" | "network" | "server";
 }
 
-// -- members -------------------------------------------------------------------------------------------------------------
+// -- members ------------------------------------------------------------------------------------------------
 
 /** One entry of the log, as the first member applied it. */
 export interface CommittedEntry {

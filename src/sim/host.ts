@@ -1,5 +1,6 @@
-// The machine of one member: a disk that outlives the process, clocks, and one life of the process after the other. It
-// restarts a process that ended by itself, as a supervisor does. An end without an injected reason is a violation.
+// The simulated machine of one member. It has a disk and clocks that outlive the process, and runs the real
+// server on them, one process (life.ts) after the other. Like a supervisor, it restarts a process that exits.
+// An exit without an injected cause is a violation.
 
 import { SimpleTokens } from "#auth";
 import { Failure, Panic, type SeededRandom, SILENT } from "#base";
@@ -33,7 +34,7 @@ const EPOCH_MS = Date.UTC(2026, 0, 1);
 const RESTART_MS = 1000;
 /** Committed entries are applied in one batch, even when messages are small. */
 const APPLYING_BYTES_MAX = 1024 * 1024;
-/** So little that starts of most members use what was kept. */
+/** This is so small that most members use the `keys.heads` file when they start. */
 const KEPT_HEADS_BYTES = 32 * 1024;
 
 export interface HostParts {
@@ -131,7 +132,7 @@ export class Host {
         keptIndexKeys: 1,
         // In these runs requests queue at the fair gates all the time.
         ...(plan.seed % 3 === 0 ? { windowMax: 4096 } : {}),
-        // In the other runs every member that lags needs an image.
+        // In the other runs, every member that lags needs a snapshot.
         ...(plan.seed % 2 === 1 ? { spillFromBytes: 0 } : {}),
         raft: {
           messageBytesMax: plan.raftMessageBytes,

@@ -1,6 +1,7 @@
-// Changes of several voters at once, through joint configurations. etcd's API changes one member at a time, but raft can do
-// more, and every member must handle such an entry in the log. Voters become learners and voters again without leaving the
-// cluster. A hasty change proposes a second one before the first is applied.
+// Makes the simulated cluster change several voters at once, through joint configurations. etcd's API changes
+// one member at a time, but Raft can do more, and every member must handle such an entry in its log. Voters
+// become learners and voters again without leaving the cluster. A "hasty" change proposes a second one before
+// the first is applied.
 
 import type { SeededRandom } from "#base";
 import { ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, type MemberId } from "#proto";
@@ -56,7 +57,10 @@ export class JointChanges {
     return this.cluster.leader?.server?.replica.driver;
   }
 
-  /** Demotes some of the other voters, as long as enough remain, and promotes some of those that were voters before. */
+  /**
+   * Demotes some of the other voters, as long as enough remain, and promotes some of those that were voters
+   * before.
+   */
   private draw(driver: RaftDriver, random: SeededRandom): ConfChangeSingle[] {
     const { configuration } = driver.node;
     const steps: ConfChangeSingle[] = [];
@@ -75,7 +79,7 @@ export class JointChanges {
     return steps;
   }
 
-  /** Returns true for a joint configuration that was entered explicitly, which the leader does not leave by itself. */
+  /** Checks periodically for an explicit joint configuration, which the leader does not leave by itself. */
   private look(): void {
     if (this.isLooking) return;
     this.isLooking = true;

@@ -1,5 +1,6 @@
-// What the clients have seen so far. They share it, so that they ask for existing things: recent revisions, keys with their
-// last value, leases that may still live.
+// Remembers what the simulated clients have seen so far: recent revisions, keys with their last value, and
+// leases that may still exist. The clients share it, so that their random requests mostly refer to things
+// that exist.
 
 import type { Kv, KvResult, Result } from "./history.js";
 

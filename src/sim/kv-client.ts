@@ -1,5 +1,5 @@
-// One client of the workload. It sends a request, waits for the answer or gives up, pauses, and sends the next one. It
-// stays with a member until a call to that member fails.
+// A simulated client that runs the workload. It sends a request, waits for the response or times out, pauses,
+// and sends the next one. It stays with one member until a call to that member fails.
 
 import type { SeededRandom } from "#base";
 import { type Caller, REFUSED } from "./caller.js";
@@ -76,7 +76,10 @@ export class KvClient {
     this.later();
   }
 
-  /** Tries the next endpoint after a refused connection. Like a client library, it reports an error after trying all. */
+  /**
+   * Tries the next endpoint after a refused connection. Like a client library, it reports an error after
+   * trying all.
+   */
   private tryAnother(): void {
     this.endpoint = undefined;
     this.parts.world.after(20 + this.random.float() * 200, EventKind.Client, () => this.ask());

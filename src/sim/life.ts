@@ -1,7 +1,8 @@
-// One life of a member: from the start of its process to its stop or crash. When a life is over, its timers, disk
-// operations and incoming messages are dropped. Code that still runs in it has no effect.
+// A "life" is one run of a simulated member's process, from its start to its stop or crash. When it is over,
+// its timers, disk operations and incoming messages are dropped, so any of its code that still runs has no
+// effect.
 //
-// A life knows neither the world nor its machine, because both know it.
+// This file imports neither the world nor the host, because both of them import it.
 
 import type { Clock, Panic } from "#base";
 import type { MemberId } from "#proto";
@@ -33,7 +34,7 @@ export class Life {
   configurations: Configuration[] = [];
 
   constructor(
-    /** Those of the machine. */
+    /** The place and the ID of the machine. */
     readonly place: number,
     readonly memberId: MemberId,
     /** Number of this life; the member's first one is 1. */

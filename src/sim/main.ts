@@ -1,4 +1,6 @@
-// The command line: `npm run sim -- ...`.
+// The command line of the simulation (`npm run sim`). It runs one seed and shrinks a failure, runs a campaign
+// of many seeds, checks that runs are deterministic, or checks that planted bugs are found. options.ts has
+// the flags.
 
 import { describeRow, describeTable, findBug, replaceTable } from "./bug-table.js";
 import { bugNamed, CANARY, PLANTED_BUGS } from "./bugs/all.js";
@@ -49,7 +51,7 @@ export async function main(args: readonly string[], files: Files): Promise<numbe
   return manySeeds(options, files);
 }
 
-// -- one seed ------------------------------------------------------------------------------------------------------------
+// -- one seed -----------------------------------------------------------------------------------------------
 
 async function oneSeed(seed: number, options: Options): Promise<number> {
   const bug = bugOf(options);
@@ -99,7 +101,7 @@ async function showFailure(failing: RunResult, options: Options, run: RunPlan): 
   say(traceAround(await run(smallest.plan, true)));
 }
 
-// -- many seeds ----------------------------------------------------------------------------------------------------------
+// -- many seeds ---------------------------------------------------------------------------------------------
 
 async function manySeeds(options: Options, files: Files): Promise<number> {
   const range = seedRangeOf(options.seeds, firstOf(options, freshSeed()));
@@ -173,7 +175,7 @@ class Progress {
   }
 }
 
-// -- of the simulation itself --------------------------------------------------------------------------------------------
+// -- of the simulation itself -------------------------------------------------------------------------------
 
 async function determinism(seeds: number, options: Options): Promise<number> {
   const firstSeed = firstOf(options, 1);

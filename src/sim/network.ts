@@ -1,7 +1,8 @@
-// The network between members, and between clients and members. The streams of the peer protocol encode and decode each
-// raft message. A link has a direction, a delay and faults: blocks (it opens when the last fault that blocks it is over),
-// loss, duplication, reordering. Without reordering a link keeps its order, as a connection does. Database images have
-// streams of their own, which can break in the middle.
+// The simulated network between members, and between clients and members. Every Raft message is encoded and
+// decoded by the real codecs of the peer protocol. Each directed link has a delay, and may block, lose,
+// duplicate or reorder messages; without reordering it keeps their order, like a connection. A link stays
+// blocked until the last fault that blocks it is over. Database snapshots have separate streams, which can
+// break midway.
 
 import type { SeededRandom } from "#base";
 import { LinkCodec } from "#peer";
@@ -56,9 +57,9 @@ export class Network {
   readonly linkFaults: LinkFaults = { ...NO_FAULTS };
   /** Members with slow links, by place. */
   readonly slowHosts = new Map<number, Slowness>();
-  /** Probability that an image transfer breaks in the middle. */
+  /** The probability that a snapshot transfer breaks midway. */
   snapshotCut = 0;
-  /** Number of following images that arrive only after their sender has given up. */
+  /** How many of the next snapshots arrive only after their sender has given up. */
   lateSnapshots = 0;
   private lossAlways: number;
   private clientLossAlways: number;
@@ -104,7 +105,7 @@ export class Network {
     };
   }
 
-  /** Members that are connected to one whose process ends find nothing at its address. */
+  /** Tells the connected members that a process has exited, as a refused connection would. */
   private tellOfEnd(ended: Life): void {
     const { place, memberId } = ended;
     for (const { life } of this.hosts.values()) {
@@ -184,7 +185,8 @@ export class Network {
   }
 
   /**
-   * Delivers a message that was already under way, even if its link is blocked by now. Lost if the receiver ends before.
+   * Delivers a message that was already under way, even if its link is blocked by now. Lost if the receiver
+   * ends before.
    */
   sendLate(message: RaftMessage, afterMs: number): void {
     const target = this.hosts.get(message.to)?.life;
@@ -206,7 +208,8 @@ export class Network {
     const codec = this.codecOf(link, life.memberId, message.to);
     const arrived = codec.carry(message);
     this.deliver(life, to, link, arrived, this.heldBackMs(message));
-    // A forwarded proposal would count twice. Real connections repeat nothing, and neither etcd nor Raft expects it.
+    // A forwarded proposal would count twice. Real connections repeat nothing, and neither etcd nor Raft
+    // expects it.
     if (message.type === MessageType.Prop) return;
     if (random.float() < plan.netDuplicate + linkFaults.duplicate)
       this.deliver(life, to, link, codec.carry(message), 0);

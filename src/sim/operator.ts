@@ -1,6 +1,6 @@
-// The operator of the cluster. It compacts, adds and removes members, transfers leadership, and frees space when the quota
-// is reached. It changes members through etcd's API, which refuses what would risk the quorum, and switches a machine off
-// only after its removal was confirmed.
+// The simulated operator of the cluster. It compacts, adds and removes members, transfers leadership, and
+// frees space when the quota is reached. It changes members through etcd's API, which rejects changes that
+// would risk the quorum, and switches a machine off only after its removal is confirmed.
 
 import type { SeededRandom } from "#base";
 import type { Member as ClusterMember } from "#cluster";
@@ -54,7 +54,7 @@ export class Operator {
     this.completeChanges();
   }
 
-  // -- compaction and space --------------------------------------------------------------------------------------------
+  // -- compaction and space ---------------------------------------------------------------------------------
 
   private compact(): void {
     if (this.isSettling) return;
@@ -98,7 +98,7 @@ export class Operator {
       await this.ask({ type: "alarm", action: "deactivate", memberId: BigInt(text.split(":")[0]) });
   }
 
-  // -- membership and leadership ---------------------------------------------------------------------------------------
+  // -- membership and leadership ----------------------------------------------------------------------------
 
   transferLeader(): void {
     const leader = this.cluster.leader;
@@ -112,9 +112,10 @@ export class Operator {
   }
 
   /**
-   * Begins one change of the members, unless one is under way. The member that is asked refuses it if it would risk the
-   * quorum (`--strict-reconfig-check`). One case is left out although etcd allows it: removing one of two voters. If the
-   * other one crashes before it learns that the change is committed, it waits forever for the removed one, in etcd too.
+   * Begins one membership change, unless one is in progress. The member that receives it rejects it if it
+   * would risk the quorum (`--strict-reconfig-check`). Removing one of two voters is left out, although etcd
+   * allows it: if the other one crashes before it learns that the change is committed, it waits forever for
+   * the removed one, in etcd too.
    */
   reconfigure(): void {
     const leader = this.cluster.leader;
@@ -139,7 +140,7 @@ export class Operator {
     return this.isSettling ? undefined : this.joint.begin(random, isHasty);
   }
 
-  /** Does what a member that has lost its data asks for: removes it and adds another one. */
+  /** Follows the remedy for a member that has lost its data: removes it and adds another one. */
   private replaceRefused(): void {
     this.later(1000, () => this.replaceRefused());
     const configuration = this.cluster.leader?.server?.replica.node.configuration;
@@ -163,7 +164,7 @@ export class Operator {
     }
   }
 
-  /** Starts the machines of members that have none yet. The answer to their addition may have been lost. */
+  /** Starts the machines of members that have none yet, because the response to their addition was lost. */
   private startAdded(): MemberId[] {
     const members: readonly ClusterMember[] = this.cluster.leader?.server?.state.members.list() ?? [];
     const added = members.filter(({ id }) => this.cluster.byId(id) === undefined).map(({ id }) => id);
@@ -181,7 +182,7 @@ export class Operator {
     host.retire();
   }
 
-  /** Completes changes whose answer was lost: starts added members and switches removed ones off. */
+  /** Completes changes whose response was lost: starts added members, and switches removed ones off. */
   private completeChanges(): void {
     this.startAdded();
     const configuration = this.cluster.leader?.server?.replica.node.configuration;
@@ -203,7 +204,7 @@ export class Operator {
     return this.askHost(pick(this.random, hosts), { type: "reconfigure", action, memberId, peerUrl });
   }
 
-  // -- calls -----------------------------------------------------------------------------------------------------------
+  // -- calls ------------------------------------------------------------------------------------------------
 
   private ask(op: Op): Promise<OperationRecord | undefined> {
     const host = this.anyone();

@@ -1,4 +1,5 @@
-// The options of `npm run sim`.
+// Defines and parses the command-line options of the simulation (`npm run sim`), including its help text and
+// the options with which a shrunk failure is replayed.
 
 import { parseArgs } from "node:util";
 import { CANARY, PLANTED_BUGS } from "./bugs/all.js";
@@ -73,7 +74,10 @@ export interface SeedRange {
   readonly last: number;
 }
 
-/** Parses a range. "7-9" is these seeds, "9" is 9 seeds from `first` on, undefined is all seeds from `first` on. */
+/**
+ * Parses a range. "7-9" is these seeds, "9" is 9 seeds from `first` on, undefined is all seeds from `first`
+ * on.
+ */
 export function seedRangeOf(text: string | undefined, first: number): SeedRange {
   const bounds = /^(\d+)-(\d+)$/.exec(text ?? "");
   if (bounds !== null) return { first: Number(bounds[1]), last: Number(bounds[2]) };

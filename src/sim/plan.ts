@@ -1,6 +1,6 @@
-// The plan of a run: all parameters, drawn from the seed. Each seed has its own cluster, mix of operations and kinds of
-// fault, so that rare combinations and quiet runs both occur. A plan is plain data, which the shrinker and command-line
-// options may change.
+// The plan of a run: all parameters, drawn from the seed. Each seed has its own cluster, mix of operations
+// and kinds of fault, so that rare combinations and quiet runs both occur. A plan is plain data, which the
+// shrinker and command-line options may change.
 
 import { type Random, SeededRandom } from "#base";
 

@@ -1,6 +1,7 @@
-// Half of the seeds use the general mix of faults. The others have a profile: a choice of faults and timings that makes a
-// rare situation common, in a cluster that elects quickly and replicates slowly. Most faults of a profile may also occur in
-// any other seed.
+// Profiles steer a simulated run toward a situation that random faults rarely produce, such as several
+// leaders in a row that are partitioned at their first append. A profile is a choice of faults and timings
+// that overrides the seed's plan. Half of the seeds get one, and the others use the general mix, in which
+// most of the same faults also occur.
 
 import { type Random, SeededRandom } from "#base";
 import { type Plan, pick } from "./plan.js";
@@ -28,7 +29,10 @@ const READS_AND_WRITES: Plan["weights"] = {
 };
 
 const PROFILES: Readonly<Record<string, Profile>> = {
-  /** Several leaders in a row are cut off right after they have appended something (Figure 8 of the paper). */
+  /**
+   * Several leaders in a row are partitioned right after they have appended something (Figure 8 of the
+   * paper).
+   */
   flapping: (random, drawn) => ({
     ...RESTLESS,
     ...NARROW,
@@ -53,7 +57,7 @@ const PROFILES: Readonly<Record<string, Profile>> = {
     netDelayMs: pick(random, [0.5, 2, 10]),
     faults: ["voter crash", "voter crash", "blackout", "split", ...drawn.faults.slice(0, 2)],
   }),
-  /** The configuration changes all the time, also through joint ones, while members are cut off. */
+  /** The configuration changes all the time, also through joint ones, while members are partitioned. */
   reshaping: (random, drawn) => ({
     ...RESTLESS,
     members: pick(random, [3, 5, 5]),
@@ -67,7 +71,7 @@ const PROFILES: Readonly<Record<string, Profile>> = {
       ...drawn.faults.slice(0, 3),
     ],
   }),
-  /** Messages and images arrive when they are outdated. */
+  /** Messages and snapshots arrive when they are outdated. */
   late: (random, drawn) => ({
     members: pick(random, [3, 3, 5]),
     snapshotCount: pick(random, [20, 50]),
@@ -83,7 +87,10 @@ const PROFILES: Readonly<Record<string, Profile>> = {
       ...drawn.faults.slice(0, 2),
     ],
   }),
-  /** Many reads and writes of few keys, while members learn late of writes and leaders learn late of their successor. */
+  /**
+   * Many reads and writes of few keys, while members learn late of writes and leaders learn late of their
+   * successor.
+   */
   stale: (random, drawn) => ({
     members: pick(random, [3, 3, 5]),
     heartbeatIntervalMs: 100,
@@ -114,7 +121,10 @@ const PROFILES: Readonly<Record<string, Profile>> = {
     faultEveryMs: 5000,
     faults: ["lost disk", "old disk", "old disk", "wall clock", "client net"],
   }),
-  /** Machines stop, lose power or find their disk full within commits, compactions and installations of the database. */
+  /**
+   * Machines stop, lose power or find their disk full within commits, compactions and installations of the
+   * database.
+   */
   storage: (random, drawn) => ({
     members: pick(random, [3, 3, 5]),
     snapshotCount: pick(random, [20, 50]),
@@ -156,7 +166,10 @@ const PROFILES: Readonly<Record<string, Profile>> = {
     faultEveryMs: 1000,
     faults: ["one gray disk"],
   }),
-  /** In the liveness phase the leader stops, and one member receives no messages. The others must elect another leader. */
+  /**
+   * In the liveness phase the leader stops, and one member receives no messages. The others must elect
+   * another leader.
+   */
   deaf: (random) => ({
     heartbeatIntervalMs: 50,
     electionTimeoutMs: pick(random, [250, 500]),

@@ -1,5 +1,6 @@
-// What members ask each other apart from raft: over the simulated network, answered by the product's own `PeerHost`. Question and
-// answer each take their time, and either may be lost; the asking member then waits until it gives up.
+// Simulates the requests that members send each other outside of Raft, such as forwarded lease renewals and
+// version queries. They travel over the simulated network and are served by the product's own `PeerHost`.
+// Both the request and the response are delayed and may be lost, in which case the sender times out.
 
 import { Panic } from "#base";
 import type { PeerHost } from "#peer";
@@ -11,7 +12,10 @@ import type { Life } from "./life.js";
 import type { End, Network } from "./network.js";
 import type { World } from "./world.js";
 
-/** How long a member waits for an answer that was lost, and for one that another member still works on: that one may have crashed. */
+/**
+ * The timeouts for a lost message, and for a request that the other member is still serving or has crashed
+ * on.
+ */
 const PATIENCE_MS = 1000;
 const ANSWER_MS_MAX = 7000;
 /** Only a member that joins looks at the cluster's id, and the simulation tells it. */
@@ -35,7 +39,8 @@ export function questionsOf(world: World, network: Network, life: Life, hosts: r
       const answered = async (): Promise<Outcome<T> | undefined> =>
         server === undefined ? undefined : await Promise.race([question(server.peerHost), tooLate]);
       const outcome = await answered().catch((error: unknown) => {
-        // It ends the process that was asked, as in production. The asking one gets no answer.
+        // A panic stops the member that serves the request, as in production, and the sender gets no
+        // response.
         if (!(error instanceof Panic) || to.life === undefined) throw error;
         to.life.onPanic(error);
         return undefined;

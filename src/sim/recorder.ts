@@ -1,5 +1,5 @@
-// Writes the history, and checks after each step what is cheap to check. A run then stops at the step that broke a
-// guarantee, and not a minute later.
+// Records the history of a simulated run, and checks Raft's cheaper invariants after each step. A run
+// therefore stops at the step that broke a guarantee, and not a minute later.
 import { crc32c } from "#base";
 import {
   type Entry,
@@ -129,8 +129,9 @@ export class Recorder {
   }
 
   /**
-   * Records that a member that is down has lost its disk, or got an old copy. If it stood in a term in which no other has voted, nobody can remind
-   * it of its vote for itself. That does no harm: only the life that has ended counted it.
+   * Records that a stopped member has lost its disk, or got an old copy. If it was the only one to vote in a
+   * term, nobody can remind it of its vote for itself. That is harmless, because only the old process counted
+   * that vote.
    */
   diskLost({ place, memberId }: Pick<Life, "place" | "memberId">): void {
     for (const votes of this.votes.values())
@@ -231,7 +232,10 @@ export class Recorder {
     if (index > (this.committedIn.get(term) ?? 0)) this.committedIn.set(term, index);
   }
 
-  /** Highest index that was certainly committed before `term`. A leader elected late may lack entries of later terms. */
+  /**
+   * Highest index that was certainly committed before `term`. A leader elected late may lack entries of later
+   * terms.
+   */
   private committedBefore(term: number): number {
     let highest = 0;
     for (const [other, index] of this.committedIn) if (other < term && index > highest) highest = index;

@@ -1,4 +1,5 @@
-// The output for a failed seed: the violations, the command that replays it, and the trace around them.
+// Formats the output for a failed seed: its violations, the command that replays it, and the lines of the
+// trace around the first violation.
 
 import { inspect } from "node:util";
 import type { Plan } from "./plan.js";

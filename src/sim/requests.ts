@@ -1,4 +1,5 @@
-// Encodes the operations of the history as request messages.
+// Encodes the operations of the simulated clients (history.ts) as the protobuf requests of etcd's API, so
+// that members receive the same bytes as from a real client. results.ts decodes the responses.
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { utf8, WireWriter } from "#base";

@@ -1,4 +1,5 @@
-// Decodes response messages into the results of the history.
+// Decodes the protobuf responses of etcd's API into the plain results that a history records and the checkers
+// compare (history.ts). requests.ts encodes the requests.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { utf8Text } from "#base";

@@ -1,4 +1,5 @@
-// One seed from end to end: plan, simulation, checkers.
+// Runs one seed from start to finish: draws its plan, simulates the cluster, and passes the history to all
+// checkers. The result contains the violations, and the hash of the trace.
 
 import { CHECKERS } from "./check/all.js";
 import type { Violation } from "./check/checker.js";

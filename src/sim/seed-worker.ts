@@ -1,4 +1,5 @@
-// The worker process of campaign.ts. It runs one seed after the other and reports the results.
+// The entry point of a campaign's worker process (campaign.ts). It receives seeds from its parent, simulates
+// one after the other, and sends back a report for each.
 
 import { planOf, runPlan } from "./run.js";
 

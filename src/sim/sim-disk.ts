@@ -1,5 +1,6 @@
-// The disk of a machine: a FaultyDisk whose operations take virtual time, and which fails or cuts the power on request. The
-// pages outlive the process. Each life gets a new FaultyDisk over them, so that an earlier life cannot write to them.
+// The disk of a simulated machine: a FaultyDisk whose operations take virtual time, and which can be made to
+// slow down, hang, fail or lose power. Its content outlives the process. Each process gets a new FaultyDisk
+// over that content, so that an earlier one can no longer write to it.
 
 import type { AsyncFile, Disk, SeededRandom } from "#base";
 import { DirectFile } from "#storage";

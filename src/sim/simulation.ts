@@ -1,6 +1,6 @@
-// One run, from a plan to a history. In the safety phase faults happen. In the liveness phase they have stopped, a majority
-// works, and every call must be answered. Then the clients leave, the cluster comes to rest, and the state of every member
-// is recorded.
+// Runs one simulation, which turns a plan into a history. In the safety phase, faults are injected. In the
+// liveness phase they have stopped, a quorum is up, and every call must get a response. Then the clients
+// leave, the cluster becomes idle, and the state of every member is recorded.
 
 import { ttlSecondsMin } from "#lease";
 import { Caller } from "./caller.js";
@@ -32,7 +32,10 @@ const HEARING_MS = 1200;
 const LEADERLESS_MAX_MS = 10_000;
 /** Number of operations in the liveness phase. */
 const LIVENESS_OPERATIONS = 80;
-/** Time after which all background work must be finished. An alarm for a full disk that comes late stays for a minute. */
+/**
+ * Time after which all background work must be finished. An alarm for a full disk that comes late stays for a
+ * minute.
+ */
 const REST_MS = 75_000;
 
 export class Simulation {
@@ -123,7 +126,10 @@ export class Simulation {
     return this.plan.turnsDeaf ? Math.max(RECOVERY_MS + LIVENESS_MS, roundsMs) : RECOVERY_MS + LIVENESS_MS;
   }
 
-  /** Restores the links of the deaf member, lets it catch up, and then restarts the leader with another deaf member. */
+  /**
+   * Restores the links of the deaf member, lets it catch up, and then restarts the leader with another deaf
+   * member.
+   */
   private beginRound(round: number): void {
     const { world, faults, history } = this;
     // Without a leader nothing changes: the checker measures how long that lasts.

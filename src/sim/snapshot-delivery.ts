@@ -1,5 +1,6 @@
-// The transfer of a database image between two members. Each chunk takes time, so either member may stop and the link may
-// break between two chunks. Then the receiver's iteration fails, and the sender reports the result to raft.
+// Simulates the transfer of a database snapshot between two members. Each chunk takes time, so either member
+// may stop, or the link may break, between two chunks. The receiver's stream then fails, and the sender
+// reports the failure to Raft.
 
 import { copyBytes, WireWriter } from "#base";
 import { decodeMessage, encodeMessage, type SnapshotTransfer } from "#proto";
@@ -8,7 +9,7 @@ import type { Host } from "./host.js";
 import type { Life } from "./life.js";
 import type { World } from "./world.js";
 
-/** The sender gives up after this time without an answer. */
+/** The sender gives up after this long without a response. */
 const PATIENCE_MS = 5000;
 
 export class SnapshotDelivery {
@@ -53,7 +54,7 @@ export class SnapshotDelivery {
     try {
       if (target?.server === undefined) return this.report(false);
       const { size, chunks } = await this.transfer.open();
-      this.world.say(() => `m${this.from.place} sends an transfer of ${size} bytes to m${this.to?.place}`);
+      this.world.say(() => `m${this.from.place} sends a snapshot of ${size} bytes to m${this.to?.place}`);
       this.beginReceiving(target);
       for await (const chunk of chunks) {
         await this.world.sleep(this.delay(), EventKind.Snapshot, from);
@@ -116,7 +117,7 @@ export class SnapshotDelivery {
     }
   }
 
-  /** Returns the receiver's answer. It may be lost. */
+  /** Sends the receiver's response, which may be lost. */
   private answer(target: Life, taken: boolean): void {
     const { from } = this;
     if (this.isBlocked(target, from)) return;
@@ -132,7 +133,7 @@ export class SnapshotDelivery {
   }
 
   private tellSender(delivered: boolean): void {
-    this.world.say(() => `transfer to m${this.to?.place} ${delivered ? "delivered" : "failed"}`);
+    this.world.say(() => `snapshot to m${this.to?.place} ${delivered ? "delivered" : "failed"}`);
     this.from.server?.replica.onSnapshotSent(this.transfer.message.to, delivered);
   }
 }

@@ -1,4 +1,5 @@
-// Writes a member's log lines into the trace.
+// A Logger that writes a simulated member's log lines into the run's trace, so that they appear next to the
+// faults and messages that caused them.
 
 import type { Logger } from "#base";
 import type { Life } from "./life.js";

@@ -1,5 +1,6 @@
-// The trace of a run: a hash over all events, and on request lines of text. Two runs of one seed must have the same hash.
-// Otherwise the product or the simulation depends on more than the seed.
+// The trace of a simulated run: a hash over all of its events and, on request, readable lines that describe
+// them. Two runs of one seed must have the same hash. Otherwise the product or the simulation depends on
+// something other than the seed.
 
 /** Number of lines kept. The oldest ones are dropped. */
 const LINES_MAX = 400_000;

@@ -1,4 +1,5 @@
-// The clocks of one life. They run at their own rate. The monotonic one starts at any value, and the wall clock may be wrong.
+// The Clock port of a simulated process, driven by the simulation's virtual time. Like real clocks, it drifts
+// at its own rate, its monotonic time starts at an arbitrary value, and its wall clock may be wrong.
 
 import type { Clock, Timer } from "#base";
 import { EventKind, SimEvent } from "./event-queue.js";

@@ -1,6 +1,6 @@
-// A client that watches: one stream with several watchers, which begin in the past, now or in the future. It sometimes
-// stops reading, requests progress, cancels watchers, or closes its stream. When the stream breaks, it opens another one to
-// any member and continues where it was.
+// A simulated client that watches keys. It has one stream with several watchers, which start in the past, now
+// or in the future. It sometimes stops reading, requests progress, cancels watchers, or closes its stream.
+// When the stream breaks, it opens another one to any member and resumes where it was.
 
 import type { SeededRandom } from "#base";
 import { SimStream } from "./calls.js";
@@ -16,7 +16,7 @@ import { decodeWatchResponse } from "./results.js";
 import { KEY_PREFIX, KEYS_END, keyOf } from "./workload.js";
 
 /** A watcher's request, independent of the member that serves it. */
-interface Wish {
+interface WatcherSpec {
   readonly watchId: number;
   readonly key: string;
   readonly rangeEnd: string;
@@ -31,7 +31,7 @@ interface Wish {
 
 export class WatchClient {
   private readonly random: SeededRandom;
-  private wishes: Wish[] = [];
+  private specs: WatcherSpec[] = [];
   private stream: SimStream | undefined;
   private record: WatchStreamRecord | undefined;
   private isLeaving = false;
@@ -62,7 +62,7 @@ export class WatchClient {
     this.resume();
   }
 
-  /** Highest revision that every open watcher has certainly received, for the end of the run. */
+  /** The record of the stream that is open now, if there is one. */
   get openRecord(): WatchStreamRecord | undefined {
     return this.stream === undefined ? undefined : this.record;
   }
@@ -103,19 +103,19 @@ export class WatchClient {
     this.stream = stream;
     stream.observer = life.services.watch.open(stream);
     world.say(() => `w${this.id} opens watch stream ${record.id} to m${host.place}`);
-    if (this.wishes.length === 0 || this.random.below(3) === 0) this.wish();
-    for (const wish of this.wishes) this.create(wish);
+    if (this.specs.length === 0 || this.random.below(3) === 0) this.spec();
+    for (const spec of this.specs) this.create(spec);
     this.later(around(this.random, 3000), () => this.act(record));
   }
 
-  private wish(): void {
+  private spec(): void {
     const { random } = this;
     const count = 1 + random.below(4);
-    this.wishes = [];
-    for (let i = 0; i < count; i++) this.wishes.push(this.newWish(i + 1));
+    this.specs = [];
+    for (let i = 0; i < count; i++) this.specs.push(this.newWish(i + 1));
   }
 
-  private newWish(watchId: number): Wish {
+  private newWish(watchId: number): WatcherSpec {
     const { random, parts } = this;
     const { revision, compacted } = parts.knowledge;
     const isAll = random.below(2) === 0;
@@ -133,8 +133,8 @@ export class WatchClient {
     };
   }
 
-  private create(wish: Wish): void {
-    const ask: WatchCreate = { kind: "create", time: this.parts.world.now, ...wish };
+  private create(spec: WatcherSpec): void {
+    const ask: WatchCreate = { kind: "create", time: this.parts.world.now, ...spec };
     this.ask(ask);
   }
 
@@ -149,12 +149,12 @@ export class WatchClient {
     record.responses.push(response);
     world.trace.mix(response.revision, response.events.length);
     world.say(() => `w${this.id} stream ${record.id} gets ${describeResponse(response)}`);
-    const wish = this.wishes.find((one) => one.watchId === response.watchId);
-    if (wish === undefined) return;
+    const spec = this.specs.find((one) => one.watchId === response.watchId);
+    if (spec === undefined) return;
     const last = response.events.at(-1);
-    if (last !== undefined) wish.startRevision = last.kv.modRevision + 1;
-    else if (response.created && wish.startRevision === 0) wish.startRevision = response.revision + 1;
-    if (response.canceled) wish.startRevision = Math.max(wish.startRevision, response.compactRevision);
+    if (last !== undefined) spec.startRevision = last.kv.modRevision + 1;
+    else if (response.created && spec.startRevision === 0) spec.startRevision = response.revision + 1;
+    if (response.canceled) spec.startRevision = Math.max(spec.startRevision, response.compactRevision);
   }
 
   private ended(record: WatchStreamRecord, reason: "member" | "network" | "server"): void {
@@ -190,7 +190,7 @@ export class WatchClient {
       case 0:
         return this.ask({ kind: "progress", time: parts.world.now });
       case 1: {
-        const { watchId } = pick(random, this.wishes);
+        const { watchId } = pick(random, this.specs);
         if (watchId !== 0) this.ask({ kind: "cancel", time: parts.world.now, watchId });
         return;
       }

@@ -1,10 +1,11 @@
-// The virtual world of a simulation: one time, one queue of events, one trace. Events run in the order of time and then of
-// scheduling. All promises that the product has left pending are settled between two events, so an event and its immediate
-// consequences are one step.
+// The event loop of a simulation: one virtual time, one queue of events, and one trace. Events run in order
+// of time, and then in the order in which they were scheduled. An event together with all its immediate
+// consequences is one step.
 //
-// The product waits for nothing real here: events settle its promises, and the code behind them continues as microtasks.
-// Node runs those between two callbacks of setImmediate, so `run` makes each event such a callback. It queues many at once,
-// because a round of the real event loop takes longer than an event.
+// The product waits for nothing real here: events settle its promises, and the code that awaits them
+// continues as microtasks. Node runs all microtasks between two callbacks of setImmediate, so `run` makes
+// each event such a callback. It queues many at once, because an iteration of the real event loop takes
+// longer than an event.
 
 import { Panic, SeededRandom } from "#base";
 import { type EventKind, EventQueue, SimEvent } from "./event-queue.js";
@@ -31,7 +32,9 @@ export class World {
     readonly trace: Trace,
   ) {}
 
-  /** Creates the random numbers of one part. A part that is switched off then changes little for the others. */
+  /**
+   * Creates the random numbers of one part. A part that is switched off then changes little for the others.
+   */
   fork(name: string): SeededRandom {
     let mixed = this.seed | 0;
     for (let i = 0; i < name.length; i++) mixed = Math.imul(mixed ^ name.charCodeAt(i), 0x01000193);
@@ -60,7 +63,10 @@ export class World {
     if (this.trace.isVerbose) this.trace.say(this.now, text());
   }
 
-  /** Runs events until `isDone` returns true. It is called after each event. Rejects with the error of an event. */
+  /**
+   * Runs events until `isDone` returns true. It is called after each event. Rejects with the error of an
+   * event.
+   */
   run(isDone: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       let isOver = false;

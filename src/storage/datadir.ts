@@ -1,13 +1,15 @@
-// The data directory of a member, laid out as etcd's:
+// Prepares and locks a member's data directory, which has the same layout as etcd's:
 //
-//   <data-dir>/member/wal      the log, unless --wal-dir puts it elsewhere
-//   <data-dir>/member/snap     snapshot files and the backend
-//   <data-dir>/member/.lock    held while a member runs on it (disk/process-lock.ts)
+//   <data-dir>/member/wal      the WAL, unless --wal-dir puts it elsewhere
+//   <data-dir>/member/snap     Raft snapshot files and the database
+//   <data-dir>/member/.lock    locked while a member is running (disk/process-lock.ts)
 //
-// Opening it makes what is missing (0700), checks that it can be written, takes the lock and clears away what a crash may
-// have left half made. Existing permissions are the operator's: wider ones are only warned about, as in etcd.
+// Opening it creates what is missing (mode 0700), checks that it is writable, takes the locks, and removes
+// what a crash may have left unfinished. Existing permissions are not changed; as in etcd, wider ones only
+// cause a warning.
 //
-// etcd locks its database, and so does this, before anything else is done with the directory: neither starts while the other runs on it.
+// The database file is locked in the same way as etcd locks it, so neither server starts while the other one
+// uses the directory.
 
 import { type Disk, DiskError, type DiskLock, errorText, type Logger, SILENT, systemReason } from "#base";
 import { makeDurableDirectory, parentOf } from "./disk/directories.js";
@@ -18,7 +20,7 @@ import { listSegments } from "./wal/names.js";
 /** Thrown when a data directory cannot be used; the message is etcd's where etcd has one. */
 export class DataDirError extends Error {
   override readonly name = "DataDirError";
-  /** Another process has the directory: it can be used once that ends. */
+  /** Another process is using the directory, so a retry can succeed once that has exited. */
   readonly isInUse: boolean;
 
   constructor(message: string, options: { readonly cause?: unknown; readonly isInUse?: boolean } = {}) {
@@ -42,7 +44,7 @@ export class DataDir {
 
   constructor(
     paths: DataDirPaths,
-    /** Whether there was a log: then the member restarts, whatever its flags say about a new cluster. */
+    /** Whether a WAL exists. If so, the member restarts, whatever its flags say about a new cluster. */
     readonly hasWal: boolean,
     private readonly locks: DiskLock[],
   ) {
@@ -51,7 +53,7 @@ export class DataDir {
     this.snapDirectory = paths.snap;
   }
 
-  /** Lets go of the lock. Close the log and the backend before. */
+  /** Releases the locks. Close the WAL and the backend first. */
   async release(): Promise<void> {
     for (const lock of this.locks.splice(0)) await lock.release();
   }
@@ -74,12 +76,12 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
   const { dataDir, logger = SILENT } = options;
   const paths = dataDirPaths(dataDir, options.walDir);
   await prepare(disk, dataDir, "cannot access data directory", logger);
-  await warnOfStrangers(disk, dataDir, logger);
+  await warnOfUnknownFiles(disk, dataDir, logger);
   await prepare(disk, paths.member, "cannot access member directory", logger);
   const locks: DiskLock[] = [];
   try {
     await acquireLocks(disk, dataDir, paths, locks);
-    // The names may be there without being durable, if an earlier start ended before its sync.
+    // The entries may exist without being durable, if an earlier start crashed before its fsync.
     await attempt("cannot access data directory", () => disk.syncDirectory(dataDir));
     await prepare(disk, paths.snap, "failed to create snapshot directory", logger);
     await lockDatabase(disk, dataDir, paths, locks);
@@ -94,7 +96,7 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
   }
 }
 
-/** @param locks gets those taken, also before a failure */
+/** @param locks receives each lock that is taken, so that the caller can release them after a failure */
 async function acquireLocks(
   disk: Disk,
   dataDir: string,
@@ -102,7 +104,7 @@ async function acquireLocks(
   locks: DiskLock[],
 ): Promise<void> {
   const files = [`${paths.member}/.lock`];
-  // A log elsewhere could be claimed by a second member with another data directory.
+  // A WAL outside the data directory needs its own lock, or a second member could use it too.
   if (!paths.wal.startsWith(`${paths.member}/`)) files.push(`${paths.wal}.lock`);
   for (const file of files) {
     const lock = await attempt("cannot access data directory", async () => {
@@ -114,7 +116,7 @@ async function acquireLocks(
   }
 }
 
-/** @param locks gets the one that is taken */
+/** @param locks receives the lock that is taken */
 async function lockDatabase(
   disk: Disk,
   dataDir: string,
@@ -125,7 +127,7 @@ async function lockDatabase(
   const database = `${snap}/db`;
   const lock = await attempt("cannot access data directory", () => disk.lockDatabase(database));
   if (lock !== undefined) locks.push(lock);
-  // The log may be elsewhere, and belong to an etcd with another data directory.
+  // The WAL may be elsewhere, and be in use by an etcd with another data directory.
   const segments = (await listSegments(disk, wal)).map(({ name }) => `${wal}/${name}`);
   const owner = await flockOwner(lock === undefined ? [database] : segments);
   if (lock === undefined || owner !== undefined)
@@ -139,7 +141,7 @@ function locked(directory: string, owner: string): DataDirError {
   );
 }
 
-/** Creates the directory or checks the permissions of the one that is there; then makes sure that it can be written. */
+/** Creates the directory, or checks the permissions of an existing one, and verifies that it is writable. */
 async function prepare(disk: Disk, path: string, complaint: string, logger: Logger): Promise<void> {
   await attempt(complaint, async () => {
     const stat = await disk.stat(path);
@@ -161,7 +163,7 @@ async function checkWritable(disk: Disk, path: string, complaint: string): Promi
   });
 }
 
-async function warnOfStrangers(disk: Disk, dataDir: string, logger: Logger): Promise<void> {
+async function warnOfUnknownFiles(disk: Disk, dataDir: string, logger: Logger): Promise<void> {
   const names = await attempt("cannot access data directory", () => disk.list(dataDir));
   if (names.includes("member") && names.includes("proxy")) {
     throw new DataDirError("invalid datadir; both member and proxy directories exist");

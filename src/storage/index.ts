@@ -1,3 +1,7 @@
+// The storage module contains everything that touches a member's files: the data directory and its locks, the
+// WAL, Raft snapshot files, and the database. It stores bytes without interpreting them. DESIGN.md explains
+// how the files relate to each other.
+
 export * from "./backend/backend.js";
 export { BboltBackend, type BboltBackendOptions } from "./backend/bbolt-backend.js";
 export type { StoredRecord } from "./backend/exchange.js";

@@ -1,5 +1,6 @@
-// A file in which a member that stops keeps something for its next start. A start takes it and removes it. It is not synced, and counts only if
-// its reader finds it whole.
+// A file in which a stopping member saves state for its next start, such as its key index or its auth tokens.
+// The next start reads the file and deletes it. The file is not fsynced, so its reader must verify that it is
+// complete. I/O errors are only logged, because the member can always start without it.
 
 import { type Disk, DiskError, type DiskFile, type Logger } from "#base";
 
@@ -10,7 +11,10 @@ export class KeptFile {
     private readonly logger: Logger,
   ) {}
 
-  /** Leaves no file if the disk refuses it. @param loss what that means, for the log */
+  /**
+   * Writes the file, and removes it again on an I/O error.
+   * @param loss the log message for that case
+   */
   async save(loss: string, write: (file: DiskFile) => Promise<void>): Promise<void> {
     try {
       const file = await this.disk.open(this.path, "w+");
@@ -22,7 +26,9 @@ export class KeptFile {
     }
   }
 
-  /** @returns what `read` makes of the file; undefined without one, and if the disk refuses it */
+  /**
+   * Reads and deletes the file. Returns the result of `read`, or undefined if it is missing or unreadable.
+   */
   async consume<T>(read: (file: DiskFile) => Promise<T>): Promise<T | undefined> {
     if ((await this.disk.stat(this.path)) === undefined) return undefined;
     try {
@@ -30,7 +36,9 @@ export class KeptFile {
       return await read(file).finally(() => file.close());
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.logger.warn("cannot read what the last stop has kept; starting without it", { error });
+      this.logger.warn("cannot read a file that was saved at the last shutdown; starting without it", {
+        error,
+      });
       return undefined;
     } finally {
       await this.disk.remove(this.path);

@@ -1,5 +1,7 @@
-// What a start needs of a large database, kept in a file (bbolt/leaf-heads.ts) for the start after a crash, and for the installation of an image. The
-// file is only a help: without it, or with one that is old, torn or of another database, a member reads more of the database and finds the same.
+// Manages the file `keys.heads`, which speeds up a restart after a crash, and the installation of a snapshot,
+// for large databases. Both have to rebuild the key index, which needs all records but not their values. The
+// file holds just that part of each leaf (bbolt/leaf-heads.ts). It is only a cache: if it is missing,
+// outdated, torn or from another database, the member reads more of the database and gets the same result.
 
 import { type Disk, DiskError, type DiskFile, errorText, type Logger, WorkQueue } from "#base";
 import type { BackendView, StorageBackend } from "./backend/backend.js";
@@ -8,16 +10,19 @@ import { openReader } from "./bbolt/database.js";
 import { parentOf } from "./disk/directories.js";
 import { MemoryDisk } from "./disk/memory-disk.js";
 
-/** The disk must have room for this share of the database, or the file might take the last of it. It is smaller than that. */
+/**
+ * The file is written only if the disk has this fraction of the database's size free. It needs less than
+ * that.
+ */
 const FREE_SHARE_MIN = 1 / 4;
-/** Of a database that takes about a second to read. */
+/** A database of this size takes about a second to read. */
 const BYTES_MIN = 1024 * 1024 * 1024;
 
 export class KeptHeads {
-  /** One at a time, since they share the name of the unfinished file. */
+  /** Writes run one at a time, because they share the name of the temporary file. */
   private readonly turns = new WorkQueue();
 
-  /** @param bytesMin of a database for which the file is worth its work */
+  /** @param bytesMin the database size from which the file is worth writing */
   constructor(
     private readonly disk: Disk,
     private readonly path: string,
@@ -25,7 +30,7 @@ export class KeptHeads {
     readonly bytesMin = BYTES_MIN,
   ) {}
 
-  /** Calls `read`, during which the backend takes what it can from the file when it walks over all revisions. */
+  /** Calls `read`, during which the backend uses the file to speed up walks over all revisions. */
   async use<T>(backend: Pick<StorageBackend, "keptHeads">, read: () => T | Promise<T>): Promise<T> {
     const file = await this.open();
     backend.keptHeads = file;
@@ -38,8 +43,8 @@ export class KeptHeads {
   }
 
   /**
-   * As `use`, for a database that `install` puts in the place of the backend's. A thread makes the file for it first, because a member answers nothing
-   * while it walks over all revisions itself.
+   * Like `use`, for a snapshot that `install` puts in place of the database. A worker thread writes the file
+   * for it first, because the member cannot serve requests while it walks over all revisions itself.
    */
   async useForSnapshot(
     backend: Pick<StorageBackend, "keptHeads">,
@@ -58,7 +63,11 @@ export class KeptHeads {
     });
   }
 
-  /** Brings the file up to date. Requests go on meanwhile. A failure is logged. @param signal ends it @returns the size of the file */
+  /**
+   * Updates the file while requests are served. A failure is only logged.
+   * @param signal aborts the work
+   * @returns the size of the file
+   */
   save(backend: Pick<StorageBackend, "openView" | "sizeInUse">, signal: AbortSignal): Promise<number> {
     return this.turns.run(() => this.write(backend.sizeInUse(), () => backend.openView(true), signal));
   }
@@ -69,7 +78,7 @@ export class KeptHeads {
     signal?: AbortSignal,
   ): Promise<number> {
     const { disk, path } = this;
-    // A member in memory starts empty.
+    // An in-memory member always starts empty.
     if (disk instanceof MemoryDisk || signal?.aborted) return 0;
     try {
       if ((await disk.freeBytes(parentOf(path))) < FREE_SHARE_MIN * databaseBytes) return 0;
@@ -78,7 +87,7 @@ export class KeptHeads {
       return (await disk.stat(path))?.size ?? 0;
     } catch (error) {
       if (!signal?.aborted)
-        this.logger.warn("cannot keep what a start needs; after a crash it reads more of the database", {
+        this.logger.warn("cannot write keys.heads; a restart after a crash will take longer", {
           error: errorText(error),
         });
       return 0;
@@ -92,7 +101,7 @@ export class KeptHeads {
       return (await disk.stat(path)) && (await disk.open(path, "r"));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.logger.warn("cannot read what was kept for the start; reading the whole database", { error });
+      this.logger.warn("cannot read keys.heads; reading the whole database instead", { error });
       return undefined;
     }
   }

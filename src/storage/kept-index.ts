@@ -1,15 +1,17 @@
-// What a member that stops has in memory and would have to make again from its whole database: its key index. It is kept in a file of its
-// own, which counts only for the very content that it was made of: it names the meta page, and through the sum of the page table every
-// page of the database. A start takes it and removes it.
+// Saves the key index to a file when a member stops cleanly, so that the next start need not rebuild it from
+// the whole database. The file is valid only for exactly the database content that it was built from. It
+// records the meta page, which covers every page through the checksum of the page table. The next start reads
+// the file and deletes it.
 //
 //   offset size
 //   0      8    magic "etcdkeys"
-//   8      8    pieces
+//   8      8    number of chunks
 //   16     512  the current meta page, as far as it has content
-//   528    4    CRC-32 of the bytes before
-//   536         pieces, one after the other: length (8), CRC-32 (4), zeros (4), content
+//   528    4    CRC-32 of the preceding bytes
+//   536         the chunks, each as length (8), CRC-32 (4), zeros (4), content
 //
-// The head is written last. Neither is synced: what a power cut takes away is noticed, and the index is made again.
+// The header is written last. Nothing is fsynced: the checksums detect what a power loss has destroyed, and
+// the index is then rebuilt.
 
 import { crc32 } from "node:zlib";
 import type { Disk, DiskFile, Logger } from "#base";
@@ -34,9 +36,9 @@ export class KeptIndex {
     this.file = new KeptFile(disk, path, logger);
   }
 
-  /** Writes the pieces, for the database as it is in the file. Nothing may change them, or the database, until this resolves. */
+  /** Saves the index's chunks for the committed database. Neither may change until this resolves. */
   save(pieces: Iterable<ArrayBufferView>): Promise<void> {
-    return this.file.save("cannot keep the key index; the next start reads all revisions", async (file) => {
+    return this.file.save("cannot save the key index; the next start will rebuild it", async (file) => {
       let position = HEAD_BYTES;
       let count = 0;
       for (const { buffer, byteOffset, byteLength } of pieces) {
@@ -51,12 +53,12 @@ export class KeptIndex {
     });
   }
 
-  /** The pieces, if there are any for the database as it is in the file. They can be taken once. */
+  /** Returns the saved chunks if they match the database, and deletes the file. */
   consume(): Promise<readonly ArrayBuffer[] | undefined> {
     return this.file.consume(async (file) => {
       const pieces = await this.read(file);
       if (pieces === undefined)
-        this.logger.info("the kept key index is not of this database; making it again");
+        this.logger.info("the saved key index does not match the database; rebuilding it");
       return pieces;
     });
   }

@@ -145,7 +145,7 @@ describe.skipIf(!have("mount"))("a full disk", () => {
       msg: expect.stringContaining("the disk is full"),
       path: expect.stringContaining("/member/wal/"),
     });
-    expect(line?.["remedy"]).toContain("make room on this disk");
+    expect(line?.["remedy"]).toContain("free space on this disk");
     expect(await etcd.stop()).toEqual({ code: null, signal: "SIGTERM" });
   });
 

@@ -197,7 +197,10 @@ class WatchSession implements CallObserver {
     this.service.pump();
   }
 
-  /** Sends responses until they have cost `costMax`, none is left, or the transport is full. @returns their cost */
+  /**
+   * Sends responses until they have cost `costMax`, none is left, or the transport is full.
+   * @returns their cost
+   */
   pump(costMax: number): number {
     const { call, stream } = this;
     let cost = 0;

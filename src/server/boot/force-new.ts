@@ -47,7 +47,7 @@ async function refuseBesideOthers(
     .map(({ id, name, peerUrls }) => `${name} (${hexId(id)}, ${peerUrls.join(",")})`)
     .join(", ");
   throw new ConfigError(
-    `--force-new-cluster is for a member whose others are lost for good, but these still answer: ${names}. Remedy: start without the flag; or stop them for good first; or, if two clusters are meant to go on with the same data, add --force-new-cluster-beside-others`,
+    `--force-new-cluster is only for a cluster whose other members are permanently lost, but these still answer: ${names}. Remedy: start without the flag; or stop them permanently first; or, if two clusters are meant to continue with the same data, add --force-new-cluster-beside-others`,
   );
 }
 

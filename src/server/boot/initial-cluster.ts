@@ -20,7 +20,9 @@ export function checkInitialCluster(
   logger: Logger,
   resolve?: typeof resolveUrl,
 ): Promise<void>;
-/** @deprecated Pass a logger, and await the result: without one, host names are compared as they are written. */
+/**
+ * @deprecated Pass a logger, and await the result: without one, host names are compared as they are written.
+ */
 export function checkInitialCluster(config: InitialCluster): void;
 export function checkInitialCluster(
   config: InitialCluster,

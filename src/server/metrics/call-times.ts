@@ -17,7 +17,9 @@ const RANGE = "Range";
 /** Methods whose duration etcd measures as a request, besides those of authentication. */
 const REQUESTS = [RANGE, "Put", "DeleteRange", "Txn", "Compact", "LeaseGrant", "LeaseRevoke", "Alarm"];
 const REQUEST_BOUNDS = exponentialBounds(0.001, 2, 14);
-/** Buckets of etcd_server_range_duration_seconds, which begin lower: most ranges take less than a millisecond. */
+/**
+ * Buckets of etcd_server_range_duration_seconds, which begin lower: most ranges take less than a millisecond.
+ */
 const RANGE_BOUNDS = exponentialBounds(0.0001, 2, 20);
 
 class Request {

@@ -1,5 +1,5 @@
-// The metrics of fair scheduling and throttling. None of them names a client: /metrics needs no login, and the number of series
-// must not depend on the number of clients. `etcdctl top --clients` has the names.
+// The metrics of fair scheduling and throttling. None of them names a client: /metrics needs no login, and
+// the number of series must not depend on the number of clients. `etcdctl top --clients` has the names.
 
 import type { Gate } from "#fairness";
 import type { Services } from "../api/services.js";

@@ -1,13 +1,14 @@
 // Decides whether a leader should hand leadership to another voter. It does so for two reasons:
 //
-//   - Its disk stays much slower than the others'. Writes do not wait for that disk, but the cluster has no
-//     spare member for its quorum, and the leader's backlog in memory grows.
-//   - Another voter has a higher `--leader-priority`.
+// - Its disk stays much slower than the others'. Writes do not wait for that disk, but the cluster has no
+//   spare member for its quorum, and the leader's backlog in memory grows.
+// - Another voter has a higher `--leader-priority`.
 //
-// The evidence is what Raft knows anyway, sampled at every tick. The leader is behind in a sample if its own WAL
-// lacks an entry that was committed a tick earlier. A follower is behind if it has not acknowledged an entry that
-// was appended a tick earlier. Only a follower that has almost never been behind is a candidate, so when all disks
-// are slow, nothing moves. A new leader starts without samples, which keeps transfers at least a window apart.
+// The evidence is what Raft knows anyway, sampled at every tick. The leader is behind in a sample if its own
+// WAL lacks an entry that was committed a tick earlier. A follower is behind if it has not acknowledged an
+// entry that was appended a tick earlier. Only a follower that has almost never been behind is a candidate,
+// so when all disks are slow, nothing moves. A new leader starts without samples, which keeps transfers at
+// least a window apart.
 
 import type { MemberId } from "#proto";
 

@@ -1,10 +1,10 @@
-// Decides whether the cluster can go on writing without this member while its disk is full. It can if the other
-// voters that respond and have free space form a quorum. Then no alarm is needed (no-space.ts): this member
-// keeps working on the space that its WAL has preallocated, and exits if that runs out, as etcd does.
+// Decides whether the cluster can go on writing without this member while its disk is full. It can if the
+// other voters that respond and have free space form a quorum. Then no alarm is needed (no-space.ts): this
+// member keeps working on the space that its WAL has preallocated, and exits if that runs out, as etcd does.
 //
-// A member reports its full disk before it asks the others, so of two members that fill up together at least one
-// learns of the other. Go members report nothing and count as having space. A leader hands over, because it
-// would make proposals wait for a database that cannot commit.
+// A member reports its full disk before it asks the others, so of two members that fill up together at least
+// one learns of the other. Go members report nothing and count as having space. A leader hands over, because
+// it would make proposals wait for a database that cannot commit.
 
 import { type DiskError, isFullDisk } from "#base";
 import type { Membership } from "#cluster";
@@ -19,7 +19,10 @@ const CHECK_INTERVAL_MS = 500;
 /** Proposals wait during a leadership transfer, so one that has failed is not retried at once. */
 const TRANSFER_INTERVAL_MS = 10_000;
 
-/** Whether the quorum depends on this member. "unknown" while its disk has space, and until the others have responded. */
+/**
+ * Whether the quorum depends on this member. "unknown" while its disk has space, and until the others have
+ * responded.
+ */
 export type Verdict = "unknown" | "spared" | "needed";
 
 export class FullDisk implements BackgroundTask {
@@ -45,7 +48,8 @@ export class FullDisk implements BackgroundTask {
 
   onTick(nowMs: number): void {
     const { problem, replica } = this;
-    // No alarm can be committed without a leader, and a verdict from within a partition would be wrong after it.
+    // No alarm can be committed without a leader, and a verdict from within a partition would be wrong after
+    // it.
     if (problem === undefined || !replica.hasLeader) this.verdict = "unknown";
     else if (replica.isOnlyVoter) this.verdict = "needed";
     else if (!this.isAsking && nowMs >= this.nextCheckAtMs)

@@ -1,5 +1,6 @@
-// Keeps what a start needs of a large database in a file, for the start after a crash. A thread brings the file up to date once the member
-// runs, as it may be old, and then each time that so much was written that a start would take a second longer.
+// Keeps what a start needs of a large database in a file, for the start after a crash. A thread brings the
+// file up to date once the member runs, as it may be old, and then each time that so much was written that a
+// start would take a second longer.
 
 import type { KeptHeads, StorageBackend } from "#storage";
 import type { BackgroundTask } from "./background-task.js";

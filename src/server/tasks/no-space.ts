@@ -1,12 +1,13 @@
-// Keeps the cluster from running out of space. This task raises the NOSPACE alarm for this member when its database
-// has outgrown the quota, or when its disk is full and the quorum depends on it (full-disk.ts). Every member then
-// rejects writes that need space, while reads, deletions and compactions continue. The task clears the alarm once
-// its cause is gone: a compaction and the defragmentation after it have freed space, the disk has free space
-// again, or the other members can go on without this one.
+// Keeps the cluster from running out of space. This task raises the NOSPACE alarm for this member when its
+// database has outgrown the quota, or when its disk is full and the quorum depends on it (full-disk.ts).
+// Every member then rejects writes that need space, while reads, deletions and compactions continue. The task
+// clears the alarm once its cause is gone: a compaction and the defragmentation after it have freed space,
+// the disk has free space again, or the other members can go on without this one.
 //
 // The WAL preallocates its next segment, so it finds the disk full while the current segment still has space.
-// Under the alarm, preallocation is retried only with space for two segments, so that the alarm does not flap.
-// After an operator has disarmed the alarm, space for one is enough; with less, the alarm is raised again.
+// Under the alarm, preallocation is retried only with space for two segments, so that the alarm does not
+// flap. After an operator has disarmed the alarm, space for one is enough; with less, the alarm is raised
+// again.
 
 import { type DiskError, isFullDisk, type Logger } from "#base";
 import { ErrNoSpace, type MemberId, Operation, type RpcError, rpcpb } from "#proto";
@@ -93,18 +94,18 @@ export class NoSpace implements BackgroundTask {
     if (this.isKnown || verdict !== "needed") return log.retrySpace(true);
     if (problem === this.reported) return log.retrySpace(false);
     this.reported = problem;
-    this.reportFull("no room for the next segment of the log", problem);
+    this.reportFull("no space for the next WAL segment", problem);
   }
 
   /** The database grows later than the WAL, and may be on another disk. */
   private watchDatabase(): void {
     const { spaceProblem } = this.replica;
     if (spaceProblem !== undefined && !this.isKnown && this.fullDisk.verdict === "needed")
-      this.reportFull("no room for the database", spaceProblem);
+      this.reportFull("no space for the database", spaceProblem);
   }
 
   private reportFull(what: string, { path, message }: DiskError): void {
-    const remedy = "make room on this disk; the alarm ends by itself once there is enough";
+    const remedy = "free space on this disk; the alarm is cleared automatically once there is enough";
     this.logger.error(`the disk is full: ${what}`, { path, error: message, remedy });
     this.raise();
   }
@@ -132,7 +133,9 @@ export class NoSpace implements BackgroundTask {
     this.roomSince ??= nowMs;
     if (this.proposed || nowMs < this.roomSince + (this.wasFull ? ROOM_MS : DOUBTFUL_ROOM_MS)) return;
     this.roomSince = undefined;
-    const reason = lacksSpace ? "the other members have a quorum with free space" : "there is room again";
+    const reason = lacksSpace
+      ? "the other members have a quorum with free space"
+      : "there is free space again";
     this.logger.info(`${reason}; ending NOSPACE alarm`);
     this.propose(rpcpb.AlarmRequest_AlarmAction.DEACTIVATE);
   }

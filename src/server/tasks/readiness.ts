@@ -21,7 +21,9 @@ export class Readiness implements BackgroundTask {
   /** Rejects `wait`, unless the server is already ready. */
   stop = (): void => {};
   private onLeader = (): void => {};
-  /** This member has published itself by a v2 request, which a member of etcd 3.7 that joins later would skip. */
+  /**
+   * This member has published itself by a v2 request, which a member of etcd 3.7 that joins later would skip.
+   */
   private needsV3Publish = false;
 
   constructor(
@@ -61,8 +63,8 @@ export class Readiness implements BackgroundTask {
     // A read before there is a leader would fail, and be counted as a failure in the metrics.
     if (!replica.hasLeader) await new Promise<void>((resolve) => (this.onLeader = resolve));
     await this.untilDone(() => confirmed(replica));
-    // A member that has published must find a leader's entries in its WAL after a crash, or it counts as one that
-    // has lost its disk (voting/DESIGN.md).
+    // A member that has published must find a leader's entries in its WAL after a crash, or it counts as one
+    // that has lost its disk (voting/DESIGN.md).
     await replica.whenDurable(replica.appliedIndex);
     await this.corruptionCheck.checkAtStart();
     // With other voters, the entry is always proposed. Once it is applied here, this log is known to match

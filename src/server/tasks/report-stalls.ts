@@ -1,5 +1,5 @@
-// Logs a WAL write or a database commit that is still pending. The latency histograms and the "slow fdatasync"
-// warning only learn of an operation when it ends, which on a hung disk is never.
+// Logs a WAL write or a database commit that is still pending. The latency histograms and the "slow
+// fdatasync" warning only learn of an operation when it ends, which on a hung disk is never.
 
 import type { Logger } from "#base";
 import type { Replica } from "#replica";

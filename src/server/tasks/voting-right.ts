@@ -238,7 +238,7 @@ export class VotingRight implements BackgroundTask {
       "local-member-id": hexId(this.replica.localId),
       waiting: silent.map(({ id, peerUrls }) => `${hexId(id)}=${peerUrls.join(",")}`),
       remedy:
-        "start them, or look why they cannot be reached; only if a majority is lost for good, continue with one member: --force-new-cluster",
+        "start them, or check why they are unreachable; only if the quorum is permanently lost, continue with one member: --force-new-cluster",
     });
   }
 }

@@ -1,4 +1,5 @@
-// Every bug that can be planted. A simulation that does not find them proves nothing by finding nothing else.
+// The list of all bugs that can be planted in a copy of the compiled code, to test the simulation itself. A
+// run without failures means something only if the simulation finds these.
 
 import type { PlantedBug } from "./bug.js";
 import { LEASE_BUGS } from "./lease.js";
@@ -15,7 +16,9 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...STORAGE_BUGS,
 ];
 
-/** The bug that every batch of seeds must find: few seeds are enough, and more than one checker notices it. */
+/**
+ * The bug that every batch of seeds must find: few seeds are enough, and more than one checker notices it.
+ */
 export const CANARY = "acknowledgeBeforeSync";
 
 /** Throws for an unknown name. */

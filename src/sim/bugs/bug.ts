@@ -1,9 +1,12 @@
-// A planted bug: one mistake, written as changes of the compiled code. The product knows nothing of it.
+// The type of a planted bug: one deliberate mistake, written as text patches of the compiled code. The
+// product's source therefore needs no hooks for it.
 
 export interface Patch {
   /** Path below `dist`. */
   readonly file: string;
-  /** Text that the file has exactly once. Short, and within one line, so that other changes of the file leave it alone. */
+  /**
+   * A string that occurs exactly once in the file. Keep it short, so that unrelated edits do not break it.
+   */
   readonly find: string;
   readonly replace: string;
 }

@@ -1,5 +1,6 @@
-// The compiled code that simulated members run: `dist`, or a copy of it with a planted bug. A copy is a directory like the
-// project's own, so that imports (`#raft`, packages) resolve in it; only the JavaScript files are really copied.
+// Provides the compiled code that simulated members run: either `dist`, or a temporary copy of it with a
+// planted bug. The copy has the same layout as the project, so that imports such as `#raft` resolve in it.
+// Only the JavaScript files are copied.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-// Bugs around leases. etcd has had each of them.
+// Lease bugs that are planted to check that the simulation finds them (bug.ts). etcd has had each of them.
 
 import type { PlantedBug } from "./bug.js";
 

@@ -1,4 +1,5 @@
-// Bugs in the store and in its watches. etcd has had each of them.
+// Bugs in the MVCC store and its watches, which are planted to check that the simulation finds them (bug.ts).
+// etcd has had each of them.
 
 import type { PlantedBug } from "./bug.js";
 

@@ -1,4 +1,5 @@
-// Bugs in the consensus algorithm. Each breaks one rule of the Raft paper (§) or of the thesis.
+// Bugs in the consensus algorithm, which are planted to check that the simulation finds them (bug.ts). Each
+// breaks one rule of the Raft paper (§) or of the thesis.
 
 import type { PlantedBug } from "./bug.js";
 

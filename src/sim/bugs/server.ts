@@ -1,4 +1,5 @@
-// Bugs around the log: what is durable when, and who decides what. etcd has had each of them.
+// Bugs in the code that drives Raft, which are planted to check that the simulation finds them (bug.ts). They
+// concern what must be durable before something is acknowledged, and which leader may decide what.
 
 import type { PlantedBug } from "./bug.js";
 

@@ -1,4 +1,5 @@
-// Bugs in the database. Each breaks one rule of storage/bbolt/DESIGN.md.
+// Bugs in the database, which are planted to check that the simulation finds them (bug.ts). Each breaks one
+// rule of storage/bbolt/DESIGN.md.
 
 import type { PlantedBug } from "./bug.js";
 

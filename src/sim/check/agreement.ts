@@ -1,11 +1,12 @@
-// All members must be the same state machine.
+// Checks that all members behave as the same state machine:
 //
-//   1. Every member that applies an entry applies the same entry with the same outcome. Members may differ in an outcome before
-//      they differ in their data, so outcomes are compared too.
-//   2. Within a life, entries are applied in order, each once. A missing one shows in later outcomes.
-//   3. HashKV at equal revisions and compaction marks is equal, on all members and at all times.
-//   4. At rest all members have the same index, revision, compaction mark, hash, members, leases and alarms, and the keys that
-//      the model computes from the log.
+// 1. Every member applies the same entry at each index, with the same outcome. Outcomes are compared because
+//    they can diverge before the data does.
+// 2. Within one run of a process, entries are applied in order, each once. A skipped entry shows in later
+//    outcomes.
+// 3. HashKV is equal at equal revisions and compaction marks, on all members and at all times.
+// 4. At the end, all members have the same index, revision, compaction mark, hash, members, leases and
+//    alarms, and the keys that the model computes from the log.
 
 import type { AppliedRecord, FinalState, HashKvResult, History, OperationRecord } from "../history.js";
 import type { Checker } from "./checker.js";
@@ -100,9 +101,9 @@ function checkHashes(history: History, report: Report): void {
 }
 
 /**
- * At a revision without any key, HashKV computes one hash on request, and the compaction at that revision leaves another
- * one, in etcd too. Members must return the same as etcd, byte for byte, so the answer depends on the progress of the
- * member's compaction.
+ * At a revision without any keys, the hash that HashKV computes differs from the one that a compaction at
+ * that revision records, as in etcd. The response then depends on how far the member's compaction has got, so
+ * it is not compared.
  */
 function isOfNothing({ op }: OperationRecord, result: HashKvResult, history: History): boolean {
   if (op.type !== "hashKv" || op.revision === 0) return false;

@@ -1,4 +1,5 @@
-// The checkers that every run must pass.
+// Lists the checkers that the history of every run must pass. Each one verifies one guarantee, such as
+// linearizability or durability.
 
 import type { History } from "../history.js";
 import { agreement } from "./agreement.js";

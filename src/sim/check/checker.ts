@@ -1,5 +1,5 @@
-// The interface of a checker: a function from a history to its violations. Each checker has a file of its own and is listed
-// in all.ts.
+// The interface of a checker: a function from a history to its violations. Each checker has a file of its own
+// and is listed in all.ts.
 
 import type { History } from "../history.js";
 

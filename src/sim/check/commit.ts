@@ -1,10 +1,10 @@
-// Checks that an entry which a leader commits is safe. It must be durable on a majority of the voters (of both halves,
-// during a joint change), and no member that lacks it may still win an election. This code counts the quorums from the logs
-// of all machines and shares nothing with raft. It therefore detects a wrong commit (learners counted as voters, the wrong
-// half of a joint configuration, an entry of an earlier term committed by counting, Figure 8) at once, and not when an
-// entry is lost later.
+// Checks that every entry is safe at the moment when a leader commits it. It must be durable on a majority of
+// the voters (of both halves, during a joint change), and no member that lacks it may still be able to win an
+// election. Machines that are down count with their durable log.
 //
-// Machines that are down count with their durable log.
+// This code counts quorums from the logs of all machines, independently of the raft module. It therefore
+// detects a wrong commit immediately, and not only if the entry is lost later. Examples are learners counted
+// as voters, the wrong half of a joint configuration, and Figure 8 of the paper.
 //
 // Source: Raft paper §5.4 (leader completeness); thesis §4.3 (joint consensus).
 

@@ -1,5 +1,5 @@
-// Compares a response with the model's and describes the first difference. Where the protocol leaves an order open, any
-// order is accepted.
+// Compares a response with the model's and describes the first difference. Where the protocol leaves an order
+// open, any order is accepted.
 
 import { SortTarget } from "#proto";
 import type { Kv, KvOp, RangeOp, RangeResult, Result, TxnOp, TxnResult } from "../history.js";

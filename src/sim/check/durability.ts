@@ -1,10 +1,10 @@
-// Everything that a client has seen must be durable: acknowledged writes, and every value in a read, a previous value or a
-// watch event, across any power loss.
+// Everything that a client has seen must be durable: acknowledged writes, and every value in a read, a
+// previous value or a watch event, across any power loss.
 //
-//   1. Each record with modification revision M is what the log wrote to its key at M.
-//   2. A member that applies the entry of such a revision again in a later life applies the same entry.
-//   3. At the end the revision and the log of every member include what clients saw.
-//   4. At the end the keys of each member are those that the log produces at the member's revision.
+// 1. Each record with modification revision M is what the log wrote to its key at M.
+// 2. A member that applies the entry of such a revision again in a later life applies the same entry.
+// 3. At the end the revision and the log of every member include what clients saw.
+// 4. At the end the keys of each member are those that the log produces at the member's revision.
 //
 // The linearizability checker compares the responses with the log.
 

@@ -1,18 +1,21 @@
-// Linearization points for histories of real processes. The simulation knows when an entry was first applied. A real run
-// only has the log and the calls, so the points are computed: each entry gets the earliest time that its place in the log
-// and the answers allow. Such an order exists for every linearizable history. If there is none, some call ends before
-// its point, and the linearizability checker reports it.
+// Computes linearization points for the histories of real processes, so that the simulation's checkers can
+// judge them too. The simulation knows when an entry was first applied, but a real run has only the log and
+// the calls. So each entry gets the earliest time that these rules allow:
 //
-//   - The entry of a call comes after the beginning of the call.
-//   - An entry comes after the one before it in the log.
-//   - A read that says revision R precedes revision R+1, and a read of an old revision precedes the compaction that removes it.
+// - The entry of a call comes after the start of the call.
+// - An entry comes after the previous one in the log.
+// - A read that reports revision R precedes revision R+1, and a read of an old revision precedes the
+//   compaction that removes it.
 //
-// Equal calls may have equal answers, such as deletions of a key that does not exist, so their entries could be swapped. Two passes take
-// turns until no time moves: one from the first entry, in which every entry gets a call, and one from the last, in which every answered
-// call gets an entry.
+// Such an order exists for every linearizable history. If there is none, some call returns before its point,
+// and the linearizability checker reports it.
 //
-// Nothing tells when the last entries were applied if no answer and no event shows them, such as the expiry of a lease after the
-// last call. They count as applied at the end of the history.
+// Equal calls may have equal responses, such as deletions of a missing key, so their entries could be
+// swapped. Two passes alternate until no time changes: a forward pass gives every entry a call, and a
+// backward pass gives every call with a response an entry.
+//
+// Trailing entries that no response and no event shows, such as the expiry of a lease after the last call,
+// count as applied at the end of the history.
 
 import type { History, OperationRecord, RangeOp } from "../history.js";
 import { difference, revisionOf } from "./compare-results.js";
@@ -35,7 +38,7 @@ export function withEarliestPoints(history: History): History {
   return { ...history, log };
 }
 
-/** Entries with the same text and outcome, in the order of the log, and the calls that were answered so. */
+/** Entries with the same text and outcome, in log order, and the calls that got that response. */
 interface Equals {
   readonly steps: readonly Step[];
   readonly calls: Set<OperationRecord>;
@@ -95,9 +98,9 @@ class Points {
     let lastAnswered = 0;
     for (const step of this.replay.steps) {
       time = Math.max(time, this.neededAt.get(step) ?? 0);
-      const call = takeCall(free.get(step.text) ?? [], step, time, this.equals.get(step));
+      const call = removeCallOf(free.get(step.text) ?? [], step, time, this.equals.get(step));
       if (call !== undefined && isSettled(call.outcome)) lastAnswered = step.index;
-      // A write that was answered before the read began cannot move behind it: the checker then names the read as the fault.
+      // A write that returned before the read began cannot move after it. The checker then blames the read.
       const unseenAt = Math.min(
         this.unseenAt.get(step) ?? 0,
         call === undefined ? Number.MAX_VALUE : endOf(call),
@@ -109,13 +112,14 @@ class Points {
   }
 
   /**
-   * Gives each entry to the call that began last, of those that were not yet answered at its time.
-   * @returns whether an entry has to be later for that
+   * Gives each entry to the call that began last among those that had not returned by its time.
+   * @returns whether an entry had to move to a later time
    */
   private fromLast(times: ReadonlyMap<number, number>): boolean {
     let hasMoved = false;
     for (const { steps, calls } of new Set(this.equals.values())) {
-      // A call too many is a violation at any times. Moving entries for it would make the calls of all later entries look wrong too.
+      // A surplus call is a violation whatever the times are. Moving entries for it would make all later
+      // calls look wrong too.
       if (calls.size > steps.length) continue;
       const free = [...calls].sort((a, b) => b.calledAt - a.calledAt);
       for (const step of steps.toReversed()) {
@@ -142,12 +146,18 @@ class Points {
 }
 
 /**
- * Takes the call of an entry out of `calls`. That is one that had begun by `time`, and of these the one that ended first, as the others can
- * wait for a later entry. If none had begun, it is the first to begin.
+ * Removes the call that belongs to an entry from `calls`. Among those that had begun by `time`, it is the one
+ * that returned first, since the others can wait for a later entry. If none had begun, it is the first to
+ * begin.
  */
-function takeCall(calls: OperationRecord[], step: Step, time: number, equals: Equals | undefined) {
+function removeCallOf(
+  calls: OperationRecord[],
+  step: Step,
+  time: number,
+  equals: Equals | undefined,
+): OperationRecord | undefined {
   const answered = calls.filter((call) => equals?.calls.has(call));
-  // A call without an answer needs no entry. It gets none that an answered one needs.
+  // A call without a response needs no entry, so it gets none that a call with a response needs.
   const isSpare = equals === undefined || answered.length < equals.steps.length - equals.steps.indexOf(step);
   const unknown = isSpare ? calls.filter(({ outcome }) => !isSettled(outcome)) : [];
   const [first] = [...answered, ...unknown].sort(
@@ -172,12 +182,12 @@ function equalsOf(allSteps: readonly Step[], calls: readonly OperationRecord[]):
   return byStep;
 }
 
-/** The expiry of a lease looks like a call that revokes it, so only an answer tells that there was one. */
+/** The expiry of a lease looks like a revoke call, so only a response proves that there was such a call. */
 function mayHaveEntry({ op, outcome }: OperationRecord): boolean {
   return isWrite(op) && (op.type !== "leaseRevoke" || outcome.kind === "ok");
 }
 
-/** A call without an answer may take effect at any time. */
+/** A call without a response may take effect at any later time. */
 function endOf({ outcome, returnedAt }: OperationRecord): number {
   return isSettled(outcome) ? returnedAt : Number.MAX_VALUE;
 }

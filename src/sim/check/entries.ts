@@ -1,5 +1,6 @@
-// Decodes the request in a log entry. The payload is an InternalRaftRequest: a header (field 100) and one operation, whose
-// field number is its kind. Changes of members, and operations without keys, leases or alarms, are "other".
+// Decodes the request in a log entry into the operation that the checkers' model applies. The payload is an
+// InternalRaftRequest: a header (field 100) and one operation, whose field number is its kind. Membership
+// changes, and operations that affect no keys, leases or alarms, become "other".
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { utf8Text, WireReader } from "#base";

@@ -1,16 +1,18 @@
-// The guarantees of leases, in simulated time. The clock of a member differs from it by at most `clockDriftMax`.
+// Checks the guarantees of leases, in simulated time. A member's clock drifts from that by at most
+// `clockDriftMax`.
 //
-//   never early      an expired lease is not revoked before its TTL has passed since the grant, since the call of each
-//                    answered renewal, and since the election of the leader in whose term the revocation is logged (a new
-//                    leader gives every lease its full time, or what the last checkpoint left). The last rule also detects
-//                    the revocation of a deposed leader, which may have no effect.
-//   never forgotten  without faults it is applied within TTL + 2 election times + slack after the last possible renewal or
-//                    change of leader
-//   one revision     the keys of a lease are deleted with it (by the model, compared by watch, reads and final states)
-//   dead is dead     after a revocation no renewal succeeds and no time to live is returned; a live lease is never denied
-//   remaining time   never more than a leader may grant (after an election: what the last checkpoint left, and an election
-//                    timeout), never less than a renewal granted
-//   attachment       no key belongs to a revoked lease; leases and keys agree on every member
+// - Never early: a lease does not expire before its TTL has passed since the grant, since the call of each
+//   successful renewal, and since the election of the leader that logs the revocation. (A new leader gives
+//   every lease its full TTL, or what the last checkpoint left.) The last rule also detects a revocation by a
+//   deposed leader, which must have no effect.
+// - Never forgotten: without faults, a lease is revoked within its TTL, two election timeouts and some slack
+//   after the last possible renewal or change of leader.
+// - One revision: the keys of a lease are deleted together with it. The model does this, and watches, reads
+//   and final states are compared with the model.
+// - Revocation is final: afterwards no renewal succeeds and no TTL is returned. A live lease is never denied.
+// - Remaining time: it is never more than a leader may grant (after an election, what the last checkpoint
+//   left plus an election timeout), and never less than a renewal has promised.
+// - Attachment: no key belongs to a revoked lease, and leases and keys agree on every member.
 
 import type {
   FinalState,
@@ -27,7 +29,7 @@ import { type LeaseLife, type Replay, replayOf } from "./replay.js";
 import { Report } from "./report.js";
 
 const NAME = "lease";
-/** Time for the passes of the expiry loop, the revocation's way through the log, and calls under way. */
+/** The slack for the passes of the expiry loop, for replicating the revocation, and for calls in flight. */
 const LATE_MS = 2500;
 /** Tolerance for rounding of clocks and of the time of an election. */
 const EARLY_MS = 2;
@@ -42,7 +44,9 @@ export const lease: Checker = {
   },
 };
 
-/** The checkpoints in a member's memory: those that it applied in its present life, since its last snapshot. */
+/**
+ * The checkpoints in a member's memory: those that it applied in its present life, since its last snapshot.
+ */
 class AppliedCheckpoints {
   private readonly times = new Map<string, number[]>();
   private readonly lives: Lives;
@@ -195,7 +199,7 @@ class LeaseCheck {
     );
   }
 
-  // Answers.
+  // Responses.
 
   private checkAnswer(operation: OperationRecord, result: Result): void {
     const { op } = operation;
@@ -208,7 +212,7 @@ class LeaseCheck {
     } else if (result.type === "leaseLeases") this.checkList(operation, result.ids);
   }
 
-  /** A member's answer about a lease must have been true at some moment of the call. */
+  /** A member's response about a lease must have been true at some moment during the call. */
   private checkLeaseAnswer(
     operation: OperationRecord,
     id: bigint,
@@ -309,7 +313,9 @@ class LeaseCheck {
       );
   }
 
-  /** A follower's answer has the leader's keys beside its own revision, which may be older, or newer than when it asked. */
+  /**
+   * A follower responds with the leader's keys but its own revision, which may be older or newer than those.
+   */
   private checkKeys(operation: OperationRecord, id: bigint, { keys, revision }: LeaseTimeToLiveResult): void {
     const told = [...keys].sort().join(" ");
     const oldest = Math.min(revision, this.replay.revisionBy(operation.calledAt));
@@ -327,7 +333,7 @@ class LeaseCheck {
     return attached.map((kv) => kv.key).join(" ");
   }
 
-  /** A list of leases must be that of some moment of the log before the answer. */
+  /** A list of leases must match the state at some point of the log before the response. */
   private checkList(operation: OperationRecord, ids: readonly bigint[]): void {
     const listed = new Set(ids);
     const { returnedAt, id: call } = operation;

@@ -1,20 +1,22 @@
-// Strict serializability of the key-value operations. The committed log is the claimed total order, and the first
-// application of each entry is its linearization point. This checker verifies the claim:
+// Checks that the key-value operations are strictly serializable. The committed log is the claimed total
+// order, and the first application of each entry is its linearization point. This checker verifies the claim:
 //
-//   1. Every answered write has an entry that was first applied between call and return, and whose outcome in the model is the
-//      response. Points inside the intervals, in the order of the log, are a linearization, so no search is needed.
-//   2. Every entry belongs to a different call. Nothing was invented, nothing happened twice, and refused calls had no effect.
-//   3. A linearizable read with revision R in its header returned the model's state at R (or at the older revision that it
-//      asked for). R is at least the revision that any member had applied before the call, and at most the one that any
-//      member had applied by the return. Raft's read index guarantees the lower bound: applied entries are committed, and
-//      the leader that confirms the read has them.
-//   4. A serializable read returned the state at some revision that is not newer.
-//   5. The revision in the answers of one member never falls while it runs.
+// 1. Every write with a response has an entry that was first applied between call and return, and whose
+//    outcome in the model equals the response. These points, in log order, are a linearization, so no search
+//    is needed.
+// 2. Every entry belongs to a different call. Nothing was invented, nothing happened twice, and rejected
+//    calls had no effect.
+// 3. A linearizable read with revision R in its header returned the model's state at R, or at the older
+//    revision that it asked for. R is at least the revision that any member had applied before the call, and
+//    at most the one that any member had applied by the return. ReadIndex guarantees the lower bound: applied
+//    entries are committed, and the leader that confirms the read has them.
+// 4. A serializable read returned the state at some revision that is not newer.
+// 5. The revision in one member's responses never decreases while it runs.
 //
-// Failed and unknown calls may have had an effect or not: each has one entry or none. A response that this order cannot
-// explain is a violation.
+// A call that failed or timed out may or may not have had an effect, so it has one entry or none. A response
+// that this order cannot explain is a violation.
 //
-// Source: Herlihy and Wing, "Linearizability" (linearization points); Raft thesis §6.4 (read index).
+// Source: Herlihy and Wing, "Linearizability" (linearization points); Raft thesis §6.4 (ReadIndex).
 
 import type { History, OperationRecord, RangeOp, RangeResult, Result, TxnResult } from "../history.js";
 import type { Checker } from "./checker.js";
@@ -119,7 +121,7 @@ class Reads {
     return op.type === "txn" ? this.replay.model.readTxn(op, revision) : undefined;
   }
 
-  /** A read may be refused for its revision only, and only if that was out of range at some moment of the call. */
+  /** A read may be rejected for its revision only if that was out of range at some moment during the call. */
   private checkRefusal(
     operation: OperationRecord,
     message: string,
@@ -151,7 +153,10 @@ function rangesOf(op: OperationRecord["op"]): readonly RangeOp[] | undefined {
   return [...op.success, ...op.failure].filter((inner): inner is RangeOp => inner.type === "range");
 }
 
-/** After a member returned revision R, later calls to it return no lower one, until it restarts with what is on disk. */
+/**
+ * After a member returned revision R, later calls to it return no lower one, until it restarts with what is
+ * on disk.
+ */
 function checkMemberRevisions(history: History, report: Report): void {
   const lives = new Lives(history);
   const returns: OperationRecord[] = [];

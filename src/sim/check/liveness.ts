@@ -1,11 +1,12 @@
-// In the liveness phase there are no faults and a majority is up, so everything must finish.
+// Checks that the cluster makes progress in the liveness phase, when there are no faults and a quorum is up:
 //
-//   1. Every call of this phase is answered within 10 s. Calls of the safety phase end too.
-//   2. Writes succeed again. The cluster may refuse only some of them after it had time to recover.
-//   3. No member ends by itself, and all members are up at the end.
-//   4. If the leader stops while one member receives nothing and a majority is connected, there is a new leader within 10 s.
+// 1. Every call of this phase gets a response within 10 s. Calls of the safety phase finish too.
+// 2. Writes succeed again once the cluster has had time to recover.
+// 3. No member exits by itself, and all members are up at the end.
+// 4. If the leader stops while one member receives nothing and a quorum is connected, there is a new leader
+//    within 10 s.
 //
-// Other checkers cover members that are behind (agreement), watches (watch) and expired leases (lease).
+// Other checkers cover members that lag (agreement.ts), watches (watch.ts) and expired leases (lease.ts).
 
 import type { History, OperationRecord } from "../history.js";
 import type { Checker } from "./checker.js";
@@ -71,7 +72,7 @@ function checkLeaderReplaced({ leaderlessFrom, memberEvents }: History, report: 
 function checkWritesSucceed(history: History, settledFrom: number, report: Report): void {
   const writes = history.operations.filter(({ op, calledAt }) => isWrite(op) && calledAt >= settledFrom);
   const hasEnough = writes.length >= 5;
-  // A refusal for the content of the request is an answer. One for a missing leader or a timeout is not.
+  // A rejection for the request's content counts as progress. One for a missing leader or a timeout does not.
   if (
     !hasEnough ||
     writes.some(({ outcome }) => outcome.kind === "ok" || (outcome.kind === "error" && outcome.isDefinite))

@@ -1,4 +1,5 @@
-// When members were up. The state of a member may go back only at a restart, and only to what is on its disk.
+// Tells the checkers whether a member ran without a restart between two moments. They need this because a
+// member's state may go back at a restart, to what is on its disk, but at no other time.
 
 import type { History, MemberEvent, Place } from "../history.js";
 

@@ -1,13 +1,15 @@
-// Assigns entries of the log to calls. Calls are recognised by their text. Among equal ones, each entry belongs to one
-// call.
+// Matches the clients' calls with the entries of the log, for the checkers. Calls are recognised by their
+// text (op-text.ts), and each entry belongs to at most one call.
 //
-//   answered   the entry's outcome in the model equals the response (which names the revision), and it was first applied
-//              between call and return. Calls in order of their return take the earliest entry that fits. For points and
-//              intervals this finds a full assignment if there is one.
-//   refused    likewise, with the text of the refusal. Only refusals that cannot happen before the log need an entry.
-//   unknown    may have any remaining entry that was applied after the call, or none.
+// - A successful call needs an entry that was first applied between call and return, and whose outcome in the
+//   model equals the response. In order of their return, calls take the earliest entry that fits, which finds
+//   a complete assignment if there is one.
+// - A rejected call is matched in the same way, by its error message. It needs an entry only if that error
+//   cannot occur before the request is proposed.
+// - A call with an unknown outcome may have any remaining entry that was applied after it began, or none.
 //
-// An answered call without an entry and an entry without a call are violations. `Mismatch` describes the closest candidate.
+// A successful call without an entry is a violation, and so is an entry without a call. `Mismatch` describes
+// the closest candidate.
 
 import type { History, OperationRecord, Outcome, TxnOp } from "../history.js";
 import { difference } from "./compare-results.js";
@@ -41,7 +43,9 @@ const APPLY_REFUSALS: ReadonlySet<string> = new Set([
   Refusal.LeaseExist,
 ]);
 
-/** Returns true if the call goes through the log: a write, or a transaction that contains more than ranges. */
+/**
+ * Returns true if the call goes through the log: a write, or a transaction that contains more than ranges.
+ */
 export function isWrite(op: { readonly type: string }): boolean {
   if (op.type === "txn") return !isReadOnlyTxn(op as TxnOp);
   return (
@@ -105,7 +109,9 @@ class Matcher {
     this.mismatches.push(this.explain(operation));
   }
 
-  /** Assigns unknown calls in order of their start. An entry that fits a later call fits an earlier one too. */
+  /**
+   * Assigns unknown calls in order of their start. An entry that fits a later call fits an earlier one too.
+   */
   private matchUnknown(operation: OperationRecord): void {
     for (const step of this.candidates(operation)) {
       if (this.operations.has(step) || step.time < operation.calledAt) continue;

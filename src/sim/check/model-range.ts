@@ -1,17 +1,23 @@
-// Computes the answer of a Range over given records: filters, sort, limit, count. Source: the documented semantics of
-// RangeRequest. Two rules are easily mistaken. `count` includes all keys in the range, independent of filters and limit.
-// Without a sort order but with a target other than the key, only the first limit + 1 keys are sorted, ascending.
+// Computes the response that the model expects for a Range over given records: filters, sort, limit and
+// count, following the documented semantics of RangeRequest. Two rules are easy to get wrong. `count`
+// includes all keys in the range, regardless of filters and limit. With a sort target other than the key but
+// no sort order, only the first limit + 1 keys are sorted, ascending.
 
 import { SortOrder, SortTarget } from "#proto";
 import type { Kv, RangeOp, RangeResult } from "../history.js";
 
-/** Returns true if `candidate` is in [key, rangeEnd). An empty end means one key, "\0" all keys from `key` on. */
+/**
+ * Returns true if `candidate` is in [key, rangeEnd). An empty end means one key, "\0" all keys from `key` on.
+ */
 export function isInRange(candidate: string, key: string, rangeEnd: string): boolean {
   if (rangeEnd === "") return candidate === key;
   return candidate >= key && (rangeEnd === "\0" || candidate < rangeEnd);
 }
 
-/** @param live the records of the range in order of their keys @param headerRevision revision of the response header */
+/**
+ * @param live the records of the range in order of their keys
+ * @param headerRevision revision of the response header
+ */
 export function evaluateRange(op: RangeOp, live: readonly Kv[], headerRevision: number): RangeResult {
   const count = live.length;
   if (op.countOnly) return { type: "range", revision: headerRevision, kvs: [], more: false, count };

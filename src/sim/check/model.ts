@@ -1,12 +1,13 @@
-// The model: a plain version of etcd's replicated state machine, as far as clients can see it. It keeps all versions of all
-// keys in maps and arrays and compacts nothing, so that it can answer for any revision. It judges the product and therefore
-// shares no code with it, only the numbers of the protocol.
+// The reference model: a simple version of etcd's state machine, as far as clients can see it. It keeps all
+// versions of all keys and compacts nothing, so it can serve any revision. The checkers compare the product
+// with it, so it shares no code with the product, only the protocol's constants.
 //
-// Covered: puts, deletes, transactions (nested ones too), leases with their keys, compaction marks, and alarms as far as
-// they refuse writes. Not covered: users and roles, members, sizes and quotas.
+// It covers puts, deletes, transactions (including nested ones), leases with their keys, compaction marks,
+// and alarms as far as they reject writes. It does not cover users and roles, members, sizes or quotas.
 //
-// Source: the documented semantics of etcd's v3 API. Revisions start at 1. All changes of one request share the next main
-// revision, and a request without changes takes none. Comparisons use the state before the request.
+// Source: the documented semantics of etcd's v3 API. Revisions start at 1. All changes of one request share
+// the next main revision, and a request without changes uses none. Comparisons see the state before the
+// request.
 
 import type {
   CompactOp,
@@ -29,7 +30,7 @@ import type {
 } from "../history.js";
 import { evaluateRange, isInRange } from "./model-range.js";
 
-/** Refusals when an entry is applied, with the texts of the protocol. */
+/** The errors that applying an entry can produce, with the protocol's messages. */
 export const Refusal = {
   KeyNotFound: "etcdserver: key not found",
   Compacted: "etcdserver: mvcc: required revision has been compacted",
@@ -255,7 +256,9 @@ export class Model {
     return op.revision < this.compactRevision ? Refusal.Compacted : undefined;
   }
 
-  /** @param isOuter the response header shows the revision after the request; a nested transaction has none */
+  /**
+   * @param isOuter the response header shows the revision after the request; a nested transaction has none
+   */
   private execute(op: KvOp, decisions: boolean[], isOuter: boolean): KvResult {
     if (op.type === "put") return this.put(op);
     if (op.type === "delete") return this.deleteRange(op);

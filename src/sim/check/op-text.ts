@@ -1,4 +1,5 @@
-// Converts an operation to text. Equal operations have equal texts, so a client's call can be found in the log.
+// Converts an operation to text. Equal operations have equal texts, so a client's call can be found in the
+// log.
 
 import type { PutOp } from "../history.js";
 import type { LoggedOp } from "./model.js";

@@ -1,12 +1,12 @@
-// Checks Raft's invariants in the history. The recorder checks the state of the members after each step (terms, commit
-// indexes, log lengths). These rules need the whole history:
+// Checks those invariants of Raft that need the whole history. The recorder checks the others (terms, commit
+// indexes, log lengths) after each step.
 //
-//   election safety        a term has at most one leader; later leaders on one member have no lower term
-//   log matching           one entry per index, with one term (together with state machine safety in agreement.ts)
-//   terms of the log       never fall along it, and each belongs to a recorded leader
-//   leader completeness    after an entry of a term was applied anywhere, entries of lower terms take no later index, and all
-//                          entries applied before a leader's first entry come before that one
-//   commit is final        entries are first applied in the order of the log
+// - Election safety: a term has at most one leader, and a member never leads a lower term later.
+// - Log matching: there is one entry per index, with one term (agreement.ts adds state machine safety).
+// - Terms never decrease along the log, and each belongs to a recorded leader.
+// - Leader completeness: once an entry of a term was applied anywhere, no entry of a lower term gets a later
+//   index. All entries applied before a leader's election precede its first entry.
+// - Commits are final: entries are first applied in log order.
 //
 // Source: Raft paper, Figure 3; thesis chapter 3. Votes and quorums are not in the history.
 
@@ -89,7 +89,10 @@ function checkLog(history: History, leaders: ReadonlyMap<number, MemberEvent>, r
   }
 }
 
-/** Entries that any member applied before the election are in the new leader's log, so they come before its first entry. */
+/**
+ * Entries that any member applied before the election are in the new leader's log, so they come before its
+ * first entry.
+ */
 function checkLeaderCompleteness(
   history: History,
   leaders: ReadonlyMap<number, MemberEvent>,

@@ -1,8 +1,9 @@
-// Replays the committed log in the model. For each entry it records the effect, the revision, and the time when any member
-// first applied it. The index is the entry's place in the total order, and that time is its linearization point. Checkers
-// then only look up facts.
+// Replays the committed log in the model. For each entry it records the effect, the revision, and the time
+// when any member first applied it. The index is the entry's place in the total order, and that time is its
+// linearization point. Checkers then only look up facts.
 //
-// A history contains each entry once, as the first member applied it. The agreement checker compares the other members.
+// A history contains each entry once, as the first member applied it. The agreement checker compares the
+// other members.
 
 import type { History, Result, WatchEventRecord } from "../history.js";
 import { opOfEntry } from "./entries.js";

@@ -1,4 +1,5 @@
-// Collects the violations of one checker and keeps the first ones, since a broken run violates a rule again and again.
+// Collects the violations that one checker finds. Only the first few are kept, since a broken run usually
+// violates the same rule again and again.
 
 import type { Violation } from "./checker.js";
 

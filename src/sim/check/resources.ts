@@ -1,5 +1,5 @@
-// After all clients have left, their watchers, streams, waiters, timers and buffers must be gone. The simulation counts
-// them and subtracts the values of a member without clients.
+// Checks for leaks. After all clients have left, no member may still hold watchers, streams, queued events or
+// pending proposals. final-state.ts counts them at the end of a run.
 
 import type { Checker } from "./checker.js";
 import { Report } from "./report.js";

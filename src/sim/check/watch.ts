@@ -1,18 +1,21 @@
-// The guarantees of a watch. The log determines the events of a watcher: all changes of its keys from its start on, in
-// order, without the filtered ones. The client must have received a prefix of that list, and on a stream that worked to the
-// end all of it. This one comparison covers etcd's separate rules. A violation names the broken one:
+// Checks the guarantees of watches. The log determines the events of a watcher: all changes of its keys from
+// its start revision on, in order, except the filtered ones. The client must have received a prefix of that
+// list, and all of it if the stream worked to the end. This one comparison covers etcd's separate guarantees,
+// and a violation names the broken one:
 //
-//   ordered       revisions do not go back                   filter      only what was asked for, from the start revision on
-//   unique        no event twice                             atomic      all events of a revision in one response (fragments
-//   reliable      none left out between the first and last               of one response reassemble)
-//   resumable     the first one is the first at or after     previous value, create flag: as in the model
-//                 the start revision
+//   ordered     revisions never decrease
+//   unique      no event arrives twice
+//   reliable    no event between the first and the last is missing
+//   resumable   the first event is the first one at or after the start revision
+//   filter      only requested events arrive
+//   atomic      all events of a revision are in one response, after reassembling fragments
 //
-// More rules: a progress notice skips no event, and never goes to a watcher that starts later (bookmarkable). `created`
-// comes once and first. A cancellation has a cause: a request of the client, a refusal that the request deserves, or a
-// compaction above the watcher's position, whose revision it names. Nothing follows a cancellation. A watcher that begins
-// below the compaction mark of its member gets no events. A watcher that stays open gets events, notices or a cancellation,
-// never silence.
+// There are further rules. Previous values match the model. A progress notification skips no event, and never
+// goes to a watcher that starts later (bookmarkable). `created` comes first, and once. A cancellation has a
+// cause: the client's request, an invalid create request, or a compaction beyond the watcher's position,
+// whose revision it names. Nothing follows a cancellation. A watcher that starts below its member's
+// compaction mark gets no events. An open watcher gets events, notifications or a cancellation, but never
+// silence.
 
 import type {
   History,
@@ -30,7 +33,7 @@ import { type Replay, replayOf } from "./replay.js";
 import { Report } from "./report.js";
 
 const NAME = "watch";
-/** Time at rest for messages that are under way when a stream ends. */
+/** How long before the end of a stream a message may still be in flight. */
 const UNDER_WAY_MS = 3000;
 /** Time between notices: two intervals, a tenth for clock drift, and the pauses of a busy member. */
 const PROGRESS_LATE = 2.2;

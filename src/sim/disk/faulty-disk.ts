@@ -1,12 +1,15 @@
-// A disk in memory, for tests and the simulator, that is honest about what a disk promises: nothing but what was synced.
-// `crash` gives the disk that a member finds after losing power at this very moment. Unsynced sectors are there or not,
-// each for itself; so are unsynced changes of directories, from some point on. After a failed sync the unsynced bytes
-// are gone for good although reads still see them (as on Linux). Everything is decided by the Random handed in.
+// An in-memory disk for tests and the simulation that, like a real one, guarantees only what was fsynced.
+// `crash` returns the disk as a member would find it after a power loss at this moment. Each unsynced sector
+// survives or not, and so does a prefix of each directory's unsynced changes. After a failed fsync the
+// unsynced bytes are lost for good although reads still see them, as on Linux. All choices come from the
+// given Random.
 //
-// `plan` is asked before every operation and may fail it or delay it; the simulator drives it from its virtual clock.
-// A write is in the page cache from the call on, all other operations take effect when they complete.
+// `plan` is called before every operation, and may fail or delay it; the simulation drives it from its
+// virtual clock. A write is in the page cache as soon as it is called, while all other operations take effect
+// when they complete.
 //
-// Left out: damage to bytes that were synced (tests flip those with `corrupt`), and directories in two places.
+// Not modelled are the corruption of fsynced bytes (tests use `corrupt` for that), and a directory that
+// appears in two places.
 
 import {
   type Disk,
@@ -42,7 +45,7 @@ export interface DiskOperation {
   readonly path: string;
   /** Bytes to read or write, 0 for others. */
   readonly bytes: number;
-  /** The caller waits within the call. */
+  /** Whether the call is synchronous. */
   readonly isSync: boolean;
 }
 
@@ -64,7 +67,7 @@ export class FaultyDisk implements Disk {
   /** Milliseconds since 1970, for modification times. */
   wallTime: () => number = () => 0;
 
-  /** What `freeBytes` says. Nothing else keeps to it: `plan` fails the writes to a full disk. */
+  /** The result of `freeBytes`. It is not enforced; `plan` has to fail the writes to a full disk. */
   space = Number.POSITIVE_INFINITY;
 
   private root = new MemoryDirectory(0o755);
@@ -79,8 +82,8 @@ export class FaultyDisk implements Disk {
   }
 
   /**
-   * The disk after the process was killed at this moment: the page cache is still there, and with it the difference
-   * between what reads see and what is durable. This one fails every call from now on.
+   * The disk after the process was killed at this moment: the page cache is still there, and with it the
+   * difference between what reads see and what is durable. This one fails every call from now on.
    */
   kill(): FaultyDisk {
     this.isDown = true;
@@ -92,7 +95,7 @@ export class FaultyDisk implements Disk {
     return this.withRoot(this.root.clone());
   }
 
-  /** Flips bits of a byte, in the page cache and on the medium: damage that no sync and no crash explains. */
+  /** Flips bits of a byte, both in the page cache and on the medium, as silent corruption would. */
   corrupt(path: string, position: number, xor: number): void {
     const file = this.fileAt("corrupt", path);
     const byte = file.read(position, 1);
@@ -101,7 +104,9 @@ export class FaultyDisk implements Disk {
     file.sync();
   }
 
-  /** Fails operation number `number` (counted from now, 1 is the next one), and all later ones if `onward`. */
+  /**
+   * Fails operation number `number` (counted from now, 1 is the next one), and all later ones if `onward`.
+   */
   failAt(number: number, code: string, onward = false): void {
     const target = this.operations + number;
     this.plan = (operation) => {
@@ -223,7 +228,7 @@ export class FaultyDisk implements Disk {
       const isEarly = kind === "write" && plan.fail === undefined;
       if (isEarly) result = effect();
       const complete = (): void => {
-        // A power failure while the operation was under way: there is no process left to get an answer.
+        // The power failed while the operation was in flight, so no process is left to get the result.
         if (this.isDown) return;
         try {
           if (plan.fail !== undefined) {
@@ -405,7 +410,7 @@ class OpenMemoryFile implements DiskFile {
     this.file.modifiedMs = this.disk.wallTime();
   }
 
-  /** A failed write leaves some of it behind: whole sectors, since memory is given out in even larger pieces. */
+  /** A failed write leaves a part behind, in whole sectors. */
   private storeHalf(position: number, bytes: Uint8Array): void {
     const end = Math.floor((position + bytes.length / 2) / SECTOR_BYTES) * SECTOR_BYTES;
     if (end > position) this.store(position, bytes.subarray(0, end - position));

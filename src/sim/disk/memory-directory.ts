@@ -1,6 +1,6 @@
-// The directories of FaultyDisk. Entries that were made, renamed or removed are seen at once, but survive a crash for
-// certain only after a sync of their directory. A crash keeps some first part of the changes since then, as a journaling
-// file system does; a rename is one change, never half of one, also between two directories.
+// The directories of FaultyDisk. Entries that were created, renamed or removed are visible immediately, but
+// are certain to survive a crash only after an fsync of their directory. A crash keeps some prefix of the
+// later changes, as a journaling file system does. A rename is atomic, even between two directories.
 
 import type { Random } from "#base";
 import { MemoryFile, Survival } from "./memory-file.js";
@@ -103,7 +103,7 @@ export class MemoryDirectory {
       survival === Survival.None ? 0 : survival === Survival.All ? length : random.below(length + 1);
   }
 
-  /** Gives up changes from the first rename on whose other half is not kept. */
+  /** Drops the changes from the first rename on whose other half does not survive. */
   private dropHalfRenames(): boolean {
     for (let i = 0; i < this.kept; i++) {
       const { partner } = this.pending[i];

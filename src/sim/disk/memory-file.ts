@@ -1,6 +1,7 @@
-// The bytes of one file of FaultyDisk, in two states: what reads see (the page cache) and what a crash leaves. Pages of
-// 4 KiB hold the bytes; sectors of 512 are the unit that reaches the medium whole or not at all. Pages are shared
-// between the two states until a write touches them, so that a sync costs a reference per page and a hole costs nothing.
+// One file of FaultyDisk, which has two states: what reads see (the page cache) and what survives a crash.
+// Bytes are stored in 4 KiB pages, and a 512-byte sector reaches the medium either whole or not at all. The
+// two states share a page until it is written, so an fsync costs one reference per page and a hole costs
+// nothing.
 
 import type { Random } from "#base";
 
@@ -26,9 +27,12 @@ export class MemoryFile {
   private durable: Pages = new Map();
   /** Written since the last sync. */
   private dirty: Sectors = new Map();
-  /** Lost by a failed sync: reads still see them, no later sync saves them, only a new write does. */
+  /** Sectors that a failed fsync has lost. Reads still see them, but only a new write makes them durable. */
   private lost: Sectors = new Map();
-  /** Content of a dirty sector before its last write, by number of the sector: it too may be what a crash leaves. */
+  /**
+   * Content of a dirty sector before its last write, by number of the sector: it too may be what a crash
+   * leaves.
+   */
   private previous = new Map<number, Uint8Array>();
 
   constructor(public permissions: number) {}

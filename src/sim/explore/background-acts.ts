@@ -1,5 +1,6 @@
-// What members do of themselves because they have started lately: the questions to others, and what follows when time passes. See
-// tasks/voting-right.ts and tasks/readiness.ts in the server.
+// Generates the steps that a recently started member takes on its own during the exhaustive search: polling
+// the other members before it votes, timing out, and publishing itself. They mirror the server's background
+// tasks voting-right.ts and readiness.ts.
 
 import { NO_MEMBER } from "#proto";
 import { isUpToDate } from "#raft";
@@ -9,7 +10,7 @@ import type { State } from "./layout.js";
 import { NO_START } from "./machine.js";
 import type { Local } from "./steps.js";
 
-/** The next answer that a member gets. Members that run answer at once. */
+/** Returns the next response to a member's poll. Running members respond immediately. */
 export function answerFor(cluster: Cluster, state: State, place: number): Act | undefined {
   const { machine, id } = cluster.local(state, place);
   const answers = machine.process?.question?.answers;

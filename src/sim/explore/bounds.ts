@@ -1,4 +1,6 @@
-// The bounds that are searched completely. docs/testing.md has the numbers of states: `npm run explore -- --all --markdown docs/testing.md`.
+// The scenarios that the exhaustive search covers. Each limits the size of the cluster and how often each
+// kind of event may happen, which keeps the number of states finite. docs/testing.md lists the state counts,
+// and `npm run explore -- --all --markdown docs/testing.md` updates them.
 
 import type { Bounds } from "./layout.js";
 
@@ -8,19 +10,31 @@ export interface Row extends Bounds {
   readonly isQuick?: boolean;
 }
 
-/** All members have served. Then the power of all machines fails, and one comes back with less than it had. */
+/**
+ * All members have served. Then the power of all machines fails, and one comes back with less than it had.
+ */
 const FORGETFUL = { members: 3, messages: 3, asks: true, isOld: true, blackouts: 1, writes: 1, timeouts: 1 };
 
 export const BOUNDS: readonly Row[] = [
   {
     name: "pair",
     what: "two members, power failures before and after each sync",
-    ...{ members: 2, messages: 4, timeouts: 2, writes: 1, crashes: 1, beats: 1, isQuick: true },
+    members: 2,
+    messages: 4,
+    timeouts: 2,
+    writes: 1,
+    crashes: 1,
+    beats: 1,
+    isQuick: true,
   },
   {
     name: "elections",
     what: "three members from their first election on",
-    ...{ members: 3, messages: 3, timeouts: 2, writes: 1, isQuick: true },
+    members: 3,
+    messages: 3,
+    timeouts: 2,
+    writes: 1,
+    isQuick: true,
   },
   {
     name: "ahead",
@@ -47,41 +61,71 @@ export const BOUNDS: readonly Row[] = [
   {
     name: "lost-disk",
     what: "the disk of one member is lost, and all restart in any order",
-    ...{ ...FORGETFUL, lostDisks: 1, isQuick: true },
+    ...FORGETFUL,
+    lostDisks: 1,
+    isQuick: true,
   },
   {
     name: "old-copy",
     what: "one member gets an old copy of its disk, and all restart together",
-    ...{ ...FORGETFUL, startsTogether: true, oldCopies: 1 },
+    ...FORGETFUL,
+    startsTogether: true,
+    oldCopies: 1,
   },
   {
     name: "reads",
     what: "linearizable reads while the leader changes",
-    ...{ members: 3, messages: 3, isOld: true, timeouts: 1, writes: 1, reads: 1 },
+    members: 3,
+    messages: 3,
+    isOld: true,
+    timeouts: 1,
+    writes: 1,
+    reads: 1,
   },
   {
     name: "power",
     what: "three members, a power failure before or after any sync",
-    ...{ members: 3, messages: 3, timeouts: 2, writes: 1, crashes: 1 },
+    members: 3,
+    messages: 3,
+    timeouts: 2,
+    writes: 1,
+    crashes: 1,
   },
   {
     name: "changes",
     what: "members are added, promoted and removed",
-    ...{ members: 3, voters: 2, messages: 2, isOld: true, timeouts: 1, writes: 1, changes: 2 },
+    members: 3,
+    voters: 2,
+    messages: 2,
+    isOld: true,
+    timeouts: 1,
+    writes: 1,
+    changes: 2,
   },
   {
     name: "transfers",
     what: "the leader hands over its office",
-    ...{ members: 3, messages: 3, isOld: true, timeouts: 1, writes: 1, transfers: 1 },
+    members: 3,
+    messages: 3,
+    isOld: true,
+    timeouts: 1,
+    writes: 1,
+    transfers: 1,
   },
   {
     name: "pre-votes",
     what: "elections in two rounds",
-    ...{ members: 3, messages: 3, timeouts: 2, preVote: true },
+    members: 3,
+    messages: 3,
+    timeouts: 2,
+    preVote: true,
   },
   {
     name: "duplicates",
     what: "messages arrive twice",
-    ...{ members: 3, messages: 3, timeouts: 2, duplicates: 1 },
+    members: 3,
+    messages: 3,
+    timeouts: 2,
+    duplicates: 1,
   },
 ];

@@ -1,4 +1,6 @@
-// A small cluster: its members' states, and what a step of one of them does to the whole.
+// The model of a small cluster for the exhaustive search. It applies one member's step to the state of the
+// whole cluster: it records acknowledged writes and reads, adds the sent messages to the network, and drops
+// messages that can no longer have an effect.
 
 import { type MemberId, MessageType, type RaftMessage } from "#proto";
 import { BLANK, type Content } from "./disk-log.js";
@@ -27,7 +29,7 @@ export class Cluster {
   readonly ids: readonly MemberId[];
   /** What a member has on its disk when an old copy is put back. */
   oldCopies: readonly Content[] = [];
-  /** Set by a step that breaks a promise by itself. */
+  /** Set when a step itself violates an invariant. */
   broken: string | undefined;
   private readonly codes = new Map<string, number>();
 
@@ -44,10 +46,13 @@ export class Cluster {
     this.layout = new Layout(bounds);
     this.ids = Array.from({ length: members }, (_, i) => BigInt(i + 1));
     const rules = {
-      ...{ voters: this.ids.slice(0, voters), members: this.ids },
+      voters: this.ids.slice(0, voters),
+      members: this.ids,
       pendingWrites,
       learners: hasLearners === true ? this.ids.slice(voters) : [],
-      ...{ asks: asks === true, preVote: preVote === true, publishes: publications > 0 },
+      asks: asks === true,
+      preVote: preVote === true,
+      publishes: publications > 0,
     };
     this.steps = new Steps(Object.freeze(rules), renamingsOf(rules.voters));
   }
@@ -123,7 +128,10 @@ export class Cluster {
   }
 }
 
-/** Connections end with the process. An answer counts only in its term, and for the role that has asked. */
+/**
+ * Whether a message can still have an effect. Connections end with the process, and a response counts only in
+ * its term and for the role that sent the request.
+ */
 function mayMatter({ type, term, reject }: RaftMessage, to: Local): boolean {
   if (!to.isUp) return false;
   switch (type) {

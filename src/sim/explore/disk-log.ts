@@ -1,5 +1,5 @@
-// The disk of a member: its log, its vote, and the commit index as it was at the last write. The parts are values, so that an old copy
-// costs nothing.
+// A member's disk in the exhaustive search: its log entries and its hard state as of the last write. The
+// content is immutable, so keeping an old copy of a disk costs nothing.
 
 import { type ConfState, type Entry, HardState, NO_ENTRIES } from "#proto";
 import { Configuration, changeConfiguration, confChangeOf, type LogStorage, TERM_UNAVAILABLE } from "#raft";

@@ -1,4 +1,5 @@
-// Everything that can happen next in a state of the cluster.
+// Enumerates the successors of a cluster state in the exhaustive search: every message delivery, timeout,
+// client request, crash and restart that the scenario's bounds still allow.
 
 import { type MemberId, NO_MEMBER } from "#proto";
 import type { Configuration } from "#raft";
@@ -8,12 +9,12 @@ import type { Budget, State } from "./layout.js";
 import { type Input, NEVER } from "./machine.js";
 import type { Outcome } from "./steps.js";
 
-/** One event, for the words of a trace. */
+/** One event, with what is needed to print it in a counterexample. */
 export interface Event {
   /** NO_MEMBER for all. */
   readonly id: MemberId;
   readonly input: Input;
-  /** The power fails before this sync. */
+  /** The power fails before the fsync with this number. */
   readonly failsAt: number;
   /** The message may arrive once more. */
   readonly isDuplicate: boolean;
@@ -50,7 +51,7 @@ class Events {
     return this.cluster.layout.left(this.state, name) > 0;
   }
 
-  /** An event of which there may be only so many. */
+  /** Runs an event that has a budget, if any of that is left. */
   private spend(name: Budget, place: number, act: Act): void {
     if (this.may(name)) this.happen(this.cluster.layout.spend(this.state, name), place, act);
   }
@@ -140,7 +141,10 @@ class Events {
     }
   }
 
-  /** One step of one member, and the same with a loss of power before each of its syncs. @param next changes */
+  /**
+   * Visits one step of one member, and the same step with a power loss before each of its fsyncs.
+   * @param next is modified
+   */
   private happen(next: number[], place: number, [code, input]: Act, isDuplicate = false): void {
     const { steps, layout, ids } = this.cluster;
     const id = ids[place];
@@ -160,7 +164,7 @@ class Events {
     this.visitWithin(next, event);
   }
 
-  /** Any message is lost while there are too many. */
+  /** If too many messages are in flight, visits every way of losing the surplus. */
   private visitWithin(next: number[], event: Event): void {
     const { network } = this.cluster.layout;
     if (next.length - network <= this.cluster.bounds.messages) return this.visit(next, event);

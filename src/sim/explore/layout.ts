@@ -1,12 +1,12 @@
-// A state of the cluster is a row of numbers:
+// Defines how the exhaustive search encodes a state of the cluster as an array of numbers:
 //
-//   members        a local state for each (steps.ts)
-//   acknowledged   for each write: the index of its entry and the term in which a client was told of it; 0 if it was not
-//   read           one past the index that the read under way must show; 0 without one
+//   members        the ID of each member's local state (steps.ts)
+//   acknowledged   for each write, the index of its entry and the term in which it was acknowledged, or 0
+//   read           one past the index that the read in flight must reflect, or 0 without one
 //   budgets        how often each kind of event may still happen
-//   network        messages on their way, in ascending order: a set, as a repeated message is a duplicate
+//   network        the set of messages in flight, in ascending order
 //
-// A message may arrive at any time or never, so that loss, delay and reordering need no events of their own.
+// A message may arrive at any time or never, so loss, delay and reordering need no events of their own.
 
 export type State = readonly number[];
 
@@ -28,16 +28,17 @@ export type Budget = (typeof BUDGETS)[number] | (typeof DISK_BUDGETS)[number];
 export interface Bounds extends Partial<Readonly<Record<Budget, number>>> {
   readonly name: string;
   readonly members: number;
-  /** All members by default. Those behind the voters may be added. */
+  /** The number of voters, by default all members. The remaining members may be added later. */
   readonly voters?: number;
-  /** Those behind the voters are learners from the beginning. */
+  /** The remaining members are learners from the beginning. */
   readonly hasLearners?: boolean;
-  /** More than so many messages are never on their way at once: any of them is lost then. */
+  /** The most messages in flight at once. Beyond that, any one of them is lost. */
   readonly messages: number;
   readonly preVote?: boolean;
   /**
-   * Members write asynchronously and run ahead of their disks, as the server does. A write becomes durable at any
-   * later time, and at the latest when more than this many are pending. Without it, each step waits for its writes.
+   * Members write asynchronously and run ahead of their disks, as the server does. A write becomes durable at
+   * any later time, and at the latest when more than this many are pending. Without it, each step waits for
+   * its writes.
    */
   readonly pendingWrites?: number;
   /** Members that start ask the others before they vote. Otherwise the search is about raft alone. */
@@ -84,7 +85,7 @@ export class Layout {
     return next;
   }
 
-  /** The last index that a client was told of. */
+  /** The highest index that was acknowledged to a client. */
   lastAcknowledged(state: State): number {
     let last = 0;
     for (let i = this.writes; i < this.read; i++) last = Math.max(last, Math.floor(state[i] / TERMS));

@@ -1,5 +1,6 @@
-// One member in a search: a machine with a disk, and the process that runs on it. The process has the real raft and the real decision on
-// votes; this file does what driver and duty do for them, one step at a time.
+// One member in the exhaustive search: a machine with a disk, and the process that runs on it. The process
+// uses the real Raft implementation and the real voting decision (server/voting). This file replaces the
+// driver and the background tasks around them, and runs them one step at a time.
 
 import { Panic, utf8, utf8Text } from "#base";
 import type { Standing } from "#peer";
@@ -43,7 +44,7 @@ export type Input =
   | { readonly do: "write"; readonly write: number }
   | { readonly do: "change"; readonly kind: "add" | "promote" | "remove"; readonly id: MemberId }
   | { readonly do: "transfer"; readonly to: MemberId }
-  /** Another member says where it is. */
+  /** Another member responds to this one's poll. */
   | { readonly do: "hear"; readonly from: MemberId; readonly standing: Standing }
   /** This many election timeouts have passed since the start. */
   | { readonly do: "wait"; readonly timeouts: number }
@@ -55,13 +56,13 @@ export type Input =
 /** What the rest of the world sees of a step. */
 export interface Effects {
   readonly messages: RaftMessage[];
-  /** Writes that a client was told of, with the index of the entry. */
+  /** The writes that were acknowledged to a client, with the index of their entry. */
   readonly acknowledged: { readonly write: number; readonly index: number }[];
   /** Indexes up to which a read shows all writes. */
   readonly reads: number[];
   /** Writes to the disk that need a sync. */
   syncs: number;
-  /** With this the member begins to vote. */
+  /** Set if the member begins to vote in this step, with the conditions of its vote. */
   part: { readonly term: number; readonly required: LogPosition } | undefined;
 }
 
@@ -75,7 +76,7 @@ export const NO_START = 99;
 /** The power fails before a write is synced. */
 class PowerFailure extends Error {}
 
-/** What a process keeps until it may vote. */
+/** The state of a process's poll of the others, until it may vote. */
 interface Question {
   readonly atStart: Pick<Evidence, "lastAtStart" | "wasRestored" | "hadPublished" | "isOnlyVoter">;
   readonly answers: Map<MemberId, Standing>;
@@ -92,10 +93,16 @@ interface Process {
   readonly waiting: Set<number>;
   /** Undefined once it is decided. */
   question: Question | undefined;
-  /** What a log needs for the vote of this member, as long as less is enough after a long time without a leader. */
+  /**
+   * The entry that a log must contain to get this member's vote, until a long time without a leader relaxes
+   * that.
+   */
   required: LogPosition | undefined;
   requiredWithoutLeader: LogPosition;
-  /** The start, by which the process knows the entry with its URLs; 0 once that was applied. Then clients are served. */
+  /**
+   * The number of this start, which identifies the entry that publishes the member. It is 0 once that entry
+   * is applied, and clients are served from then on.
+   */
   unready: number;
   /** The term in which this process last published its URLs. */
   publishedIn: number;
@@ -215,21 +222,32 @@ export class Machine {
     const { id, log, rules } = this;
     const { commit } = log.content.saved;
     const node = new RawNode({
-      ...{ id, storage: log, random: NO_CHANCE, applied: commit, preVote: rules.preVote },
-      ...{ electionTicks: 2, checkQuorum: false },
+      id,
+      storage: log,
+      random: NO_CHANCE,
+      applied: commit,
+      preVote: rules.preVote,
+      electionTicks: 2,
+      checkQuorum: false,
       asyncStorageWrites: rules.pendingWrites > 0,
       runAheadOfStorage: rules.pendingWrites > 0,
     });
     this.process = {
-      ...{ node, hardState: log.content.saved, waiting: new Set(), publishedIn: 0 },
-      ...{ required: undefined, requiredWithoutLeader: NOTHING },
+      node,
+      hardState: log.content.saved,
+      waiting: new Set(),
+      publishedIn: 0,
+      required: undefined,
+      requiredWithoutLeader: NOTHING,
       unready: !rules.asks ? 0 : rules.publishes || this.starts === 0 ? ++this.starts : NO_START,
       question: undefined,
       pending: [],
     };
     if (!rules.asks) return;
     const atStart = {
-      ...{ lastAtStart: node.last, wasRestored: false, hadPublished: this.hasPublished(id, commit) },
+      lastAtStart: node.last,
+      wasRestored: false,
+      hadPublished: this.hasPublished(id, commit),
       isOnlyVoter: isOnlyVoter(node, id),
     };
     this.process.question = { atStart, answers: new Map(), timeouts: 0 };
@@ -255,7 +273,7 @@ export class Machine {
     process.requiredWithoutLeader = requiredWithoutLeader;
   }
 
-  /** Does all work of raft, as raft/ready.ts demands. */
+  /** Processes all of Raft's pending work, in the order that raft/ready.ts requires. */
   private settle(effects: Effects, failsAt: number): void {
     const { process, log } = this;
     if (process === undefined) return;
@@ -276,7 +294,10 @@ export class Machine {
     }
   }
 
-  /** As `settle`, in the order of replica/driver.ts. A power failure between two steps loses the pending writes. */
+  /**
+   * As `settle`, in the order of replica/driver.ts. A power failure between two steps loses the pending
+   * writes.
+   */
   private settleAhead(process: Process, effects: Effects): void {
     const { node, pending } = process;
     for (;;) {
@@ -331,7 +352,7 @@ export class Machine {
     const write = Number(text.slice(1));
     if (text.startsWith("w") && process.waiting.delete(write)) acknowledged.push({ write, index });
     if (text !== `p${this.id}.${process.unready}`) return;
-    // The duty's `onConfirmed`.
+    // This corresponds to `VotingRight.onConfirmed`.
     process.unready = 0;
     process.publishedIn = 0;
     process.question = undefined;
@@ -349,7 +370,7 @@ export class Machine {
     return this.log.content.entries.slice(0, index).some(({ data }) => utf8Text(data).startsWith(`p${id}.`));
   }
 
-  /** What this member answers to the question of another one. */
+  /** This member's response to another one's poll. */
   standingOf(id: MemberId): Standing | undefined {
     const node = this.process?.node;
     if (node === undefined) return undefined;

@@ -1,4 +1,5 @@
-// The command line: `npm run explore -- ...`.
+// The command line of the exhaustive search (`npm run explore`). It searches the chosen scenarios and prints
+// a counterexample if it finds one, or checks that the search finds the planted bugs.
 
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

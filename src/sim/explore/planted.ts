@@ -1,4 +1,5 @@
-// Mistakes that a search must find, each within small bounds. They are planted in a copy of the compiled code, as those of the simulation are.
+// The bugs that the exhaustive search must find, each with the small bounds that are enough for it. They test
+// the search itself, and are planted in a copy of the compiled code, like those of the simulation (../bugs).
 
 import { bugNamed } from "../bugs/all.js";
 import type { PlantedBug } from "../bugs/bug.js";
@@ -14,7 +15,9 @@ const JUDGE = "server/voting/judge.js";
 const SERVING = { members: 3, messages: 3, isOld: true };
 const WITH_LEARNER = { members: 4, voters: 3, hasLearners: true };
 
-/** All members have served; then the power of all machines fails, and one comes back with less than it had. */
+/**
+ * All members have served; then the power of all machines fails, and one comes back with less than it had.
+ */
 const AFTER_BLACKOUT = { ...SERVING, asks: true, blackouts: 1, writes: 1, timeouts: 1 };
 
 export const PLANTED: readonly Planted[] = [

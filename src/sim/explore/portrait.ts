@@ -1,16 +1,26 @@
-// Copies of a member with everything that raft keeps in memory, and texts that are equal for members that behave alike. Both walk over all
-// fields, so a new one is included without a change here; the few that are left out are named below, with the reason.
+// Deep-copies a member, including everything that Raft keeps in memory, and serializes it to a canonical
+// string (its "portrait"). The exhaustive search treats members with equal portraits as the same state. Both
+// functions walk over all fields, so a new field needs no change here. The few that are left out are listed
+// below, with the reason.
 
 import { type Random, SILENT } from "#base";
 import { Entry, EntryType, HardState, type MemberId, RaftMessage, Snapshot } from "#proto";
 import { Configuration, confChangeOf, Majority, ReadState, Role, SoftState } from "#raft";
 
-/** Election timeouts are the shortest possible. The search decides when one passes. */
+/** Makes every election timeout the shortest possible one. The search decides when it expires. */
 export const NO_CHANCE: Random = Object.freeze({ uint32: () => 0, float: () => 0, below: () => 0 });
 
 /** Objects of these classes never change, so copies share them. */
 const VALUES = new Set<unknown>([
-  ...[Configuration, Entry, HardState, Majority, RaftMessage, ReadState, Snapshot, SoftState, Uint8Array],
+  Configuration,
+  Entry,
+  HardState,
+  Majority,
+  RaftMessage,
+  ReadState,
+  Snapshot,
+  SoftState,
+  Uint8Array,
 ]);
 const SHARED = new Set<unknown>([SILENT]);
 
@@ -42,17 +52,33 @@ export function copyOf<T>(value: T, copies = new Map<unknown, unknown>()): T {
   return copy as T;
 }
 
-/** Gives each member another member's place. */
+/** A permutation of the member IDs. */
 export type Renaming = (id: MemberId) => MemberId;
 
-/** Without effect on what a member does. */
+/** The fields that have no effect on a member's behaviour. */
 const IGNORED = new Set([
   // The same in all states of a search.
-  ...["config", "rules", "first", "storage", "applyingBytesMax", "inflightMessagesMax", "inflightBytesMax"],
+  "config",
+  "rules",
+  "first",
+  "storage",
+  "applyingBytesMax",
+  "inflightMessagesMax",
+  "inflightBytesMax",
   // Caches, indexes, and what only the log says.
-  ...["cache", "cacheLo", "cacheHi", "cacheBytes", "byId", "rivalTerm", "own", "softState", "hardState"],
+  "cache",
+  "cacheLo",
+  "cacheHi",
+  "cacheBytes",
+  "byId",
+  "rivalTerm",
+  "own",
+  "softState",
+  "hardState",
   // The limits are never reached.
-  ...["inflights", "applyingBytes", "uncommittedBytes"],
+  "inflights",
+  "applyingBytes",
+  "uncommittedBytes",
   // Only for snapshots and the quorum check, which no search has.
   "recentActive",
 ]);
@@ -86,7 +112,7 @@ export function portraitOf(value: unknown, rename: Renaming): string {
 function portraitOfFields(fields: Fields, rename: Renaming): string {
   if ("slots" in fields && "mask" in fields) return portraitOfRing(fields, rename);
   const left = new Set<string>();
-  // Votes count for a candidate, and what is known of the others for a leader. A new role begins with new ones.
+  // Only a non-leader's votes and a leader's progress records matter, because a new role resets both.
   if ("tracker" in fields) {
     const { role, tracker } = fields as { role: Role; tracker: Fields };
     let text = `configuration:${portraitOf(tracker.configuration, rename)};`;
@@ -131,7 +157,7 @@ function portraitOfEntry(entry: Entry, rename: Renaming): string {
   return head + (text.startsWith("p") ? `p${rename(BigInt(text[1]))}${text.slice(2)}` : text);
 }
 
-/** Two numbers of 32 bits that are different for different texts, as far as 64 bits can be. */
+/** Returns a 64-bit hash of a string, as two 32-bit numbers. */
 export function hashOf(text: string): readonly [number, number] {
   let a = 0xdeadbeef;
   let b = 0x41c6ce57;

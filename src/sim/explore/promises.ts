@@ -1,5 +1,5 @@
-// What must hold in every state: a write that a client was told of is in the log of every later leader, a term has one leader, logs match, and
-// no member stops that has not forgotten anything.
+// The safety invariants that the exhaustive search checks in every state: an acknowledged write is in the log
+// of every later leader, a term has one leader, logs match, and no member stops unless it has lost data.
 
 import { utf8Text } from "#base";
 import type { Cluster } from "./cluster.js";
@@ -7,7 +7,7 @@ import { type State, TERMS } from "./layout.js";
 import type { Local } from "./steps.js";
 
 export class Promises {
-  /** What was found for two local states. */
+  /** The cached result of comparing two local states. */
   private readonly pairs = new Map<number, string>();
 
   constructor(private readonly cluster: Cluster) {}

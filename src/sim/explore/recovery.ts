@@ -1,5 +1,6 @@
-// What happens when the faults end: nothing is lost any more, members that are down start, and they stand for election in turn. A leader must
-// be elected from every state then. A member that waits for ever would prevent it.
+// The liveness check of the exhaustive search. From each state, it plays out a future without faults: no
+// message is lost, members that are down start, and they campaign in turn. A leader must then be elected,
+// which would fail if a member waited forever.
 
 import type { MemberId } from "#proto";
 import { answerFor, backgroundActsOf } from "./background-acts.js";
@@ -16,7 +17,11 @@ export interface Recovered {
   readonly isServing: boolean;
 }
 
-/** @param onAct is told what members do @param isEnough ends it early */
+/**
+ * Runs the cluster without faults until it has a leader.
+ * @param onAct is called for each step
+ * @param isEnough ends the run early
+ */
 export function recover(
   cluster: Cluster,
   state: State,
@@ -35,14 +40,17 @@ export function recover(
     });
     for (let act = nextAct(cluster, next); act !== undefined; act = nextAct(cluster, next)) perform(...act);
     if (isServing(cluster, next) || isEnough(next)) return { state: next, isServing: true };
-    // Twice each: with one turn each, a member whose term is behind would stay behind.
+    // Each member gets two attempts in a row. With only one, a member with a lower term would never catch up.
     const heir = heirs(cluster, next)[Math.floor(round / 2) % ids.length];
     if (heir !== undefined) perform(heir, cluster.local(next, heir).isLeader ? BEAT : TIME_OUT);
   }
   return { state: next, isServing: false };
 }
 
-/** The next message, or what a member does of itself. @param next loses the message */
+/**
+ * Returns the next write, message delivery or background step.
+ * @param next a delivered message is removed from it
+ */
 function nextAct(cluster: Cluster, next: number[]): readonly [place: number, act: Act] | undefined {
   const { network } = cluster.layout;
   const writer = cluster.all(next).findIndex(({ machine }) => (machine.process?.pending.length ?? 0) > 0);
@@ -121,8 +129,9 @@ export class Recovery {
 }
 
 /**
- * By the newest configuration that a member knows which can run. As in etcd, one that was promoted and does not know it stands for no election:
- * if its log is the longest, the others cannot be elected either.
+ * Whether a quorum can run, by the newest configuration that a member able to run knows. As in etcd, a member
+ * that does not know of its promotion never campaigns. If its log is the longest, the others cannot be
+ * elected either.
  */
 function hasMajority(cluster: Cluster, state: State): boolean {
   const locals = cluster.all(state);

@@ -1,4 +1,6 @@
-// Breadth first, so that the first state that breaks a promise has the shortest way to it.
+// The main loop of the exhaustive search (a model checker). It visits every reachable state of a small
+// cluster, and checks safety and liveness in each. The search is breadth first, so the first violation that
+// it finds has the shortest counterexample.
 
 import { Cluster } from "./cluster.js";
 import { type Event, visitNext } from "./events.js";
@@ -8,10 +10,10 @@ import { Promises } from "./promises.js";
 import { Recovery, recover } from "./recovery.js";
 import { Seen } from "./seen.js";
 
-/** A state that breaks a promise. */
+/** A state that violates an invariant. */
 export interface Found {
   readonly problem: string;
-  /** What has made the cluster that the search began with. */
+  /** The events that produced the initial state of the search. */
   readonly before: readonly Event[];
   readonly events: readonly Event[];
 }
@@ -30,8 +32,8 @@ export interface Limits {
   readonly endsAtMs: number;
 }
 
-/** The way to a state: the one before, and which of its successors this one is. */
-class Ways {
+/** Records the path to each state: its predecessor, and which of that one's successors it is. */
+class Paths {
   private readonly before: number[] = [];
   private readonly ordinal: number[] = [];
 
@@ -73,9 +75,9 @@ export function search(bounds: Bounds, { statesMax, endsAtMs }: Limits): Result 
   const promises = new Promises(cluster);
   const recovery = new Recovery(cluster);
   const seen = new Seen();
-  const ways = new Ways();
+  const paths = new Paths();
   const hash = new Uint32Array(2);
-  let level: [State, number][] = [[root, ways.add(-1, 0)]];
+  let level: [State, number][] = [[root, paths.add(-1, 0)]];
   let broken: [problem: string, way: number] | undefined;
   for (let depth = 0; ; depth++) {
     const next: [State, number][] = [];
@@ -88,14 +90,14 @@ export function search(bounds: Bounds, { statesMax, endsAtMs }: Limits): Result 
         const problemOfStep = cluster.broken;
         cluster.hash(successor, hash);
         if (!seen.add(hash[0], hash[1]) && problemOfStep === undefined) return;
-        const to = ways.add(way, ordinal);
+        const to = paths.add(way, ordinal);
         const problem = problemOfStep ?? promises.problemOf(successor) ?? recovery.problemOf(successor);
         if (problem === undefined) next.push([successor, to]);
         else broken = [problem, to];
       });
       if (broken !== undefined || isLate()) break;
     }
-    const found = broken && { problem: broken[0], before, events: ways.events(cluster, root, broken[1]) };
+    const found = broken && { problem: broken[0], before, events: paths.events(cluster, root, broken[1]) };
     const isComplete = next.length === 0 && broken === undefined;
     if (broken !== undefined || isComplete || isLate())
       return { states: seen.count, depth, isComplete, found };

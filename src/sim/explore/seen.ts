@@ -1,4 +1,5 @@
-// Hashes of the states that were seen: a table of 64-bit numbers with open addresses.
+// The set of states that the exhaustive search has already visited. To hold millions of them, it stores only
+// their 64-bit hashes, in a hash table with open addressing.
 
 export class Seen {
   count = 0;

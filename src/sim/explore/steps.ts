@@ -1,5 +1,6 @@
-// The steps of single members. A member's next state depends on its own state and on what it gets, so each such pair is computed once, by the
-// real code, and remembered. A state of the cluster is then a few numbers, and most of its successors are look-ups.
+// Memoizes the steps of single members for the exhaustive search. A member's next state depends only on its
+// own state and its input, so each such pair is computed once, by the real code. A state of the cluster is
+// then a few numbers, and most of its successors are table lookups.
 
 import type { MemberId, RaftMessage } from "#proto";
 import { Configuration, Role } from "#raft";
@@ -42,16 +43,18 @@ function localOf(machine: Machine): Local {
   ).voters;
   return {
     voters: [incoming.ids, outgoing.ids].filter((ids) => ids.length > 0),
-    ...{ machine, id, isUp: node !== undefined, isLeader: role === Role.Leader },
-    ...{ isCandidate: role === Role.Candidate || role === Role.PreCandidate, term: node?.term ?? saved.term },
-    ...{
-      commit: node?.commitIndex ?? saved.commit,
-      log: entries.map((entry) => portraitOf(entry, (same) => same)),
-    },
+    machine,
+    id,
+    isUp: node !== undefined,
+    isLeader: role === Role.Leader,
+    isCandidate: role === Role.Candidate || role === Role.PreCandidate,
+    term: node?.term ?? saved.term,
+    commit: node?.commitIndex ?? saved.commit,
+    log: entries.map((entry) => portraitOf(entry, (same) => same)),
   };
 }
 
-/** Things with numbers of their own, and two 32-bit hashes for each renaming of the members. */
+/** Interns values as numbers, and keeps two 32-bit hashes of each for every renaming of the members. */
 class Numbered<T> {
   readonly things: T[] = [];
   readonly hashes: number[] = [];

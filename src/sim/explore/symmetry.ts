@@ -1,4 +1,5 @@
-// States that differ only in the names of members count once: each state has a hash for every renaming, and the smallest one stands for all.
+// Symmetry reduction for the exhaustive search. States that differ only in the IDs of their members count as
+// one: a state is hashed under every permutation of the voters, and the smallest hash represents them all.
 
 import type { MemberId } from "#proto";
 import type { Layout, State } from "./layout.js";

@@ -1,5 +1,5 @@
-// A way to a state in words: the commands of raft's scenarios (raft/scenario.test.ts). What the decision on votes has said is in them too,
-// as `take-part`.
+// Prints a counterexample of the exhaustive search as a Raft scenario (raft/scenario.test.ts), so that it can
+// be read and replayed as a test. The results of the voting decision appear as `take-part` commands.
 
 import { describeMessage } from "#raft";
 import type { Event } from "./events.js";

@@ -1,20 +1,23 @@
-// The backend: where the applied state of a member lives. It is two things in one transaction: the revision log (every
-// version of every key, keyed by revision and only ever appended at its right edge) and a handful of small buckets
-// named as in etcd. It knows nothing of what the bytes mean.
+// The interface of the backend, which is the database that holds a member's applied state. It contains the
+// revision log, with every version of every key ordered by revision and only ever appended to, and a few
+// small buckets with etcd's names. It does not interpret the bytes that it stores.
 //
-// Invariant: everything written between two commits becomes durable together or not at all. Writes are visible to
-// reads at once, long before they are durable; the write-ahead log replays what a crash takes away.
+// Everything that is written between two commits becomes durable atomically. Reads see writes immediately,
+// long before they are durable; after a crash, replaying the WAL restores what was lost.
 //
-// BboltBackend is the implementation. It reaches files through the Disk port only; in memory mode and in the simulation that is a disk in
-// memory.
+// BboltBackend is the implementation. It accesses files only through the Disk port, so it also runs on the
+// in-memory disks of memory mode and of the simulation.
 
 import { type Disk, type DiskFile, Panic } from "#base";
 import type { Backend, BucketName, DatabaseSnapshot } from "#proto";
 
-/** Name of the revision log where databases are exchanged. */
+/** The name of the bucket that holds the revision log in etcd's file. */
 export const REVISION_BUCKET = "key";
 
-/** Every small bucket, in byte order of the names. The position (from 1) is its number in the database of earlier releases: append only. */
+/**
+ * All small buckets, sorted by name. Databases of earlier releases identify a bucket by its position here,
+ * counted from 1, so existing positions must not change.
+ */
 export const BUCKET_NAMES: readonly BucketName[] = [
   "alarm",
   "auth",
@@ -27,68 +30,81 @@ export const BUCKET_NAMES: readonly BucketName[] = [
   "meta",
 ];
 
-/** The whole of a backend, as its owner (the driver) sees it. */
+/** The full interface of a backend, for its owner, the replica. */
 export interface StorageBackend extends Backend {
   /**
-   * Called at the start of every commit, those of a view and of a defragmentation included, before the
-   * transaction is closed: what it writes belongs to it. The owner writes here what must never be committed apart from
-   * the rest. If it returns a promise, the transaction is written only after that has resolved, and fails if it
-   * rejects.
+   * Called at the start of every commit, including those for a view or a defragmentation. Whatever it writes
+   * is still part of that transaction, so the owner uses it for data that must be committed together with the
+   * rest. If it returns a promise, the transaction waits for it, and fails if it rejects.
    */
   beforeCommit: () => Promise<void> | undefined;
-  /** An open file of `saveHeads`, from which `walkRevisions` takes what it has without the values of keys. The rest comes from the database. */
+  /**
+   * An open file written by `saveHeads`. While it is set, `walkRevisions` reads records without their values
+   * from there, and only the rest from the database.
+   */
   keptHeads: DiskFile | undefined;
-  /** Operations since the last call of `commit`. */
+  /** The number of operations since the last call of `commit`. */
   readonly pendingWrites: number;
-  /** The memory that they take, in bytes. */
+  /** The memory that those operations use, in bytes. */
   readonly pendingBytes: number;
   /** As `pendingBytes`, plus the operations of commits that have not finished. */
   readonly uncommittedBytes: number;
   /**
-   * Makes everything written before the call durable in one atomic transaction, off the main thread. Writes made
-   * meanwhile belong to a later one. Rejects with a DiskError when the disk refused (what was pending stays pending and
-   * goes with the next commit) and with a Panic when the backend can no longer be trusted.
+   * Makes everything written before the call durable in one transaction, off the main thread. Writes made
+   * meanwhile belong to a later one. Rejects with a DiskError if the disk fails; the writes then stay pending
+   * for the next commit. Rejects with a Panic if the backend can no longer be trusted.
    */
   commit(): Promise<void>;
-  /** Bytes of the file, free pages included, as it will be after the next commit: what the quota counts. */
+  /** The size of the file after the next commit, including free pages. The quota is compared with this. */
   sizeOnDisk(): number;
-  /** Bytes in use: the file without its free pages, and what the next commit adds. */
+  /** The size of the file without its free pages, plus what the next commit adds. */
   sizeInUse(): number;
-  /** A view of exactly what was written before the call, durable. Close it: it keeps old pages from being reused.
-   *  @param isBrief for `saveHeads` alone: it takes no longer for a large database */
+  /**
+   * Commits, and returns a view of exactly what was written before the call. The view must be closed, because
+   * it keeps old pages from being reused.
+   * @param isBrief the view is only for `saveHeads`, and is opened in constant time even for a large database
+   */
   openView(isBrief?: boolean): Promise<BackendView>;
-  /** Views that are open. */
+  /** The number of open views. */
   viewCount(): number;
-  /** Bytes of pages that are new since the start. */
+  /** The total size of the pages that were written since startup. */
   bytesWritten(): number;
-  /** Gives free pages back to the file system. Requests go on meanwhile. */
+  /** Returns free pages to the file system. Requests are served meanwhile. */
   defragment(): Promise<void>;
-  /** Gives back the memory and the thread that only commits need; the next commit makes them again. Does nothing while something is pending. */
+  /**
+   * Frees the memory and the thread that only commits need, until the next commit. Does nothing while writes
+   * are pending.
+   */
   rest(): Promise<void>;
-  /** Reads a file that came from elsewhere whole. Rejects with a CorruptImageError if it is damaged. */
+  /**
+   * Verifies a whole database file from another member. Rejects with a CorruptImageError if it is corrupt.
+   */
   checkFile(path: string): Promise<void>;
   /**
-   * Replaces the whole content by a file that `checkFile` has accepted, for the installation of a snapshot. The file takes the place of the database, and what was
-   * pending is dropped. After a crash at any moment the member has either the old content or the new.
-   * @param onReplaced called in the turn in which reads begin to find the new content
+   * Installs a snapshot: replaces the database by a file that `checkFile` has accepted, and drops all pending
+   * writes. After a crash at any moment, the member has either the old content or the new.
+   * @param onReplaced called synchronously at the moment when reads begin to see the new content
    */
   replaceWith(snapshotPath: string, onReplaced?: () => void): Promise<void>;
   /** Closes without committing what is pending. Nothing may be called afterwards. */
   close(): Promise<void>;
 }
 
-/** A consistent state of the whole backend. Its work runs off the main thread where there is one to run on. */
+/** A consistent, read-only view of the whole backend. For real files, its work runs off the main thread. */
 export interface BackendView {
-  /** The database as one file, as the view sees it. It costs no more than reading it. */
+  /** Streams the view as a bbolt file. This costs no more than reading the file. */
   exportSnapshot(): Promise<DatabaseSnapshot>;
-  /** etcd's Hash: CRC-32C over every bucket name, key and value, without the meta keys that members may differ in. */
+  /** Computes etcd's Hash, a CRC-32C of all bucket names, keys and values (tree-hash.ts). */
   hash(): Promise<number>;
-  /** Writes a file for `keptHeads`, or brings it up to date. @param signal ends it, with an error */
+  /**
+   * Writes or updates the file for `keptHeads`.
+   * @param signal aborts the work, which then rejects
+   */
   saveHeads(disk: Disk, path: string, signal?: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
-/** The file is not what this backend wrote. Says which file, what is wrong, and what an operator can do. */
+/** The database file is corrupt. The message names the file, the problem, and the remedy. */
 export class CorruptBackendError extends Panic {
   /** What is wrong, without the remedy. */
   readonly detail: string;

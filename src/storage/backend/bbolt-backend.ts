@@ -1,6 +1,8 @@
-// The backend on disk, in etcd's own file. Reads come from the newest of: the batch being filled, batches on their way to the disk, the tree
-// (bbolt/). Writes only fill the batch (write-batch.ts); `commit` seals it and the committer turns all sealed batches into one transaction.
-// The main thread therefore never waits for the disk to take a write, and pays one copy per write.
+// The backend's implementation on a bbolt file, which is etcd's own database format. Writes only go into a
+// batch in memory (write-batch.ts). `commit` seals that batch, and the committer writes all sealed batches as
+// one transaction. The main thread therefore never waits for a disk write, and pays one copy per write.
+//
+// Reads check the newest data first: the open batch, then the sealed batches, then the B+tree (bbolt/).
 
 import { copyBytes, type DiskFile, latin1Text, Panic, panic, WorkQueue } from "#base";
 import {
@@ -26,32 +28,43 @@ import { openCommitter, startCommitter, type TreeCommitter } from "./tree-commit
 import { readInThread } from "./worker-host.js";
 import type { BucketChanges, Entry } from "./write-batch.js";
 
-/** Pages that one commit moves down when much of the file is free: little enough for no one to notice. */
+/**
+ * How many pages one commit relocates when much of the file is free. This is too few to add visible latency.
+ */
 const MOVES = 512;
-/** A smaller file keeps its free pages: they are soon used again. */
+/** A smaller file keeps its free pages, because they will soon be reused. */
 const FILE_BYTES_MIN = 16 << 20;
-/** Share of free pages from which on commits move pages down. */
+/** Commits relocate pages once this fraction of the file is free. */
 const FREE_SHARE_MAX = 0.1;
-/** Up to this size a database is committed in a few milliseconds, while a thread for it would take 50 ms to start, and 15 MB. */
+/**
+ * Up to this size, a database commits in the main thread within a few milliseconds. A worker thread would
+ * take 50 ms to start, and 15 MB.
+ */
 const SMALL_BYTES = 1 << 20;
 
 export interface BboltBackendOptions extends TreeOptions {
-  /** True: commits in this thread, for disks that no other can reach. False: in another. Absent: in this one while the database is small. */
+  /**
+   * True commits in this thread, for disks that no other thread can reach; false commits in a worker thread.
+   * By default, this thread commits while the database is small.
+   */
   readonly inProcess?: boolean;
 }
 
 export class BboltBackend implements StorageBackend {
   beforeCommit: () => Promise<void> | undefined = () => undefined;
   keptHeads: DiskFile | undefined;
-  /** Starts with the first commit. */
+  /** Started by the first commit. */
   private committer: TreeCommitter | undefined;
   private isCommitterHere = false;
-  /** The last transaction has succeeded. After a failure its committer may have to refuse all others, which a new one would not know. */
+  /**
+   * Whether the last transaction succeeded. After a failure, its committer may have to reject all further
+   * ones, so it must not be replaced by a new committer that does not know that.
+   */
   private hasCommitted = false;
-  /** Commits, pins and replacements. */
+  /** Serializes commits, the opening of views, and replacements of the file. */
   private readonly transactions = new WorkQueue();
   private readonly pending = new PendingWrites();
-  /** Begins with the first read. */
+  /** Created by the first read. */
   private cache: RecordCache | undefined;
   private readonly scratch = new Uint8Array(REVISION_KEY);
   private defragmentation: Promise<void> | undefined;
@@ -67,7 +80,9 @@ export class BboltBackend implements StorageBackend {
     this.findRightEdge();
   }
 
-  /** Opens or creates the file. Throws CorruptBackendError when it is damaged, DiskError when the system refuses. */
+  /**
+   * Opens or creates the file. Throws CorruptBackendError if it is corrupt, and DiskError on an I/O error.
+   */
   static async open(options: BboltBackendOptions): Promise<BboltBackend> {
     await options.disk.remove(`${options.path}.new`);
     return new BboltBackend(options, await OpenTree.open(options));
@@ -143,7 +158,7 @@ export class BboltBackend implements StorageBackend {
   }
 
   scan(bucket: BucketName, visit: EntryVisitor): void {
-    // Small by definition, so the merge of file and pending entries is one sorted map.
+    // These buckets are small, so the file's entries and the pending ones are simply merged in a map.
     const entries = new Map<string, Entry>();
     this.tree.reader.scan(bucket, undefined, (key, value) => {
       entries.set(latin1Text(key), { key: copyBytes(key), value: copyBytes(value) });
@@ -182,7 +197,7 @@ export class BboltBackend implements StorageBackend {
   async openView(isBrief?: boolean): Promise<BackendView> {
     if (this.broken !== undefined) throw this.broken;
     const allowed = this.beforeCommit();
-    // Exactly what is written by now: later writes wait for a commit behind the view.
+    // Seal now, so that the view contains exactly what has been written so far.
     const total = this.pending.seal();
     return this.transactions.run(async () => {
       await this.writeSealed(total, allowed);
@@ -199,7 +214,10 @@ export class BboltBackend implements StorageBackend {
     return reader.pagesWritten * reader.pageSize;
   }
 
-  /** Moves pages from the end of the file into free ones, a few with each commit, until there is little left to gain. */
+  /**
+   * Moves pages from the end of the file into free ones, a few with each commit, until there is little left
+   * to gain.
+   */
   defragment(): Promise<void> {
     this.defragmentation ??= this.moveAll().finally(() => {
       this.defragmentation = undefined;
@@ -224,7 +242,7 @@ export class BboltBackend implements StorageBackend {
     const { disk, path } = this.options;
     await this.transactions.run(async () => {
       const old = this.tree;
-      // The file has its lock before it has the name.
+      // Lock the file before it gets the database's name.
       const lock = await lockFile(disk, snapshotPath);
       try {
         await this.stopCommitter();
@@ -235,7 +253,7 @@ export class BboltBackend implements StorageBackend {
         const { reader } = this.tree;
         reader.pagesWritten = old.reader.pagesWritten + reader.fileBytes / reader.pageSize;
       } catch (error) {
-        // Which file is in place is uncertain now; a commit into the other one would be lost.
+        // It is now unknown which file is in place, and a commit into the wrong one would be lost.
         this.broken = new Panic("cannot go on after replacing the database file", {}, error);
         throw this.broken;
       } finally {
@@ -280,26 +298,29 @@ export class BboltBackend implements StorageBackend {
     if (goOn) pending.walkAppended(from, each);
   }
 
-  /** Writes the sealed batches, up to the given one, in one transaction. What fails stays sealed and goes with the next commit. */
+  /**
+   * Writes the sealed batches up to the given one in one transaction. If that fails, they stay sealed for the
+   * next commit.
+   */
   private async writeSealed(total: number, allowed: Promise<void> | undefined): Promise<void> {
     await allowed;
     const sealed = this.pending.sealed(total);
     if (sealed.length === 0) return;
     const changes = sealed.flatMap((batch) => batch.changes());
     const { fileBytes, freeBytes } = this.tree.reader;
-    // Pages that a view still shows would not become free.
+    // Relocating is pointless while a view is open, because its pages would not become free.
     const isLoose =
       fileBytes > FILE_BYTES_MIN &&
       freeBytes > FREE_SHARE_MAX * fileBytes &&
       this.tree.openViews.oldestView === undefined;
     const committed = await this.transact(changes, isLoose ? MOVES : 0);
-    // In one go: a read sees each record in the file or among those pending.
+    // Do both synchronously, so that a read finds each record either in the file or among the pending ones.
     this.tree.advance(committed);
     this.pending.dropSealed(sealed.length);
   }
 
   private async transact(changes: readonly BucketChanges[], moves: number): Promise<Committed> {
-    // It may have broken while this one waited for its turn.
+    // The backend may have failed while this transaction was queued.
     if (this.broken !== undefined) throw this.broken;
     const { disk, path, unsafeNoFsync = false, inProcess = this.sizeOnDisk() <= SMALL_BYTES } = this.options;
     if (this.isCommitterHere && !inProcess && this.mayStopCommitter) await this.stopCommitter();
@@ -319,7 +340,8 @@ export class BboltBackend implements StorageBackend {
     await this.commit();
     let idle = 0;
     for (let before = Number.POSITIVE_INFINITY; idle < 3 && !this.isClosed; ) {
-      // The file cannot shrink while a view is open. A member that writes much opens one every few seconds, for its next start.
+      // The file cannot shrink while a view is open. A busy member opens one every few seconds, for
+      // `saveHeads`.
       while (this.tree.briefViews.size > 0) {
         await Promise.all(this.tree.briefViews);
         idle = 0;
@@ -330,8 +352,9 @@ export class BboltBackend implements StorageBackend {
       idle = fileBytes < before ? 0 : idle + 1;
       before = fileBytes;
     }
-    // The disk gets the end of the file back now, since the next write may be far away. One transaction frees the pages that were moved last, the
-    // second takes the place of the last one that counts them, and the third cuts them off.
+    // Truncate the file now, since the next write may be a long time away. The first transaction frees the
+    // pages that were moved last, the second supersedes the last one that counts them, and the third
+    // truncates.
     for (let i = 0; i < 3 && !this.isClosed; i++) await this.transactEmpty(0);
   }
 
@@ -339,7 +362,7 @@ export class BboltBackend implements StorageBackend {
     return this.transactions.run(async () => this.tree.reader.advance(await this.transact([], moves)));
   }
 
-  /** Only the present committer knows which dropped pages an open view still needs. */
+  /** Only the current committer knows which freed pages an open view still needs. */
   private get mayStopCommitter(): boolean {
     return this.committer !== undefined && this.hasCommitted && this.tree.viewCount === 0;
   }

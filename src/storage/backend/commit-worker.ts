@@ -1,5 +1,5 @@
-// The thread that commits: one transaction a request. It runs apart from the main thread because a transaction of 10 000 records takes
-// ten milliseconds and two syncs.
+// The entry point of the worker thread that commits database transactions, one per request. Commits run off
+// the main thread because a transaction of 10,000 records takes ten milliseconds and two fsyncs.
 
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "#base";

@@ -1,18 +1,19 @@
-// Records as etcd's file has them. The buckets come in byte order of their names, the revision log among them under its name "key" and with
-// the keys of `writeRevisionKey`.
+// Describes database records in the form in which etcd's file stores them, for the code that copies, converts
+// or inspects whole databases. Buckets are sorted by name, and the revision log is the bucket "key". This
+// file also decodes the revision keys that `writeRevisionKey` encodes.
 
 import { BUCKET_NAMES, REVISION_BUCKET } from "./backend.js";
 
 export const EXCHANGE_KEY_MAX = 18;
 
-/** The views are valid until the next record is asked for. */
+/** One record. Its key and value are views that are valid only until the next record is read. */
 export interface StoredRecord {
   readonly bucket: string;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
 
-/** Every bucket of a database in the order of exchange. */
+/** The names of all buckets of a database, in sorted order. */
 export const EXCHANGE_BUCKETS: readonly string[] = [...BUCKET_NAMES, REVISION_BUCKET].sort();
 
 export function exchangeMain(key: Uint8Array, at = 0): number {

@@ -1,5 +1,6 @@
-// The thread that reads whole databases, for the hash of a view, to check a file that came from elsewhere, or to keep what a start needs. It
-// gives way to requests.
+// The entry point of the worker thread that reads a whole database: to hash a view, to verify a snapshot from
+// another member, or to write the file that speeds up restarts (kept-heads.ts). It runs at a low CPU
+// priority, so that requests come first.
 
 import { parentPort } from "node:worker_threads";
 import { assert, type DiskFile } from "#base";

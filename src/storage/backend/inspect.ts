@@ -1,5 +1,6 @@
-// A database file, opened for looking: for tools. It may be a copy of the `db.lmdb` of an earlier release. Reads only. Of a file that one of
-// our members is writing to it may see a torn state and say that it is damaged.
+// Opens a database file read-only, for the offline tools. The file may be a bbolt file or the `db.lmdb` of an
+// earlier release. If an etcd-ts member is writing to the file at the same time, this may see a torn state
+// and report corruption.
 
 import { closeSync, fstatSync, openSync } from "node:fs";
 import { copyBytes, type DiskFile, errorCode } from "#base";
@@ -15,15 +16,15 @@ import { LmdbDatabase } from "../lmdb-migration/lmdb-database.js";
 import { isLmdb } from "../lmdb-migration/lmdb-tree.js";
 import { EXCHANGE_BUCKETS, type StoredRecord } from "./exchange.js";
 
-/** Records that are copied at once. */
+/** How many bytes of records are copied at a time. */
 const BATCH_BYTES = 1 << 18;
 
 export interface DatabaseFile {
   /** Facts about the file, by name. */
   readonly facts: Readonly<Record<string, number | boolean>>;
-  /** The names of its buckets in order, also of those without entries. */
+  /** The names of all buckets in order, including empty ones. */
   readonly buckets: readonly string[];
-  /** Bytes of its pages, free ones included, without what may follow them. */
+  /** The size of all pages, including free ones, but not of a checksum that may follow them. */
   readonly pageBytes: number;
   /** All records: buckets by name, keys ascending. */
   records(): Iterable<StoredRecord>;
@@ -33,15 +34,16 @@ export interface DatabaseFile {
 }
 
 /**
- * Throws CorruptBackendError or CorruptImageError for what is damaged or no such file; so do the methods. DataDirError: an etcd writes to it.
- * @param onLostSums called in place of an error when only the checksums are known to be damaged
+ * Opens the file. This and the methods throw CorruptBackendError or CorruptImageError if the file is corrupt
+ * or is not a database. Throws DataDirError if an etcd is writing to it.
+ * @param onLostSums called instead of throwing if only the checksums are known to be corrupt
  */
 export function openDatabaseFile(
   path: string,
   onLostSums?: (error: CorruptImageError) => void,
 ): DatabaseFile {
   const fd = openSync(path, "r");
-  // The tools sum whole databases.
+  // The tools compute checksums over whole databases.
   useNativeCrc32c();
   try {
     if (isTaken(fd))
@@ -64,7 +66,7 @@ function isTaken(fd: number): boolean {
   try {
     return !flock(fd, "shared");
   } catch (error) {
-    // Reading does no harm where files cannot be locked.
+    // On a system that cannot lock files, reading without the lock does no harm.
     if (errorCode(error) === "ENOLCK") return false;
     throw error;
   }

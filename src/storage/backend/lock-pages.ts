@@ -1,7 +1,7 @@
-// Keeps the pages of the database file in the system's page cache, for --memory-mlock: the file is mapped, and the map is locked. Node has no
-// calls for that, so the package koffi, which only this needs, calls the C library.
+// Implements --memory-mlock, which keeps the database file in the page cache by mapping it and locking the
+// mapping. Node exposes neither mmap nor mlock, so they are called through the optional package koffi.
 //
-// Only the file is locked. With all memory of the process locked (mlockall), V8 cannot give pages back to the system, and ends the
+// Only the file is locked. With mlockall, V8 could not return pages to the system, and would abort the
 // process.
 
 import { getSystemErrorName } from "node:util";
@@ -11,7 +11,10 @@ const READABLE = 1;
 const SHARED = 1;
 /** The file grows by this much before the lock is extended. */
 const STEP_BYTES = 16 << 20;
-/** A map begins at a whole page of the system. The largest are those of some kernels for arm64 and ppc64le. */
+/**
+ * A mapping must begin at a page boundary. This is the largest page size, used by some arm64 and ppc64le
+ * kernels.
+ */
 const PAGE_BYTES_MAX = 64 << 10;
 
 export class PageLock {
@@ -31,8 +34,8 @@ export class PageLock {
     );
     const lock = library.func("int mlock(uintptr_t address, size_t length)");
     const start = map(0, length, READABLE, SHARED, descriptor, this.locked);
-    // A failed map answers with the highest address.
-    if (start > Number.MAX_SAFE_INTEGER || lock(start, length) !== 0) this.refuse();
+    // A failed mmap returns the highest address (MAP_FAILED).
+    if (start > Number.MAX_SAFE_INTEGER || lock(start, length) !== 0) this.throwLockError();
     this.maps.push({ start, length });
     this.locked = bytes - (bytes % PAGE_BYTES_MAX);
   }
@@ -42,7 +45,7 @@ export class PageLock {
     for (const { start, length } of this.maps.splice(0)) unmap(start, length);
   }
 
-  private refuse(): never {
+  private throwLockError(): never {
     const code = getSystemErrorName(-this.koffi.errno());
     throw new Error(
       `--memory-mlock: the system does not lock the pages of ${this.path} (${code}): allow the process to lock any amount of memory, ` +
@@ -52,7 +55,7 @@ export class PageLock {
 }
 
 function findKoffi(): Koffi {
-  if (process.platform !== "linux") throw new Error("--memory-mlock is there on Linux only");
+  if (process.platform !== "linux") throw new Error("--memory-mlock is supported only on Linux");
   try {
     return loadKoffi();
   } catch (error) {

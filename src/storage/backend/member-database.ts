@@ -1,5 +1,5 @@
-// The database of a member in its snap directory: `db`, the file of etcd. Earlier releases kept `db.lmdb` instead
-// (lmdb-migration/take-over.ts).
+// Locates and opens a member's database, which is the file `db` in its snap directory, as in etcd. The
+// `db.lmdb` of an earlier release is converted first (lmdb-migration/take-over.ts).
 
 import { type Logger, SILENT } from "#base";
 import { NodeDisk } from "../disk/node-disk.js";
@@ -15,8 +15,8 @@ export function databasePaths(snapDirectory: string): { readonly lmdb: string; r
 }
 
 /**
- * Opens the member's database, or creates an empty one. The directory must be locked (openDataDir).
- * Throws CorruptBackendError for a damaged file and DiskError when the system refuses.
+ * Opens the member's database, or creates an empty one. The directory must be locked (openDataDir). Throws
+ * CorruptBackendError if the file is corrupt, and DiskError on an I/O error.
  */
 export async function openMemberDatabase(
   snapDirectory: string,

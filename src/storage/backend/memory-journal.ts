@@ -1,12 +1,13 @@
-// The journal (`db.journal`) that servers in memory kept in their data directory in the first release. A server on disk takes it over.
+// Reads the journal (`db.journal`) that in-memory servers of the first release kept in their data directory,
+// so that its data can be migrated. Nothing writes this format any more.
 //
-//   frame, one a transaction                       operation in a frame
+//   frame, one per transaction                     operation in a frame
 //   offset size                                    offset size
 //   0      4    magic 0x4c4e524a, little-endian    0      1    1 put, 2 delete
 //   4      4    number of the frame, from 1        2      2    length of the key, k, little-endian
 //   8      4    length of the body, b              4      4    length of the value, v, little-endian
-//   12     4    CRC-32C of the first twelve        8      k+v  key and value as in db.lmdb (lmdb-database.ts)
-//               bytes and the body
+//   12     4    CRC-32C of the first twelve        8      k+v  key and value as in db.lmdb
+//               bytes and the body                             (lmdb-database.ts)
 //   16     b    operations
 //
 // A crash can tear only the last frame, which is then dropped.
@@ -25,7 +26,7 @@ const SUM = 12;
 const PUT = 1;
 const OPERATION_HEADER = 8;
 
-/** Reads the journal at `path` whole. Throws CorruptBackendError for damage before the last transaction. */
+/** Reads the whole journal. Throws CorruptBackendError if any transaction but the last is corrupt. */
 export function readMemoryJournal(path: string): Iterable<StoredRecord> {
   const records = new Map<string, LmdbEntry>();
   const bytes = readFileSync(path);
@@ -56,7 +57,7 @@ function replay(body: Buffer, records: Map<string, LmdbEntry>): void {
   }
 }
 
-/** The end of the frame at `at`, or undefined when there is no good frame of that number. */
+/** Returns the end of the frame at `at`, or undefined if there is no valid frame with that number. */
 function frameEnd(bytes: Buffer, at: number, number: number): number | undefined {
   if (at + HEADER > bytes.length) return undefined;
   const head = viewOf(bytes.subarray(at, at + HEADER));

@@ -1,4 +1,5 @@
-// The database file as the main thread reads it, locked, with the views that still need old pages of it.
+// The main thread's handle on the database file. It holds the file's lock and the reader of its B+tree, and
+// tracks the open views, whose pages must not be reused yet.
 
 import { assert, type Disk, DiskError, type DiskFile, type DiskLock } from "#base";
 import { createDatabase, openReader } from "../bbolt/database.js";
@@ -12,7 +13,7 @@ import { TreeView } from "./tree-view.js";
 
 export interface TreeOptions {
   readonly disk: Disk;
-  /** The data file; its directory exists. */
+  /** The path of the database file. Its directory must exist. */
   readonly path: string;
   /** Skips every fsync (etcd's --unsafe-no-fsync): a power cut may destroy the file. */
   readonly unsafeNoFsync?: boolean;
@@ -20,21 +21,23 @@ export interface TreeOptions {
   readonly lockPages?: boolean;
 }
 
-/** Locks the file before anything is read, since opening it writes to it. Makes it first if there is none. @throws DiskError when another
- *  program has it */
+/**
+ * Locks the database file, creating it if necessary. This must precede opening it, which writes to it.
+ * @throws DiskError if another process holds the lock
+ */
 export async function lockFile(disk: Disk, path: string): Promise<DiskLock | undefined> {
   if (!(disk instanceof NodeDisk)) return undefined;
   for (;;) {
     const lock = await disk.lockDatabase(path);
     if (lock === undefined) throw new DiskError("EBUSY", "lock", path);
     if ((await disk.stat(path))?.size !== 0) return lock;
-    // Takes the place of the empty file that is locked now.
+    // This replaces the empty file that is locked now, so the loop then locks the new one.
     await createDatabase(disk, path).finally(() => lock.release());
   }
 }
 
 export class OpenTree {
-  /** Each ends when such a view is closed. */
+  /** One promise for each brief view, which resolves when it is closed. */
   readonly briefViews = new Set<Promise<void>>();
   private readonly pins: number[] = [];
   private isClosing = false;
@@ -42,7 +45,7 @@ export class OpenTree {
   private constructor(
     readonly reader: TreeReader,
     private readonly file: DiskFile,
-    /** Against writers; absent for files that no other program can reach. */
+    /** Keeps other writers out. It is absent for files that no other process can reach. */
     private readonly lock: DiskLock | undefined,
     private readonly pageLock: PageLock | undefined,
   ) {
@@ -65,7 +68,7 @@ export class OpenTree {
     this.lockPages();
   }
 
-  /** The transactions that views show. */
+  /** The oldest and the newest transaction that an open view shows. */
   get openViews(): Pick<CommitOptions, "oldestView" | "newestView"> {
     return this.pins.length === 0
       ? {}
@@ -92,7 +95,7 @@ export class OpenTree {
     });
   }
 
-  /** Views go on reading until they are closed. */
+  /** Releases the lock. The file itself stays open until the last view is closed. */
   async close(): Promise<void> {
     assert(!this.isClosing, "a file is closed once");
     this.isClosing = true;

@@ -1,5 +1,6 @@
-// Writes that the file does not hold yet: the batch being filled, and sealed ones on their way to the disk, oldest first. Appended revisions
-// lie right of everything in the file, so a scan is the file's records followed by these.
+// Holds the writes that are not in the database file yet, and lets reads see them. They consist of the sealed
+// batches that are being committed, oldest first, and the open batch. Appended revisions are newer than
+// everything in the file, so a scan visits the file's records and then these.
 
 import { latin1Text } from "#base";
 import type { BucketName } from "#proto";
@@ -9,21 +10,24 @@ import { exchangeMain } from "./exchange.js";
 import { type Entry, WriteBatch } from "./write-batch.js";
 
 export class PendingWrites {
-  /** Takes the next write. */
+  /** The open batch, which receives new writes. */
   active = new WriteBatch();
   private batches: WriteBatch[] = [this.active];
   /** An emptied batch, kept for its memory. */
   private spare: WriteBatch | undefined;
   /** Bytes of the sealed batches. */
   sealedBytes = 0;
-  /** Batches dropped so far; with those still here it numbers every batch that was ever sealed. */
+  /** The number of batches dropped so far. Together with `batches`, it numbers every batch ever sealed. */
   private dropped = 0;
 
   get isEmpty(): boolean {
     return this.batches.length === 1 && this.active.count === 0;
   }
 
-  /** Ends the batch being filled and begins another, unless it is empty. Returns how many batches have ever been sealed. */
+  /**
+   * Ends the batch being filled and begins another, unless it is empty. Returns how many batches have ever
+   * been sealed.
+   */
   seal(): number {
     if (this.active.count > 0) {
       this.sealedBytes += this.active.bytes;
@@ -57,12 +61,14 @@ export class PendingWrites {
     this.sealedBytes = 0;
   }
 
-  /** The value as a view; null when the revision is deleted, undefined when nothing is pending. */
+  /**
+   * Returns the value as a view, null if the revision is deleted, or undefined if no write is pending for it.
+   */
   readRevision(key: Uint8Array): Uint8Array | null | undefined {
     if (this.isDeleted(key, 0)) return null;
     for (const { appended } of this.batches) {
       if (appended.count === 0) continue;
-      // Most transactions have one change, so that revisions follow each other.
+      // Most transactions have one change, so the distance in revisions is usually the position.
       const guess = exchangeMain(key) - exchangeMain(appended.sourceOf(0), appended.starts[0]);
       const at = guess < 0 ? -1 : appended.find(key, 0, REVISION_KEY, guess);
       if (at < 0) continue;
@@ -93,7 +99,7 @@ export class PendingWrites {
     }
   }
 
-  /** Null when the key is deleted, undefined when nothing is pending. */
+  /** Returns the pending value, null if the key is deleted, or undefined if no write is pending for it. */
   get(bucket: BucketName, key: Uint8Array): Uint8Array | null | undefined {
     const name = latin1Text(key);
     for (let i = this.batches.length - 1; i >= 0; i--) {
@@ -103,7 +109,7 @@ export class PendingWrites {
     return undefined;
   }
 
-  /** Puts the bucket's pending entries over `entries`, which is keyed by key text. */
+  /** Overlays the bucket's pending entries on `entries`, whose keys are Latin-1 strings. */
   overlay(bucket: BucketName, entries: Map<string, Entry>): void {
     for (const { buckets } of this.batches)
       for (const [name, entry] of buckets.get(bucket) ?? []) entries.set(name, entry);

@@ -1,27 +1,36 @@
-// Records that were read lately, so that reading them again costs neither a search in the tree nor a read of its leaf: lists of the same
-// keys are read over and over. A record of the revision log never changes: it is deleted, or all of them are replaced.
+// A cache of recently read revision records. Clients list the same keys over and over, and a hit saves both
+// the tree search and the read of the leaf. Records never change, so they only have to be invalidated when
+// they are deleted or the whole database is replaced.
 //
-// The records lie in a ring of bytes in the order in which they were read; a table that holds one entry per place says where. The ring
-// overwrites its oldest records, and an entry whose bytes are overwritten is known by its position (bench: `get --prefix` rows of
-// `npm run bench`).
+// Records are stored in a ring buffer in the order in which they were read, and are found through a
+// direct-mapped hash table. The ring overwrites its oldest records, and an entry's position shows whether its
+// bytes have been overwritten. (Benchmark: the `get --prefix` rows of `npm run bench`.)
 
-/** Most members read little. One that has filled a small ring gets a large one. */
+/**
+ * Most members read little, so the ring starts small. It is replaced by a large one once it has filled up.
+ */
 const SMALL_RING_BYTES = 1 << 18;
 const RING_BYTES = 1 << 25;
-/** The table has a place for records of this size on average. */
+/** The table has one slot per this many bytes of the ring. */
 const RECORD_BYTES = 256;
 /**
- * Larger records are not kept: a few of them would push out all others. One of 50 KB is read 100 times as fast from here
- * as from the tree (14 us), and a read that has to add it first takes a third longer (tools/bench-storage.mjs).
+ * Larger records are not cached, because a few of them would evict all others. A 50 KB record is read 100
+ * times faster from here than from the tree (14 us), but the read that adds it takes a third longer
+ * (tools/bench-storage.mjs).
  */
 const RECORD_BYTES_MAX = 128 * 1024;
-/** A larger record is kept from its second read on. Most are read once, by a list or as the value that a write replaces, and their copies would
- *  take longer than their reads. */
+/**
+ * A larger record is cached only on its second read. Most are read once, by a list or as the previous value
+ * of a write, and copying them would take longer than reading them.
+ */
 const KEPT_AT_ONCE_BYTES_MAX = 4096;
 
 export class RecordCache {
   private readonly ring: Uint8Array;
-  /** Position of the next record: bytes ever written, and a whole ring, so that no record is at 0. Its place is the remainder. */
+  /**
+   * The position of the next record: the bytes ever written plus one ring size, so that no position is 0. The
+   * offset in the ring is this modulo its size.
+   */
   private next: number;
   private readonly slots: number;
   private readonly mains: Float64Array;
@@ -39,14 +48,16 @@ export class RecordCache {
     this.lengths = new Uint32Array(this.slots);
   }
 
-  /** The cache for the next record: `cache`, or a new one. */
+  /**
+   * Returns the cache to add the next record to: `cache`, or a new one if there is none or it is outgrown.
+   */
   static after(cache: RecordCache | undefined): RecordCache {
     if (cache === undefined) return new RecordCache(SMALL_RING_BYTES);
     const isOutgrown = cache.ringBytes < RING_BYTES && cache.next >= 2 * cache.ringBytes;
     return isOutgrown ? new RecordCache() : cache;
   }
 
-  /** The record as a view that the next `add` may overwrite, or undefined. */
+  /** Returns the record as a view that the next `add` may overwrite, or undefined. */
   get(main: number, sub: number): Uint8Array | undefined {
     const slot = this.slotOf(main, sub);
     const position = this.positions[slot];
@@ -57,7 +68,7 @@ export class RecordCache {
       : undefined;
   }
 
-  /** Keeps a copy of a record that was read, if that is likely to pay. */
+  /** Caches a copy of a record that was read, if that is likely to pay off. */
   add(main: number, sub: number, record: Uint8Array): void {
     if (record.length > RECORD_BYTES_MAX) return;
     const slot = this.slotOf(main, sub);
@@ -66,7 +77,7 @@ export class RecordCache {
     this.subs[slot] = sub;
     this.positions[slot] = 0;
     if (record.length > KEPT_AT_ONCE_BYTES_MAX && !wasRead) return;
-    // A record is not divided between the end of the ring and its beginning.
+    // A record never wraps around the end of the ring.
     const rest = this.ringBytes - (this.next % this.ringBytes);
     if (record.length > rest) this.next += rest;
     this.positions[slot] = this.next;

@@ -1,5 +1,6 @@
-// Writes the records of a database to a new file, with some changes on the way. What the offline tools do to a database is one such copy: a
-// defragmentation is one without changes, a restored snapshot has other members, a downgrade another storage version.
+// Copies the records of a database to a new file, optionally with changes. Every offline tool that modifies a
+// database works this way: defragmenting is a copy without changes, restoring a snapshot replaces the
+// members, and a downgrade sets another storage version.
 
 import type { Disk } from "#base";
 import { type BucketName, writeRevisionKey } from "#proto";
@@ -12,19 +13,19 @@ import { EXCHANGE_BUCKETS, EXCHANGE_KEY_MAX, type StoredRecord } from "./exchang
 /** Bytes of records in one transaction. */
 const TRANSACTION_BYTES = 8 << 20;
 
-/** What a copy has other than its source. */
+/** How the copy differs from its source. */
 export interface DatabaseChanges {
   /** Buckets whose entries are left out. */
   readonly cleared?: readonly BucketName[];
   /** Entries to set, or to delete where the value is null. Applied in order, after `cleared`. */
   readonly entries?: readonly { bucket: BucketName; key: Uint8Array; value: Uint8Array | null }[];
-  /** Main revision of an empty record to append to the revision log, behind all others. */
+  /** The main revision of an empty record to append to the revision log. */
   readonly emptyRevision?: number;
 }
 
 /**
- * Writes the records, as `changes` has them, to `path`. The file gets its name when it is durable, so a crash leaves the old file or the new
- * one; the records may come from the old one.
+ * Writes the records, with `changes` applied, to `path`. The file is renamed into place once it is durable,
+ * so a crash leaves either the old file or the new one. The records may be read from the old one.
  */
 export async function rewriteDatabase(
   disk: Disk,
@@ -50,7 +51,7 @@ async function write(
   path: string,
   changes: DatabaseChanges,
 ): Promise<void> {
-  // Nothing needs to be durable before the end.
+  // One fsync at the end is enough.
   const options = { unsafeNoFsync: true };
   const { reader } = await openReader(disk, path, options);
   await reader.close();

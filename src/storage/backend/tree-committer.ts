@@ -1,4 +1,6 @@
-// Who commits: the writer of the tree, in a thread of its own (commit-worker.ts) or, for the simulation and for memory mode, in this one.
+// Gives the backend one interface for committing transactions, whether the B+tree's writer runs in a worker
+// thread (commit-worker.ts) or in this one. The latter is for small databases, memory mode and the
+// simulation.
 
 import type { Disk } from "#base";
 import { Changes } from "../bbolt/changes.js";
@@ -10,7 +12,7 @@ import type { BucketChanges } from "./write-batch.js";
 const WRITER_HEAP_MB = 256;
 
 export interface CommitRequest {
-  /** Of one or more batches, in order. */
+  /** The changes of one or more batches, in order. */
   readonly changes: readonly BucketChanges[];
   readonly options: CommitOptions;
 }
@@ -37,13 +39,16 @@ export async function openCommitter(
   };
 }
 
-/** What the thread needs to begin with. */
+/** The data with which the worker thread is started. */
 export interface CommitWorkerData {
   readonly path: string;
   readonly unsafeNoFsync: boolean;
 }
 
-/** A thread that cannot start, or cannot open the file, is gone when this rejects: another may have what this one lacked. */
+/**
+ * Starts the worker thread. If it cannot start or open the file, it is terminated before this rejects, so
+ * that a later commit can try again.
+ */
 export async function startCommitter(data: CommitWorkerData): Promise<TreeCommitter> {
   const host = new WorkerHost(workerFile("commit-worker"), data.path, data, WRITER_HEAP_MB);
   try {

@@ -1,5 +1,6 @@
-// etcd's Hash, by which members can be compared: a CRC-32C over the whole database, every bucket's name, then its keys and values. The
-// meta keys that legitimately differ between equal members are left out.
+// Computes the result of Maintenance.Hash, by which the databases of members can be compared. It is a CRC-32C
+// over each bucket's name, keys and values, without the meta keys that legitimately differ between members.
+// This file also defines the requests to the worker thread that reads whole databases.
 
 import { crc32c, utf8 } from "#base";
 import type { TreePin, TreeReader } from "../bbolt/tree-reader.js";
@@ -7,19 +8,19 @@ import type { TreeState } from "../bbolt/tree-writer.js";
 
 const IGNORED_META = new Set(["consistent_index", "term", "storageVersion"]);
 
-/** How another thread is asked for the hash. */
+/** Asks the worker thread for the hash. */
 export interface HashRequest {
-  /** The file by descriptor, since the path may name another file by now. */
+  /** The file is passed by descriptor, because the path may refer to another file by now. */
   readonly path: string;
   readonly descriptor: number;
   readonly pin: TreePin;
 }
 
-/** How another thread is asked to save the heads of the leaves (bbolt/leaf-heads.ts). */
+/** Asks the worker thread to save the leaves without their values (bbolt/leaf-heads.ts). */
 export interface HeadsRequest extends Pick<HashRequest, "path" | "descriptor"> {
   readonly state: TreeState;
   readonly target: string;
-  /** Otherwise most leaves are known, and the others were written lately. */
+  /** Whether the whole file will be read. Otherwise most leaves are saved already, and the rest is recent. */
   readonly readsAll: boolean;
 }
 

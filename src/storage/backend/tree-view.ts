@@ -1,5 +1,6 @@
-// A view of the database file: the pages of one transaction, which stay as they are until the view is closed. The hash of all records is
-// made in a thread of its own where the file is a real one.
+// A consistent view of the database file, for snapshots, backups and hashes. It pins the pages of one
+// transaction, which are not overwritten until the view is closed. For a real file, hashing runs in a worker
+// thread.
 
 import type { Disk, DiskFile } from "#base";
 import type { DatabaseSnapshot } from "#proto";
@@ -15,8 +16,8 @@ export class TreeView implements BackendView {
   private isClosed = false;
 
   /**
-   * @param source stays open until `release` is called, once
-   * @param isReceived the file has come from another member, so that all of its leaves are new to `saveHeads`
+   * @param source stays open until `release` is called, which happens once
+   * @param isReceived the file comes from another member, so all of its leaves are new to `saveHeads`
    */
   constructor(
     private readonly source: DiskFile,

@@ -1,5 +1,6 @@
-// Worker threads of this module: how they are started, and how requests and answers travel. A request is a message with a number; the
-// answer carries the same number and a value or an error. One worker answers its requests in order.
+// Starts this module's worker threads, and implements a small request and response protocol with them. Each
+// request has an ID, which its response repeats together with a value or an error. Errors are serialized so
+// that they keep their class across the thread boundary.
 
 import { existsSync } from "node:fs";
 import { setPriority } from "node:os";
@@ -9,20 +10,22 @@ import { type MessagePort, Worker } from "node:worker_threads";
 import { DiskError, errorCode, Panic } from "#base";
 import { CorruptImageError } from "../bbolt/format.js";
 
-/** The files of the bundle with the code of threads; scripts/bundle.mjs makes them. */
+/** The names of the threads' bundles, which scripts/bundle.mjs creates. */
 export type ThreadName = "commit-worker" | "hash-worker" | "load-worker";
 
-/** Starts them. It is in the same place from `src` and from `dist`, where this file may be. */
+/** The script that starts a thread. The relative path is the same from `src` and from `dist`. */
 const LAUNCHER = new URL("../../../bin/worker.js", import.meta.url);
 
-/** The file with a thread's code, also for the tests, which run from the sources: a thread cannot load TypeScript. */
+/** Returns the bundle with a thread's code. Tests use it too, because a thread cannot load TypeScript. */
 export function workerFile(name: ThreadName): URL {
   const file = new URL(`../../../dist/bundle/${name}.js`, import.meta.url);
   if (!existsSync(file)) throw new Error(`${fileURLToPath(file)} is missing: run "npm run build" first`);
   return file;
 }
 
-/** An error on its way between threads: classes do not survive the passage, what their constructors get does. */
+/**
+ * An error in transit between threads. Classes are lost on the way, so their constructor arguments are sent.
+ */
 interface WireFailure {
   readonly message: string;
   readonly stack: string;
@@ -46,7 +49,7 @@ function failureOf(error: unknown): WireFailure {
   return { message, stack, disk: [code, operation, path] };
 }
 
-/** The error that a failure stands for: of the image, of the system (DiskError), and else a Panic. */
+/** Recreates the error: a CorruptImageError, a DiskError, or else a Panic. */
 function errorOf(failure: WireFailure, path: string): Error {
   const { corruption, disk } = failure;
   if (corruption !== undefined) return new CorruptImageError(...corruption);
@@ -54,19 +57,21 @@ function errorOf(failure: WireFailure, path: string): Error {
   return new Panic(failure.message, { path }, failure);
 }
 
-/** Of the heap, what new objects may take before they are collected. With node's default each thread would keep tens of megabytes of
- *  garbage. */
+/**
+ * The size of V8's young generation. With Node's default, each thread would hold tens of megabytes of
+ * garbage.
+ */
 const YOUNG_HEAP_MB = 4;
 
-/** How much the system prefers other threads to one that may take its time (a nice value): requests come first. */
+/** The nice value of a background thread, so that requests come first. */
 const BACKGROUND_PRIORITY = 10;
 
-/** Makes the calling thread give way to others. Elsewhere than on Linux the call would mean the whole process. */
+/** Lowers the CPU priority of the calling thread. Outside Linux, the call would affect the whole process. */
 export function giveWay(): void {
   if (process.platform === "linux") setPriority(BACKGROUND_PRIORITY);
 }
 
-/** Serves requests in a worker: `handle` gets each message and answers with a value or throws. */
+/** Serves requests in a worker thread. The result of `handle`, or its exception, is sent back. */
 export function serveRequests(port: MessagePort, handle: (kind: string, body: unknown) => unknown): void {
   port.on("message", (message: { id: number; kind: string; body: unknown }) => {
     void Promise.resolve()
@@ -79,7 +84,9 @@ export function serveRequests(port: MessagePort, handle: (kind: string, body: un
   });
 }
 
-/** The asking side. The thread keeps the process alive only while an answer is due. */
+/**
+ * The main thread's side of a worker. The thread keeps the process alive only while a response is pending.
+ */
 export class WorkerHost {
   private readonly worker: Worker;
   private readonly waiting = new Map<
@@ -89,7 +96,7 @@ export class WorkerHost {
   private nextId = 1;
   private death: Error | undefined;
 
-  /** @param path the file that the worker works on, for error texts */
+  /** @param path the file that the worker works on, for error messages */
   constructor(
     file: URL,
     private readonly path: string,
@@ -99,8 +106,8 @@ export class WorkerHost {
     this.worker = new Worker(LAUNCHER, {
       argv: [basename(file.pathname, ".js"), ...process.execArgv],
       workerData: data,
-      // The runner's own flags (conditions, loaders) are not for compiled code. Warnings would be text between log lines, and those of the
-      // main thread say the same.
+      // The parent's flags (conditions, loaders) do not apply to bundled code. Warnings would only repeat
+      // those of the main thread, as unstructured text between log lines.
       execArgv: ["--no-warnings"],
       resourceLimits: { maxOldGenerationSizeMb: heapMaxMb, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
     });
@@ -144,7 +151,10 @@ export class WorkerHost {
 
 const READER_HEAP_MB = 256;
 
-/** Has a thread of its own read a whole database (hash-worker.ts). @param signal ends the thread, and the promise rejects */
+/**
+ * Reads a whole database in a new worker thread (hash-worker.ts).
+ * @param signal terminates the thread, which makes the promise reject
+ */
 export async function readInThread(
   kind: "check" | "hash" | "heads",
   path: string,

@@ -1,5 +1,6 @@
-// The writes of one future transaction. Their bytes lie in memory that the thread which commits can read too; lists say where each record
-// is, for that thread and for reads, which see the writes at once. A put costs the main thread one copy of its bytes and no object.
+// Collects the writes of one future database transaction. Their bytes are in shared memory, which the commit
+// thread reads without a copy. Lists of offsets locate each record, both for that thread and for reads, which
+// see the writes immediately. A put costs the main thread one copy of its bytes, and no allocation.
 
 import { assert, copyInto, latin1Text } from "#base";
 import { type BucketName, writeRevisionKey } from "#proto";
@@ -8,7 +9,7 @@ import { REVISION_KEY } from "../bbolt/keys.js";
 import { ScratchMemory } from "../bbolt/scratch-memory.js";
 import { REVISION_BUCKET } from "./backend.js";
 
-/** A record of a small bucket; null stands for one that is deleted. */
+/** A record of a small bucket. A null value marks a deletion. */
 export interface Entry {
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
@@ -18,12 +19,12 @@ export interface Entry {
 export type BucketChanges = readonly [bucket: string, changes: ChangeFields];
 
 export class WriteBatch {
-  /** Operations, and the bytes of their records. */
+  /** The number of operations, and the size of their records. */
   count = 0;
   bytes = 0;
-  /** Appended revisions; they ascend. */
+  /** Appended revisions, in ascending order. */
   readonly appended = new ChangeList(REVISION_KEY);
-  /** Deleted revisions, whichever batch has appended them. */
+  /** Deleted revisions, which may have been appended by any batch. */
   readonly deleted = new ChangeList(REVISION_KEY);
   /** Records of the small buckets by `latin1Text`. */
   readonly buckets = new Map<BucketName, Map<string, Entry>>();
@@ -54,7 +55,7 @@ export class WriteBatch {
     this.bytes += key.length + (value?.length ?? 0);
   }
 
-  /** All of it, for the transaction. */
+  /** Returns all changes, for the transaction. */
   changes(): BucketChanges[] {
     const small = Array.from(this.buckets, ([bucket, entries]): BucketChanges => {
       const list = new ChangeList(Number.MAX_SAFE_INTEGER);
@@ -64,7 +65,7 @@ export class WriteBatch {
     return [[REVISION_BUCKET, this.appended.fields()], [REVISION_BUCKET, this.deleted.fields()], ...small];
   }
 
-  /** Forgets everything but its memory. */
+  /** Empties the batch, but keeps its memory. */
   reset(): void {
     this.count = 0;
     this.bytes = 0;

@@ -1,18 +1,21 @@
-// Snapshot files: `<term>-<index>.snap`, both 16 hex digits, beside the backend in the snap directory. A file holds
-// snappb.snapshot{crc, data}, data being a raftpb.Snapshot and crc its CRC-32C (docs/formats/snap.md). What the file is for:
-// on restart raft starts from its index and configuration; the keys themselves are in the backend.
+// Reads and writes Raft snapshot files, and manages the other files in the snap directory. A file is named
+// `<term>-<index>.snap`, both as 16 hex digits, and holds a raftpb.Snapshot with its CRC-32C
+// (docs/formats/snap.md). It contains only metadata: on a restart, Raft starts from its index and
+// configuration, while the keys are in the database.
 //
-// A file is written beside its place, synced and renamed, so that its name implies its content; only then may the log
-// mention it. At start the newest one that the log vouches for counts; a file that cannot be read is renamed to
-// `*.broken` and the next older one is tried. `<index>.snap.db` are backends received from the leader, `db.tmp*` those that
-// are still arriving and unfinished defragmentations. etcd receives backends into `tmp*`.
+// A file is written under a temporary name, fsynced and renamed, and only then may the WAL refer to it. At
+// startup, the newest file that the WAL refers to is used. An unreadable file is renamed to `*.broken`, and
+// the next older one is tried.
+//
+// `<index>.snap.db` are database snapshots received from the leader. `db.tmp*` are those that are still
+// arriving, and unfinished defragmentations. etcd receives snapshots into `tmp*`.
 
 import { crc32c, type Disk, type Logger, SILENT, WireError, WireReader, WireWriter } from "#base";
 import { decodeSnapshot, encodeSnapshot, type Snapshot } from "#proto";
 import type { WalSnapshot } from "../wal/record.js";
 import { validSnapshots } from "../wal/scan.js";
 
-/** Thrown for a snapshot file that is not one. */
+/** Thrown for a corrupt snapshot file. */
 export class SnapError extends Error {
   override readonly name = "SnapError";
 }
@@ -24,22 +27,22 @@ export class Snapshotter {
     private readonly logger: Logger = SILENT,
   ) {}
 
-  /** Where the backend received with the snapshot at `index` belongs. */
+  /** The path of the database that was received with the snapshot at `index`. */
   databasePath(index: number): string {
     return `${this.directory}/${hex16(index)}.snap.db`;
   }
 
-  /** Where that backend is written while it arrives; several may arrive at once. */
+  /** The path of that database while it is arriving. Several may arrive at once. */
   temporaryDatabasePath(index: number, nth: number): string {
     return `${this.directory}/db.tmp.${hex16(index)}.${nth}`;
   }
 
-  /** Where a leader keeps old entries for members that lag. A start removes it, also one of etcd. */
+  /** Where a leader spills old entries for lagging members. Startup removes the file, and so does etcd's. */
   get spillPath(): string {
     return `${this.directory}/db.tmp.entries`;
   }
 
-  /** Durable when the promise is fulfilled. The empty snapshot (index 0) is not stored. */
+  /** Writes the snapshot's file durably. The empty snapshot (index 0) is not stored. */
   async save(snapshot: Snapshot): Promise<void> {
     if (snapshot.index === 0) return;
     const path = `${this.directory}/${hex16(snapshot.term)}-${hex16(snapshot.index)}.snap`;
@@ -55,8 +58,8 @@ export class Snapshotter {
   }
 
   /**
-   * The snapshot that a member with this log starts from; undefined when there is none. Mostly it is the newest file, and
-   * then only the end of the log is read.
+   * Returns the snapshot from which a member with this WAL starts, or undefined if there is none. Usually it
+   * is the newest file, and then only the end of the WAL is read.
    */
   async findNewest(walDirectory: string): Promise<Snapshot | undefined> {
     const newest = SNAP_NAME.exec((await this.snapNames()).at(-1) ?? "");
@@ -78,7 +81,7 @@ export class Snapshotter {
     return undefined;
   }
 
-  /** Removes what an interrupted save, defragmentation or transfer left behind. Call before anything else at start. */
+  /** Removes the remains of an interrupted save, defragmentation or transfer. Call it first at startup. */
   async removeLeftovers(): Promise<void> {
     for (const name of await this.disk.list(this.directory)) {
       if (!name.endsWith(".snap.tmp") && !/^(?:db\.)?tmp/.test(name)) continue;
@@ -87,7 +90,7 @@ export class Snapshotter {
     }
   }
 
-  /** Removes received backends of snapshots before `index`: they are in use, or were refused. */
+  /** Removes received databases with an index below `index`, which were either installed or rejected. */
   async removeOrphanDatabases(index: number): Promise<void> {
     for (const name of await this.disk.list(this.directory)) {
       const match = DATABASE_NAME.exec(name);
@@ -113,7 +116,7 @@ export class Snapshotter {
     return (await this.disk.list(this.directory)).filter((name) => SNAP_NAME.test(name));
   }
 
-  /** Undefined for a file that is damaged, which is then put aside. */
+  /** Returns undefined for a corrupt file, which is renamed to `*.broken`. */
   private async load(name: string): Promise<Snapshot | undefined> {
     const path = `${this.directory}/${name}`;
     try {
@@ -132,7 +135,7 @@ export class Snapshotter {
 const SNAP_NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.snap$/;
 const DATABASE_NAME = /^([0-9a-f]{16})\.snap\.db$/;
 
-/** Throws SnapError when the file is damaged and DiskError when it cannot be read. */
+/** Throws SnapError if the file is corrupt, and DiskError if it cannot be read. */
 export async function readSnapFile(disk: Disk, path: string): Promise<Snapshot> {
   const file = await disk.open(path, "r");
   try {
