@@ -69,7 +69,10 @@ export class AppendQueue {
     private readonly clock: Pick<Clock, "now">,
   ) {}
 
-  /** How long the oldest unfinished WAL write has waited; 0 if there is none, and while a snapshot is installed. */
+  /**
+   * How long the oldest unfinished WAL write has waited; 0 if there is none, and while a snapshot is
+   * installed.
+   */
   get pendingMs(): number {
     if (this.started.length === 0 || this.isInstalling) return 0;
     return this.clock.now() - this.started[0].queuedAtMs;
@@ -84,8 +87,8 @@ export class AppendQueue {
   }
 
   /**
-   * Resolves once the committed entries up to `index` are durable in the WAL, and rejects if they never will be.
-   * Returns undefined if they are durable already.
+   * Resolves once the committed entries up to `index` are durable in the WAL, and rejects if they never will
+   * be. Returns undefined if they are durable already.
    */
   whenDurable(index: number): Promise<void> | undefined {
     // The last index of the storage does not tell: a pending write may replace entries of an earlier term.
@@ -124,9 +127,9 @@ export class AppendQueue {
 
   private async installSnapshot(snapshot: Snapshot, { hardState, message }: Write): Promise<void> {
     this.isInstalling = true;
-    // The snapshot is in the WAL before the database is replaced, so that a restart finds either the old state
-    // or an installation that it can finish. Entries after the snapshot may be committed already, but the WAL
-    // must not say so before it has them.
+    // The snapshot is in the WAL before the database is replaced, so that a restart finds either the old
+    // state or an installation that it can finish. Entries after the snapshot may be committed already, but
+    // the WAL must not say so before it has them.
     await this.snapshots.recordSnapshot(snapshot, committedUpTo(hardState, snapshot.index));
     if (message.entries.length > 0) await this.wal.save(hardState, message.entries);
     await this.snapshots.installSnapshot(snapshot);

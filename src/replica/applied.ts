@@ -1,5 +1,6 @@
-// What the backend stores about the log: index and term of the last entry whose effects it has, and the configuration of raft after
-// that entry. Bucket meta, with etcd's keys: consistent_index and term are 8 bytes big-endian, confState is JSON.
+// Reads and writes the database's record of how far it has applied the log: the index and term of the last
+// applied entry, and Raft's configuration after that entry. They are stored under etcd's keys in the bucket
+// "meta". `consistent_index` and `term` are 8 bytes big-endian, and `confState` is JSON.
 
 import { readUint64BE, uint64Bytes, utf8, utf8Text } from "#base";
 import {
@@ -19,7 +20,7 @@ const CONSISTENT_INDEX = utf8("consistent_index");
 const TERM = utf8("term");
 const CONF_STATE = utf8("confState");
 
-/** Zeros for a new backend. */
+/** Returns the index and term of the last applied entry; zeros for a new database. */
 export function readApplied(backend: Pick<Backend, "get">): {
   readonly index: number;
   readonly term: number;
@@ -38,7 +39,7 @@ export function writeAppliedTerm(backend: Backend, term: number): void {
   backend.put("meta", TERM, uint64Bytes(term));
 }
 
-/** Without members for a new backend. */
+/** Returns Raft's stored configuration, which is empty for a new database. */
 export function readConfState(backend: Pick<Backend, "get">): ConfState {
   const stored = backend.get("meta", CONF_STATE);
   return stored === undefined ? new ConfState() : parseConfState(utf8Text(stored));
@@ -49,10 +50,11 @@ export function writeConfState(backend: Pick<Backend, "put">, confState: ConfSta
 }
 
 /**
- * Gives a backend the configuration that the log has at the applied index, if it has none, or that of another cluster. etcd before 3.5 stores
- * none, and later ones only when the members change: after a restore it is still that of the old cluster.
- * @param confState of the log snapshot, without members if there is none
- * @param entries of the log behind the snapshot
+ * Reconstructs the configuration at the applied index from the log, if the database has none or that of
+ * another cluster. etcd before 3.5 stores none. Later versions store it only when the members change, so
+ * after a restore it is still the old cluster's.
+ * @param confState that of the Raft snapshot; empty if there is no snapshot
+ * @param entries the entries after the snapshot
  */
 export function completeConfState(
   backend: Pick<Backend, "get" | "put">,
@@ -69,7 +71,7 @@ export function completeConfState(
   const isMissing = backend.get("meta", CONF_STATE) === undefined;
   // A joint change moves members that its last entry does not name.
   const hasJoint = entries.some((entry) => entry.type === EntryType.ConfChangeV2 && entry.index <= index);
-  // Log snapshots of the first releases may name no members.
+  // Raft snapshots of the first releases may name no members.
   const isComparable = confState.voters.length > 0 && !hasJoint;
   const isForeign = isComparable && unchanged(readConfState(backend)) !== unchanged(confState);
   if (isMissing || isForeign) writeConfState(backend, confStateAfter(confState, changesUpTo(entries, index)));
@@ -87,7 +89,7 @@ function confStateAfter({ voters, learners }: ConfState, changes: readonly ConfC
   return new ConfState([...voting], [...learning]);
 }
 
-/** The members that changes in the log name, up to an index. */
+/** Returns the members that the configuration changes up to an index refer to. */
 export function membersChanged(entries: readonly Entry[], upToIndex: number): MemberId[] {
   return changesUpTo(entries, upToIndex).map(({ nodeId }) => nodeId);
 }

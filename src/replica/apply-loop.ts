@@ -1,6 +1,6 @@
-// Applies committed entries in log order, each once: requests by the state machine, configuration changes by the state machine
-// and then raft. The request that waits for an entry gets its outcome. Hot: once per write (bench: put rows of
-// `npm run bench`).
+// Applies committed entries in log order, exactly once. Requests go to the state machine, and configuration
+// changes go to the state machine and then to Raft. If a local request is waiting for an entry, it gets the
+// outcome. This runs once per write (benchmark: the put rows of `npm run bench`).
 
 import { panic, WireWriter } from "#base";
 import {
@@ -36,7 +36,7 @@ export class ApplyLoop {
   private readonly outcome = new EntryOutcome(new WireWriter(64 * 1024));
   /** Whether an entry of this batch changed more than keys, or began a term. */
   private changesMore = false;
-  /** When the entry before was done: one reading of the clock per entry. */
+  /** When the previous entry was finished. Reusing this needs only one clock reading per entry. */
   private appliedAt = 0;
 
   constructor(
@@ -46,7 +46,7 @@ export class ApplyLoop {
   ) {}
 
   /**
-   * @param entries those that follow what is applied; at least one
+   * @param entries at least one, starting right after the applied index
    * @returns whether they changed more than keys, or began a term
    */
   apply(entries: readonly Entry[]): boolean {
@@ -73,7 +73,7 @@ export class ApplyLoop {
 
   private applyEntry(entry: Entry): void {
     if (entry.type !== EntryType.Normal) return this.applyConfChange(entry);
-    // The first entry of a term is empty; one that raft replaced is too.
+    // The first entry of a term is empty, and so is a configuration change that Raft has dropped.
     if (entry.data.length === 0) {
       this.changesMore = true;
       this.log.proposals.onTermBegun(entry.term);
@@ -86,7 +86,7 @@ export class ApplyLoop {
     try {
       this.state.apply(request, entry, this.appliedAt, outcome);
     } catch (error) {
-      // The member ends. Only those that still wait for their entries learn of it from there.
+      // The member is about to stop, which fails only the registered waiters. This one was already removed.
       waiter?.onFailed(ErrStopped);
       throw error;
     }
@@ -105,7 +105,7 @@ export class ApplyLoop {
   private applyConfChange(entry: Entry): void {
     this.changesMore = true;
     if (entry.type === EntryType.ConfChangeV2) {
-      // Members propose single changes only; what else is in the log concerns raft alone.
+      // Members only propose single changes, so a ConfChangeV2 concerns Raft alone.
       return this.log.setConfState(this.log.node.applyConfChange(decodeConfChangeV2(entry.data)));
     }
     const change = decodeConfChange(entry.data);

@@ -1,19 +1,19 @@
 // Decides when the database commits: at every interval, or earlier when many changes are pending.
 //
-// With the default interval, a small commit waits up to `COMMIT_INTERVALS_MAX` intervals for more. Each commit
-// fsyncs a file and so delays the WAL's fsyncs, which clients wait for. Nothing is lost by waiting, because the
-// WAL has everything that is not committed. Above half of the quota, commits no longer wait, because the quota is
-// compared with a size that only commits update.
+// With the default interval, a small commit waits up to `COMMIT_INTERVALS_MAX` intervals for more. Each
+// commit fsyncs a file and so delays the WAL's fsyncs, which clients wait for. Nothing is lost by waiting,
+// because the WAL has everything that is not committed. Above half of the quota, commits no longer wait,
+// because the quota is compared with a size that only commits update.
 //
 // Two rules hold for every commit, also for one that a view or a defragmentation asks for:
 //
-//   - It contains the applied index and term. After a crash the WAL is replayed from exactly there, so that no
-//     entry is applied twice or skipped.
-//   - It is written only after the WAL has the entries up to that index. Entries can be applied before they are
-//     durable on this member, but a database that is ahead of its WAL could not be opened again.
+// - It contains the applied index and term. After a crash the WAL is replayed from exactly there, so that no
+//   entry is applied twice or skipped.
+// - It is written only after the WAL has the entries up to that index. Entries can be applied before they are
+//   durable on this member, but a database that is ahead of its WAL could not be opened again.
 //
-// A full disk is not fatal: the WAL has what was applied, and the next commit tries again. Whether the cluster
-// rejects writes meanwhile is decided in server/tasks/full-disk.ts.
+// A full disk is not fatal: the WAL has what was applied, and the next commit tries again. Whether the
+// cluster rejects writes meanwhile is decided in server/tasks/full-disk.ts.
 
 import { type DiskError, type Histogram, isFullDisk, panic } from "#base";
 import type { Environment } from "#config";
@@ -43,7 +43,7 @@ export class Committer {
   readonly intervalMs: number;
   /** Pending operations at which a commit begins. */
   private readonly writesMax: number;
-  /** Why the last commit has failed, if the disk had no room for it. */
+  /** Why the last commit failed, if the disk was full. */
   spaceProblem: DiskError | undefined;
   private stopped = false;
   private committing = false;
@@ -53,7 +53,7 @@ export class Committer {
   private intervalsWaited = 0;
   /** Intervals since there was something to commit. */
   private intervalsIdle = 0;
-  /** Bytes committed since the backend has rested. */
+  /** Bytes committed since the backend last freed its commit thread (`rest`). */
   private bytesSinceRest = 0;
   /** The backend is being replaced: `appliedIndex` describes neither its old nor its new content. */
   private held = false;
@@ -62,7 +62,9 @@ export class Committer {
 
   /** Entries up to here have had their effect on the backend. Set by the apply loop after each batch. */
   appliedIndex: number;
-  /** Term of the entry at `appliedIndex`: once it is the present term, this term's leader has committed in it. */
+  /**
+   * The term of the entry at `appliedIndex`. If it is the current term, the leader has committed in its term.
+   */
   appliedTerm: number;
 
   constructor(
@@ -73,7 +75,7 @@ export class Committer {
     private readonly environment: Pick<Environment, "clock" | "config" | "failure">,
   ) {
     this.intervalMs = environment.config.backendBatchIntervalMs || COMMIT_INTERVAL_MS;
-    // At least one: a commit after a commit of nothing would never end.
+    // At least 1, because otherwise every empty commit would trigger the next one.
     this.writesMax = Math.max(1, Math.min(environment.config.backendBatchLimit, BACKEND_BACKLOG_MAX / 2));
     const { index, term } = readApplied(backend);
     this.savedIndex = index;
@@ -90,7 +92,10 @@ export class Committer {
     this.stopped = true;
   }
 
-  /** As `stop`, and every other commit is refused too, also that for a view: the state in memory may have only some effects of an entry. */
+  /**
+   * Like `stop`, but also rejects every other commit, even for a view. The state in memory may contain only
+   * part of an entry's effects.
+   */
   abandon(): void {
     this.stop();
     this.backend.beforeCommit = () => panic("the member has failed; what it has not committed is in its log");
@@ -102,7 +107,10 @@ export class Committer {
     return pendingWrites <= BACKEND_BACKLOG_MAX && pendingBytes <= 2 * BACKEND_BACKLOG_BYTES_MAX;
   }
 
-  /** Whether heavy clients should wait for the commit in progress, so that light ones never find `keepsUp` false. */
+  /**
+   * Whether heavy clients should wait for the commit in progress, so that light ones never find `keepsUp`
+   * false.
+   */
   get isCongested(): boolean {
     return this.backend.pendingBytes > BACKEND_BACKLOG_BYTES_MAX && this.pendingMs < DATABASE_STALL_MS;
   }
@@ -122,7 +130,7 @@ export class Committer {
     this.held = true;
   }
 
-  /** The backend has the state of this index. */
+  /** Ends `hold`: the backend now contains the state at this index. */
   release(index: number, term: number): void {
     this.held = false;
     this.appliedIndex = index;
@@ -132,7 +140,8 @@ export class Committer {
   /** To be called after each applied batch. */
   onApplied(): void {
     if (this.committing || this.spaceProblem !== undefined) return;
-    // A leader takes no more proposals once the bounds of the backlog are reached, so a commit begins halfway there, however long the interval.
+    // A leader accepts no more proposals once the backlog is full, so a commit begins at half of that,
+    // however long the interval is.
     const { pendingWrites, pendingBytes } = this.backend;
     const isMuch = pendingWrites >= this.writesMax || pendingBytes >= BACKEND_BACKLOG_BYTES_MAX / 2;
     if (isMuch) this.commitInBackground();

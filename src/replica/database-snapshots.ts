@@ -1,9 +1,10 @@
-// Database images between members. A follower that is too far behind for the log gets the whole database: raft's message
-// says at which index, the image says what. The message that raft made names its last log snapshot; what is sent is newer,
-// the state applied by now, so index, term and configuration are replaced by those of the image.
+// Sends, receives and installs database snapshots, for followers that are too far behind to catch up from the
+// log. A Raft snapshot holds only metadata (index, term and membership); the database snapshot that travels
+// with it is a copy of the whole database. Raft's Snap message names the leader's last Raft snapshot, but the
+// leader sends its current state, so that metadata is replaced.
 //
-// A member that receives one writes the image beside its place first; only then does raft get the message, and only when raft
-// accepts it does the image replace the content of the backend (log-snapshots.ts).
+// The receiver first stores and verifies the file. Only then does Raft get the message, and only if Raft
+// accepts it does the file replace the database (log-snapshots.ts).
 
 import type { DiskFile } from "#base";
 import type { Environment } from "#config";
@@ -11,8 +12,10 @@ import type { RaftMessage, Snapshot, SnapshotTransfer } from "#proto";
 import { type Snapshotter, type StorageBackend, writeSnapshot } from "#storage";
 import type { Origin } from "./origin.js";
 
-/** An image of the current state, and the message that announces it. @param snapshot index, term and configuration of what is
- *  applied */
+/**
+ * Opens a view of the current state, and pairs it with the Snap message.
+ * @param snapshot the index, term and configuration of the applied state
+ */
 export async function prepareSnapshotTransfer(
   backend: StorageBackend,
   message: RaftMessage,
@@ -24,8 +27,11 @@ export async function prepareSnapshotTransfer(
   return { message, open: () => view.exportSnapshot(), close: () => view.close() };
 }
 
-/** Makes the image that came with the log snapshot at `index` the content of the backend. Afterwards no start needs the file.
- *  @param onReplaced as for `StorageBackend.replaceWith` */
+/**
+ * Replaces the database by the one that was received with the Raft snapshot at `index`, and deletes older
+ * received files.
+ * @param onReplaced see `StorageBackend.replaceWith`
+ */
 export async function installDatabaseSnapshot(
   snapshotter: Snapshotter,
   backend: StorageBackend,
@@ -36,10 +42,10 @@ export async function installDatabaseSnapshot(
   await snapshotter.removeOrphanDatabases(index + 1);
 }
 
-/** Keeps the images that arrive until raft asks for them. */
+/** Stores incoming database snapshots until Raft decides to install them. */
 export class SnapshotReceiver {
   private receivedCount = 0;
-  /** Ends with the last of those that are arriving; never rejects. */
+  /** Resolves when all snapshots that are arriving have finished. It never rejects. */
   private arriving: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -49,15 +55,17 @@ export class SnapshotReceiver {
     private readonly environment: Pick<Environment, "clock" | "logger">,
   ) {}
 
-  /** Writes the image for the snapshot at `index` durably under its name, unless it is damaged. A second image of the same
-   *  index, which may arrive at the same time, takes the place of the first. */
+  /**
+   * Verifies the database for the snapshot at `index`, and stores it durably. A second one with the same
+   * index, which may arrive concurrently, replaces the first.
+   */
   save(index: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const saving = this.receive(index, chunks);
     this.arriving = Promise.allSettled([this.arriving, saving]).then(() => {});
     return saving;
   }
 
-  /** Waits for the images that are arriving. Their connections must have ended, or it may take long. */
+  /** Waits for the snapshots that are arriving. Close their connections first, or this may take long. */
   async settle(): Promise<void> {
     await this.arriving;
   }

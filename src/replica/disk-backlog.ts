@@ -1,12 +1,12 @@
 // Bounds how far a member may run ahead of its disk. The backlog is what it holds in memory only because the
 // disk has not taken it yet: queued WAL writes, and applied changes that are not committed to the database.
 //
-//   - A follower whose backlog is full drops the leader's appends, as if the network had lost them, until half
-//     of the backlog is written. Once that makes it miss a commit it is "overrun": it can no longer serve its
-//     clients, and sends them to other members until it has caught up.
-//   - A leader stops taking proposals at half of the bound, so that equally slow followers are never overrun.
-//     Long before that, it lets proposals wait for its database, which keeps commits short under a flood of
-//     writes. It does not wait for a disk that has stalled while the others go on.
+// - A follower whose backlog is full drops the leader's appends, as if the network had lost them, until half
+//   of the backlog is written. Once that makes it miss a commit it is "overrun": it can no longer serve its
+//   clients, and sends them to other members until it has caught up.
+// - A leader stops taking proposals at half of the bound, so that equally slow followers are never overrun.
+//   Long before that, it lets proposals wait for its database, which keeps commits short under a flood of
+//   writes. It does not wait for a disk that has stalled while the others go on.
 
 import type { Logger } from "#base";
 import type { RaftMessage } from "#proto";

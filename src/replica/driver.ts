@@ -1,14 +1,14 @@
-// The driver turns Raft's output into I/O, and never waits for that I/O. In each turn of the event loop it hands
-// Raft the new proposals and reads, and then
+// The driver turns Raft's output into I/O, and never waits for that I/O. In each turn of the event loop it
+// hands Raft the new proposals and reads, and then
 //
-//   - sends the messages that promise nothing about this member's disk, such as appends and heartbeats,
-//   - queues entries and hard state for the WAL (append-queue.ts),
-//   - applies the committed entries and confirms reads.
+// - sends the messages that promise nothing about this member's disk, such as appends and heartbeats,
+// - queues entries and hard state for the WAL (append-queue.ts),
+// - applies the committed entries and confirms reads.
 //
 // Acknowledgements and votes travel with their WAL write and are delivered when it is durable. That includes
 // the leader's acknowledgement to itself, so an entry is committed exactly when a quorum has it on disk, with
-// or without the leader (Raft thesis §10.2.1). A committed entry is applied at once, even if the local disk does
-// not have it yet. disk-backlog.ts bounds the memory that this takes.
+// or without the leader (Raft thesis §10.2.1). A committed entry is applied at once, even if the local disk
+// does not have it yet. disk-backlog.ts bounds the memory that this takes.
 //
 // A failed write or a broken invariant stops the member, and nothing is acknowledged after it.
 
@@ -41,7 +41,9 @@ export interface DriverHost {
   onLeadership(): void;
   /** Called at the end of the first turn. */
   onFirstTurn(): void;
-  /** `onTurnEnd` is called at the end of each turn and between the parts of a large batch, to flush responses. */
+  /**
+   * `onTurnEnd` is called at the end of each turn and between the parts of a large batch, to flush responses.
+   */
   readonly observer: Pick<ReplicaObserver, "onTurnEnd">;
 }
 
@@ -82,9 +84,9 @@ export class RaftDriver implements AppendListener {
   }
 
   /**
-   * Whether Raft may get proposals. They wait during a leadership transfer, while no quorum responds, and while
-   * the leader's backlog is too large. A follower also keeps them while it cannot reach the leader: once they
-   * are sent, they can be neither rejected nor sent again until the next leader is elected.
+   * Whether Raft may get proposals. They wait during a leadership transfer, while no quorum responds, and
+   * while the leader's backlog is too large. A follower also keeps them while it cannot reach the leader:
+   * once they are sent, they can be neither rejected nor sent again until the next leader is elected.
    */
   private get canPropose(): boolean {
     const { node } = this;
@@ -163,7 +165,8 @@ export class RaftDriver implements AppendListener {
   private step(message: RaftMessage): void {
     const result = this.node.step(message);
     if (result === StepResult.Ok) return;
-    // A new member knows no members until it has their entries, or a snapshot that may take minutes to arrive.
+    // A new member knows no members until it has their entries, or a snapshot that may take minutes to
+    // arrive.
     if (result === StepResult.PeerNotFound && message.from === this.node.leader) return;
     this.rejections.warn("failed to process Raft message", () => ({
       "remote-peer-id": message.from.toString(16),

@@ -1,5 +1,6 @@
 // The leader's queue for proposals that followers have forwarded. They wait here whenever the leader's own
-// proposals have to wait too: during a leadership transfer, without a quorum, or while the database is behind.
+// proposals have to wait too: during a leadership transfer, without a quorum, or while the database is
+// behind.
 
 import type { RaftMessage } from "#proto";
 import { HELD_MESSAGES_MAX, PROPOSAL_BATCH_BYTES_MAX, REQUEST_TIMEOUT_MS } from "./limits.js";

@@ -1,4 +1,6 @@
-// replica: a replicated log that knows no keys. Start with replica.ts, then driver.ts; ports.ts has the interfaces to other modules.
+// The replica module is a replicated log that knows nothing about keys. It drives Raft, writes the WAL, and
+// applies committed entries to a state machine. Start reading at replica.ts, then driver.ts; ports.ts has the
+// interfaces to other modules.
 
 export { completeConfState, membersChanged, readApplied, readConfState, writeConfState } from "./applied.js";
 export { installDatabaseSnapshot } from "./database-snapshots.js";

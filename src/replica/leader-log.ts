@@ -1,4 +1,5 @@
-// The log lines by which tools follow the leader, on every member and in etcd's words.
+// Logs every change of the leader, on every member. The lines use etcd's wording, because existing tools
+// follow the leader by parsing them.
 
 import type { Logger } from "#base";
 import { type MemberId, NO_MEMBER } from "#proto";
@@ -11,7 +12,10 @@ export class LeaderLog {
     private readonly logger: Logger,
   ) {}
 
-  /** @param leader NO_MEMBER while there is none @returns whether it was elected since the last call, perhaps once more */
+  /**
+   * @param leader NO_MEMBER while there is none
+   * @returns whether a leader was elected since the last call, even if it is the same one as before
+   */
   note(leader: MemberId, term: number): boolean {
     const before = this.known;
     if (leader === before) return false;

@@ -1,14 +1,15 @@
-// Log snapshots. A snapshot records that the backend durably has everything up to an index, so that the log can be cut there. The
-// state itself is in the backend; the snapshot file only holds index, term and membership.
+// Takes Raft snapshots and compacts the log. A Raft snapshot records that the database durably contains
+// everything up to an index, so that the entries before it can be dropped. Its file holds only the index, the
+// term and the membership. Crash safety depends on this order:
 //
-// Order, which is what a crash at any point rests on:
-//   1. the WAL has the entries up to the index, and the backend commits their effects,
-//   2. the snapshot file is written and synced,
-//   3. the log gets a record that the snapshot exists,
-//   4. raft's log in memory is cut, and segments that hold nothing newer are released.
+// 1. The WAL has the entries up to the index, and the database commits their effects.
+// 2. The snapshot file is written and fsynced.
+// 3. The WAL gets a record of the snapshot.
+// 4. Raft's log in memory is compacted, and WAL segments with nothing newer are released.
 //
-// A snapshot is due after more than a number of entries, as in etcd, or after a number of bytes, whichever comes first; entries kept behind it for slow
-// followers are bounded both ways too.
+// A snapshot is due after a number of entries, as in etcd, or after a number of bytes, whichever comes first.
+// The entries that are kept for slow followers are limited in both ways too. This file also records and
+// installs the snapshots that arrive from the leader, and purges old files.
 
 import { errorText, isFullDisk, type Timer } from "#base";
 import type { Environment } from "#config";
@@ -31,7 +32,7 @@ import type { Origin } from "./origin.js";
 import type { Links, StateMachine } from "./ports.js";
 import type { SpilledLog } from "./spilled-log.js";
 
-/** The log that is cut. */
+/** The replicated log that is compacted. */
 export interface CutLog {
   readonly committer: Pick<Committer, "appliedIndex" | "commit">;
   /** The configuration as of the applied index. */
@@ -48,7 +49,7 @@ export class LogSnapshots {
   private bytesSince = 0;
   private isRequested = false;
   private work: Promise<void> | undefined;
-  /** Ends when a file of entries that no member needed any more is gone. */
+  /** Resolves when a spill file that is no longer needed has been deleted. */
   private dropping: Promise<void> | undefined;
   private purgeTimer: Timer | undefined;
   private isPurging = false;
@@ -74,7 +75,10 @@ export class LogSnapshots {
     this.purgeTimer = undefined;
   }
 
-  /** Takes a snapshot with the next batch, or with the present one, however few entries there are since the last. */
+  /**
+   * Requests a snapshot after the current or the next batch, however few entries there are since the last
+   * one.
+   */
   request(): void {
     this.isRequested = true;
   }
@@ -95,22 +99,24 @@ export class LogSnapshots {
       },
       (error: unknown) => {
         this.work = undefined;
-        // The log keeps its segments until there is room.
+        // The WAL keeps its segments until the disk has space for the snapshot.
         if (isFullDisk(error)) this.isRequested = true;
         else this.environment.failure.report(error);
       },
     );
   }
 
-  /** Waits for the snapshot under way. No member gets old entries from this one afterwards. */
+  /** Waits for the snapshot in progress, and drops the spilled entries. */
   async settle(): Promise<void> {
     await this.work;
     await this.dropping;
     await this.spilled.drop();
   }
 
-  /** A received snapshot: its file, and its record in the log together with the state without which the record would not
-   *  count, before anything is replaced. */
+  /**
+   * The first step of installing a received snapshot, before anything is replaced: writes its metadata file,
+   * and its WAL record together with the hard state that makes the record valid.
+   */
   async recordSnapshot(snapshot: Snapshot, state: HardState | undefined): Promise<void> {
     const { snapshotter, wal } = this.origin;
     await this.settle();
@@ -119,8 +125,10 @@ export class LogSnapshots {
     await wal.saveSnapshot(new WalSnapshot(snapshot.index, snapshot.term, snapshot.confState), state);
   }
 
-  /** Makes the image that came with an announced snapshot the member's state. After a crash in between, the next start finishes
-   *  the installation (server/boot). */
+  /**
+   * The second step: replaces the database by the one that came with the recorded snapshot. After a crash in
+   * between, the next start finishes the installation (server/boot).
+   */
   async installSnapshot(snapshot: Snapshot, onReplaced: () => void): Promise<void> {
     const { snapshotter, backend, keptHeads } = this.origin;
     const install = (): Promise<void> =>
@@ -155,7 +163,10 @@ export class LogSnapshots {
     wal.releaseTo(index);
   }
 
-  /** Keeps what members that lag still need, in a file or else in memory. @returns the index of the last entry that may leave the memory */
+  /**
+   * Keeps the entries that lagging members still need, in a file or else in memory.
+   * @returns the index of the last entry that may be dropped from memory
+   */
   private async prepareCut(index: number): Promise<number> {
     const { log, origin, spilled } = this;
     const { bounds, config } = this.environment;
@@ -175,7 +186,10 @@ export class LogSnapshots {
     return cutFor(neededBehind(log.node.status(), (id) => log.links.reaches(id)));
   }
 
-  /** Index behind which members need the log, of those that it can still help. One that installs an image answers nothing for a while. */
+  /**
+   * The lowest index after which any member needs entries that are still available. Disconnected members
+   * count too, because one that is installing a snapshot does not respond for a while.
+   */
   private get neededByAny(): number {
     const first = this.spilled.firstIndex();
     return neededBehind(this.log.node.status(), (_, has) => has + 1 >= first);
@@ -193,12 +207,13 @@ export class LogSnapshots {
     const { spilled } = this;
     const isUnneeded = spilled.bytes > 0 && this.neededByAny + 1 >= spilled.memory.firstIndex();
     if (isUnneeded && this.work === undefined) this.dropping = spilled.drop();
-    // Raft refuses an image that brings nothing new. One behind the applied index may be about to be installed, however old it is.
+    // Received snapshots up to the applied index are obsolete. A later one may be about to be installed,
+    // however old its file is.
     const work: Promise<unknown>[] = [snapshotter.removeOrphanDatabases(this.log.committer.appliedIndex + 1)];
     if (maxWals > 0) work.push(wal.purge(maxWals));
     if (maxSnapshots > 0) work.push(snapshotter.purge(maxSnapshots));
     Promise.all(work)
-      // Old files that stay cost space, not safety; the next round tries again.
+      // Leftover files only cost space, and the next round tries again.
       .catch((error: unknown) => logger.warn("failed to purge files", { error: errorText(error) }))
       .finally(() => {
         this.isPurging = false;
@@ -207,12 +222,13 @@ export class LogSnapshots {
 }
 
 /**
- * How much of raft's log in memory may go after a log snapshot. Some entries stay for members that lag a little. A member that
- * is connected and lags more, because it is receiving a database image or has just installed one, keeps what follows its
- * position: otherwise the log would be cut again before it arrives there, and it would need one image after another.
- * @param index of the log snapshot
- * @param catchupEntries entries that stay in any case
- * @param needed index behind which connected members need the log, as `neededBehind` finds it
+ * Decides how far Raft's log in memory is compacted after a snapshot. Some entries always stay, for members
+ * that lag a little. More stay for a connected member that is receiving a database snapshot or has just
+ * installed one. Otherwise the log would be compacted again before it caught up, and it would need one
+ * snapshot after another.
+ * @param index the index of the Raft snapshot
+ * @param catchupEntries how many entries stay in any case
+ * @param needed the index after which connected members need the log, from `neededBehind`
  * @returns the index of the last entry to remove
  */
 export function cutIndex(
@@ -227,7 +243,10 @@ export function cutIndex(
   return Math.min(usual, Math.max(least, needed));
 }
 
-/** Returns the lowest index up to which a member that counts has the log, or will have it with its image. Infinity: no limit. */
+/**
+ * Returns the lowest index that any member accepted by `counts` has, or will have after its snapshot. Returns
+ * Infinity if there is no such member.
+ */
 export function neededBehind(
   { id, members }: Pick<Status, "id" | "members">,
   counts: (id: MemberId, has: number) => boolean,

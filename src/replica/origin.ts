@@ -1,4 +1,5 @@
-// What a replica begins with: the open files of its member, and the raft node over them.
+// Defines `Origin`, the open files and recovered WAL contents from which a replica starts, and builds Raft's
+// in-memory log and its RawNode from them.
 
 import type { Disk } from "#base";
 import type { Environment } from "#config";
@@ -9,7 +10,7 @@ import { INFLIGHT_BYTES_MAX } from "./limits.js";
 import type { StateMachine } from "./ports.js";
 import type { ReplicaStatistics } from "./statistics.js";
 
-/** The files of a member, open, and what its log held. */
+/** A member's open files, and what its WAL contained at startup. */
 export interface Origin {
   readonly clusterId: bigint;
   readonly localId: MemberId;
@@ -18,13 +19,13 @@ export interface Origin {
   readonly keptHeads: KeptHeads;
   readonly snapshotter: Snapshotter;
   readonly wal: Wal;
-  /** The log as it was read; undefined for a log that has just been created. */
+  /** The recovered contents of the WAL; undefined if it has just been created. */
   readonly contents: WalContents | undefined;
-  /** The newest log snapshot, if there is one. */
+  /** The newest Raft snapshot, if there is one. */
   readonly snapshot: Snapshot | undefined;
   /** The members of a new cluster; none for a member that joins one or that restarts. */
   readonly peers: readonly BootstrapPeer[];
-  /** Counts what the files do, too. */
+  /** Created with the files, because the WAL already records its latencies here. */
   readonly statistics: ReplicaStatistics;
 }
 
@@ -54,10 +55,11 @@ export function createNode(
 }
 
 /**
- * Loads the log from disk into raft's storage. What the backend contains was committed, whatever the saved commit index says (it is not synced by itself), and the backend's
- * configuration is the one after its last applied entry; a log snapshot at that entry, in memory only, tells raft so, and no
- * entry is applied twice.
- * @param appliedIndex the backend holds the effects of every entry up to this one
+ * Loads the recovered WAL into Raft's storage. Everything in the database was committed, even if the saved
+ * commit index is lower, since that is not fsynced on its own. The database also has the configuration after
+ * its last applied entry. A snapshot at that entry, in memory only, tells Raft both, so that no entry is
+ * applied twice.
+ * @param appliedIndex the database contains the effects of every entry up to this one
  */
 export function loadLog(
   log: { readonly contents: WalContents | undefined; readonly snapshot: Snapshot | undefined },

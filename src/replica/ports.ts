@@ -1,5 +1,6 @@
-// The interfaces that a replica uses: the state machine that gives the log its meaning, the links to other members, and the observers in
-// the server.
+// The interfaces between a replica and the rest of the server: the state machine that executes the entries,
+// the links to other members, and the observer that is notified of events. They keep this module independent
+// of keys, services and the network.
 
 import type { Environment } from "#config";
 import type {
@@ -13,23 +14,30 @@ import type {
   SnapshotTransfer,
 } from "#proto";
 
-/** What is replicated. Called in log order; the outcome depends on the entry and on earlier ones only. */
+/** The replicated state. It is called in log order, and must be deterministic. */
 export interface StateMachine {
   /**
    * Applies one request.
-   * @param request what the entry's payload says
-   * @param outcome was reset; gets error, revision and, if `wantsBody`, the response body
+   * @param request the parsed payload of the entry
+   * @param outcome has been reset, and receives the error, the revision and, if `wantsBody`, the response
+   *   body
    */
   apply(request: ParsedRequest, entry: Entry, nowMs: number, outcome: EntryOutcome): void;
-  /** `effective` is what raft is to apply: the change itself, or one of node 0 if the membership refuses it. */
+  /**
+   * Applies a membership change. `effective` is what Raft should apply: the change itself, or a change of
+   * node 0 if it was rejected.
+   */
   applyChange(change: ConfChange): { readonly effective: ConfChange; readonly error: RpcError | undefined };
-  /** Reads everything again, after a database image replaced the content of the backend. */
+  /** Reloads all state from the database, after a snapshot has replaced it. */
   restore(): void;
-  /** The part of the state that a log snapshot contains. */
+  /** Returns the data to store in a Raft snapshot. */
   snapshotData(): Uint8Array;
 }
 
-/** The way to other members. May drop anything. Reports come back through `Replica.onUnreachable` and `onSnapshotSent`. */
+/**
+ * Sends to other members, and may drop anything. Failures are reported through `Replica.onUnreachable` and
+ * `Replica.onSnapshotSent`.
+ */
 export interface Links {
   send(messages: readonly RaftMessage[]): void;
   sendSnapshot(transfer: SnapshotTransfer): void;
@@ -39,24 +47,27 @@ export interface Links {
   activeSince(id: MemberId): number | undefined;
 }
 
-/** Follows a replica. Called within its turns, never before `Replica.start`. */
+/** Is notified of a replica's events, synchronously and never before `Replica.start`. */
 export interface ReplicaObserver {
-  /** Entries were applied that change more than keys, or that begin a term; or a database image replaced the state. */
+  /**
+   * Called after applying entries that change more than keys or that begin a term, and after installing a
+   * snapshot.
+   */
   onApplied(): void;
-  /** Leader, role or term changed. */
+  /** Called when the leader, the role or the term has changed. */
   onLeadership(): void;
-  /** Every 100 ms. */
+  /** Called every 100 ms. */
   onTick(nowMs: number): void;
-  /** Everything that was answered in this turn of the event loop may leave. */
+  /** Called when the responses that were written in this event-loop iteration should be flushed. */
   onTurnEnd(): void;
 }
 
 /** Sees every applied entry; the simulator compares the members' outcomes. */
 export interface ApplyAudit {
-  /** Whether outcomes have a body also where no request waits for one. */
+  /** Whether outcomes should have a body even if no request is waiting for it. */
   readonly wantsBodies: boolean;
   onApplied(entry: Entry, outcome: EntryOutcome): void;
-  /** A database image took the place of all entries up to `index`. */
+  /** A snapshot has replaced all entries up to `index`. */
   onSnapshotInstalled(index: number): void;
 }
 

@@ -1,6 +1,7 @@
-// The proposals of this member that have no result yet: their admission, the entries that wait for a leader,
-// and the requests that wait for their entry. An entry is ours if it names this run as its proposer
-// (request-ids.ts). Hot: one proposal and one take per write (bench: put rows of `npm run bench`).
+// Tracks this member's proposals from admission to result. It queues them until Raft can accept them, hands
+// them over in batches, proposes them again if they were lost with a leader, and fails them when they time
+// out. An applied entry is ours if it names this run as its proposer (request-ids.ts). This is on the hot
+// path of every write (benchmark: the put rows of `npm run bench`).
 
 import { type Environment, requestTimeoutMs } from "#config";
 import {
@@ -36,19 +37,19 @@ import { TimeoutCause } from "./timeout-cause.js";
 import { type Waiter, Waiters } from "./waiters.js";
 
 export class Proposals {
-  /** The time of the last tick: deadlines need it only roughly. */
+  /** The time of the last tick, which is precise enough for deadlines. */
   now: number;
-  /** Entries that raft gets in the next turn, or as soon as there is a leader, in the order of their counters. */
+  /** The entries that Raft gets in the next round, or as soon as there is a leader, ordered by counter. */
   queued: Waiter[] = [];
   private queuedBytes = 0;
-  /** Some of them may be bound to a term. */
+  /** Whether any queued entry may be bound to a term. */
   private hasBound = false;
-  /** How many entries raft got at once the last time. */
+  /** The size of the last batch. */
   private lastGiven = 0;
   private readonly waiters: Waiters;
   private readonly timeoutCause: TimeoutCause;
   /** Milliseconds that a request waits for its result. */
-  private readonly patienceMs: number;
+  private readonly timeoutMs: number;
   readonly ids: RequestIds;
   private stopped = false;
 
@@ -59,8 +60,8 @@ export class Proposals {
   ) {
     const { clock, config, random } = environment;
     this.now = clock.now();
-    this.patienceMs = requestTimeoutMs(config);
-    this.waiters = new Waiters(this.patienceMs);
+    this.timeoutMs = requestTimeoutMs(config);
+    this.waiters = new Waiters(this.timeoutMs);
     this.timeoutCause = new TimeoutCause(config.electionTimeoutMs);
     this.ids = new RequestIds(node.basicStatus().id, random, clock.wallTime());
     this.onMembersChanged();
@@ -71,7 +72,7 @@ export class Proposals {
     return this.waiters.size;
   }
 
-  /** As `Replica.propose`. @returns why the request is refused; undefined if it is queued */
+  /** See `Replica.propose`. Returns why the request is rejected, or undefined if it is queued. */
   propose(
     operation: Pick<LogOperation, "field">,
     body: Uint8Array,
@@ -89,7 +90,7 @@ export class Proposals {
     // The proposer does not count, so that the largest request that etcd accepts is accepted here too.
     if (waiter.data.length - proposer.length > this.environment.config.maxRequestBytes)
       return ErrRequestTooLarge;
-    // What a leader decided alone (a lease has expired) must not be forwarded to a later one, which may know better.
+    // A leader's own decision, such as that a lease has expired, must not be forwarded to a later leader.
     waiter.boundTo = onlyAsLeader ? this.node.term : 0;
     this.hasBound ||= onlyAsLeader;
     this.waiters.add(sequence, waiter, this.now);
@@ -98,7 +99,7 @@ export class Proposals {
     return undefined;
   }
 
-  /** As `Replica.proposeConfChange`. @returns why the change is refused */
+  /** See `Replica.proposeConfChange`. Returns why the change is rejected, if it is. */
   proposeConfChange(
     type: ConfChangeType,
     nodeId: MemberId,
@@ -125,9 +126,10 @@ export class Proposals {
   }
 
   /**
-   * Gives raft one batch for everything that came in since the last turn; what exceeds the bounds stays for the next. Of many entries a batch
-   * takes no more than half of those under way, so that one half is applied while the other is synced.
-   * @param mayPropose false: only drops what was decided under a leadership that is over
+   * Hands Raft one batch of the queued entries; whatever exceeds the limits stays for the next round. Under
+   * load, a batch has at most half of the entries in flight, so that one half is applied while the other is
+   * fsynced.
+   * @param mayPropose if false, only drops the entries that were bound to a leadership that has ended
    */
   give(mayPropose: boolean): void {
     if (this.hasBound) this.dropOutdated();
@@ -160,11 +162,11 @@ export class Proposals {
   }
 
   /**
-   * A client that has given up on a held write may have sent a newer one to another member, which the held write
-   * must not overwrite. While no entry has waited since the last tick, there is nothing to check.
+   * A client that has given up on a held write may have sent a newer one to another member, which the held
+   * write must not overwrite. While no entry has waited since the last tick, there is nothing to check.
    */
   private dropCancelled(): void {
-    if (this.queued.length === 0 || this.queued[0].deadline >= this.now + this.patienceMs) return;
+    if (this.queued.length === 0 || this.queued[0].deadline >= this.now + this.timeoutMs) return;
     for (const { counter } of this.unqueue(({ call }) => call?.cancelled === true))
       this.fail(counter, ErrCanceled);
   }
@@ -177,7 +179,7 @@ export class Proposals {
     return removed;
   }
 
-  /** Raft refused an entry; it never entered the log. */
+  /** Fails an entry that Raft has rejected, and that therefore never entered the log. */
   private drop({ counter }: Waiter): void {
     this.fail(counter, this.node.leader === NO_MEMBER ? ErrNoLeader : ErrProposalDropped);
   }
@@ -187,7 +189,10 @@ export class Proposals {
     this.waiters.remove(counter)?.onFailed(error);
   }
 
-  /** Returns the waiter of an entry; undefined if another member or run proposed it, or the waiter has expired. */
+  /**
+   * Returns the waiter of an entry; undefined if another member or run proposed it, or the waiter has
+   * expired.
+   */
   removeWaiter(request: ParsedRequest): Waiter | undefined {
     const { ids } = this;
     return ids.proposer.hasProposed(request)
@@ -207,8 +212,8 @@ export class Proposals {
   }
 
   /**
-   * An entry of this term is being applied. What an earlier leader was given and has not been applied by now never will be: a log has its
-   * terms in order. It is proposed again, to the present leader.
+   * Called when the first entry of a term is applied. Terms never decrease along a log, so an entry that was
+   * given to an earlier leader and is not applied yet never will be. It is proposed again.
    */
   onTermBegun(term: number): void {
     if (this.waiters.size === 0) return;
@@ -227,7 +232,7 @@ export class Proposals {
     this.queued = [...repeated, ...this.queued].sort((a, b) => a.counter - b.counter);
   }
 
-  /** A database image has taken the place of entries up to one of this term. Nothing tells which requests had their effect there. */
+  /** A snapshot has replaced the entries up to one of this term. It is unknown which requests it includes. */
   onSnapshotInstalled(term: number): void {
     this.onMembersChanged();
     for (const waiter of this.waiters.filter(({ givenIn }) => givenIn > 0)) waiter.mayBeInSnapshot = true;
@@ -240,7 +245,8 @@ export class Proposals {
 
   /**
    * This member is partitioned from the quorum. Fails the requests that require a leader and were not sent to
-   * one. They had no effect, so their clients can retry at another member. All others keep waiting, as in etcd.
+   * one. They had no effect, so their clients can retry at another member. All others keep waiting, as in
+   * etcd.
    */
   onCutOff(): void {
     for (const { counter } of this.unqueue(({ requiresLeader }) => requiresLeader))
@@ -249,14 +255,15 @@ export class Proposals {
 
   /** Fails the requests that have waited too long. */
   expire(): void {
-    const { now, node, patienceMs, waiters } = this;
+    const { now, node, timeoutMs, waiters } = this;
     for (let late = waiters.removeExpired(now); late !== undefined; late = waiters.removeExpired(now)) {
       this.statistics.proposalsFailed++;
       if (late.givenIn === 0 && node.leader === NO_MEMBER)
         late.onFailed(late.requiresLeader ? ErrNoLeader : ErrProposalDeadline);
-      else late.onFailed(this.timeoutCause.errorFor(late.deadline - patienceMs));
+      else late.onFailed(this.timeoutCause.errorFor(late.deadline - timeoutMs));
     }
-    // A member may be without a leader for hours. What timed out meanwhile would then write over what others have written since.
+    // A member may have no leader for hours. Requests that have timed out must not be proposed afterwards, or
+    // they would overwrite newer writes.
     this.withdraw(waiters.first);
     this.dropCancelled();
   }

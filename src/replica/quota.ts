@@ -1,21 +1,22 @@
-// The space quota: past it, writes that grow the backend are refused before they are proposed, and the NOSPACE alarm is
-// raised, which makes every member refuse them.
+// Compares the size of the database with --quota-backend-bytes. A write that would exceed the quota is
+// rejected before it is proposed, and raises the NOSPACE alarm, under which every member rejects such writes
+// (server/tasks/no-space.ts).
 
 import { DEFAULT_QUOTA_BYTES } from "#config";
 
 /** What `Quota` needs of the backend. */
 interface Measured {
-  /** Bytes. */
+  /** The size in bytes. */
   sizeOnDisk(): number;
 }
 
 export class Quota {
   /** Bytes allowed on disk; Infinity when the quota is off. */
   readonly bytes: number;
-  /** What clients and metrics get: the bytes, or the negative number that turns the quota off. */
+  /** The value for clients and metrics: the quota in bytes, or the negative number that disables it. */
   readonly reported: number;
 
-  /** @param configured bytes; 0 is the default quota, negative none */
+  /** @param configured in bytes; 0 means the default, and a negative number disables the quota */
   constructor(
     configured: number,
     readonly backend: Measured,
@@ -24,7 +25,7 @@ export class Quota {
     this.bytes = configured < 0 ? Number.POSITIVE_INFINITY : this.reported;
   }
 
-  /** Whether what is on disk and `pendingBytes` that are to come make at least half of the quota. */
+  /** Whether the database plus `pendingBytes` uses at least half of the quota. */
   isHalfUsedWith(pendingBytes: number): boolean {
     return (this.backend.sizeOnDisk() + pendingBytes) * 2 >= this.bytes;
   }
@@ -34,7 +35,7 @@ export class Quota {
     return this.backend.sizeOnDisk() * 5 <= this.bytes * 4;
   }
 
-  /** Whether a write of this estimated cost would pass the quota. */
+  /** Whether a write of this estimated size would exceed the quota. */
   exceededBy(cost: number): boolean {
     return cost > 0 && this.backend.sizeOnDisk() + cost > this.bytes;
   }

@@ -1,7 +1,8 @@
-// Linearizable reads by ReadIndex (Raft thesis §6.4): the leader confirms that it still leads, and the read is served
-// once everything committed by then has been applied. All reads that wait at one moment share one confirmation, and those
-// that come later share the next one. An unanswered question is asked again under another id. The answer to any of these
-// attempts counts, however late: between distant members each takes longer than the pause between two.
+// Linearizable reads with ReadIndex (Raft thesis §6.4). The leader confirms that it is still the leader, and
+// the read is served once everything committed by then has been applied. All reads that wait at one moment
+// share one confirmation, and later ones share the next. A request without a response is retried under a new
+// ID. A response to any of these attempts counts, because between distant members each can take longer than
+// the retry interval.
 
 import { type Clock, type Random, Ring } from "#base";
 import { ErrNoLeader, ErrTimeout, type RpcError } from "#proto";
@@ -14,10 +15,15 @@ export abstract class ReadWaiter {
   deadline = 0;
   /** False: the read needs only a confirmed leader, and does not wait until entries are applied. */
   readonly wantsApplied: boolean = true;
-  /** Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader. */
+  /**
+   * Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader.
+   */
   requiresLeader = false;
 
-  /** The applied state now contains everything acknowledged before the read was asked for. @param now on the member's clock */
+  /**
+   * The applied state now contains everything that was acknowledged before the read began.
+   * @param now the time on the member's clock
+   */
   abstract onReady(now: number): void;
   abstract onFailed(error: RpcError): void;
 }
@@ -37,7 +43,7 @@ export class ReadCallbacks extends ReadWaiter {
 export class LinearizableReads {
   /** Waiting for the next attempt to begin. */
   private queued: ReadWaiter[] = [];
-  /** Covered by the attempt under way. */
+  /** The reads that the attempt in flight covers. */
   private asked: ReadWaiter[] = [];
   private attempt: number;
   private attemptAt = 0;
@@ -48,24 +54,27 @@ export class LinearizableReads {
   private readonly confirmed = new Ring<ConfirmedReads>();
   /** Reads in `confirmed`. */
   confirmedCount = 0;
-  /** Since the leader last changed: when the reads confirmed last were first asked about. */
+  /** When the last successful confirmation under the current leader was first requested. */
   private confirmedAt = Number.NEGATIVE_INFINITY;
-  /** Times that reads waited for too long, and that they had to be asked again because the leader changed; however many reads waited. */
+  /**
+   * How often reads timed out, and how often they were retried because the leader changed. Each event counts
+   * once, however many reads were waiting.
+   */
   slowReads = 0;
   failedReads = 0;
 
   constructor(
     private readonly clock: Clock,
-    private readonly patienceMs: number,
+    private readonly timeoutMs: number,
     random: Random,
   ) {
-    // The ids must differ from those of earlier runs, whose responses may still arrive with an older index. They
-    // must also differ from those of other members: a leader of etcd 3.5 tracks reads by id alone, and would
-    // count the heartbeat responses for one member's read as a confirmation of another's.
+    // The ids must differ from those of earlier runs, whose responses may still arrive with an older index.
+    // They must also differ from those of other members: a leader of etcd 3.5 tracks reads by id alone, and
+    // would count the heartbeat responses for one member's read as a confirmation of another's.
     this.attempt = randomBits(random, 52);
   }
 
-  /** Reads that wait, for raft's answer or for entries to be applied. */
+  /** The number of reads that wait for a confirmation, or for entries to be applied. */
   get waiting(): number {
     return this.queued.length + this.asked.length + this.confirmedCount;
   }
@@ -76,13 +85,13 @@ export class LinearizableReads {
   }
 
   add(waiter: ReadWaiter, now: number): void {
-    waiter.deadline = now + this.patienceMs;
+    waiter.deadline = now + this.timeoutMs;
     this.queued.push(waiter);
   }
 
   /**
-   * The id of an attempt that raft should now be asked about, or 0 when there is nothing to ask. A second attempt for
-   * the same reads follows when the first stays unanswered for too long.
+   * Returns the ID of a ReadIndex request to send now, or 0 if none is needed. The same reads get another
+   * attempt if the previous one has had no response for too long.
    */
   nextAttempt(now: number): number {
     if (this.asked.length > 0) {
@@ -104,7 +113,7 @@ export class LinearizableReads {
     return this.queued.length > 0 && this.asked.length === 0;
   }
 
-  /** Raft could not take the attempt (no leader): it is tried again at the next retry. */
+  /** Whether an attempt is in flight. It may have been lost, so the driver must keep checking for a retry. */
   get waitingForAnswer(): boolean {
     return this.asked.length > 0;
   }
@@ -135,7 +144,7 @@ export class LinearizableReads {
     }
   }
 
-  /** The leader changed: what the last one has not answered is asked again. */
+  /** Queues the unconfirmed reads again, for the new leader. */
   onLeaderChanged(): void {
     if (this.asked.length > 0) this.failedReads++;
     this.queued = [...this.asked, ...this.queued];
@@ -150,11 +159,14 @@ export class LinearizableReads {
     this.asked = removeExpired(this.asked, now, late);
     this.removeExpiredConfirmed(now, late);
     if (late.length > 0) this.slowReads++;
-    // Last, because the caller may repeat a failed read at once.
+    // Do this last, because the caller may retry a failed read immediately.
     for (const read of late) read.onFailed(ErrTimeout);
   }
 
-  /** This member is partitioned from the quorum. Fails the reads that require a leader; all others keep waiting. */
+  /**
+   * This member is partitioned from the quorum. Fails the reads that require a leader; all others keep
+   * waiting.
+   */
   onCutOff(): void {
     const failed: ReadWaiter[] = [];
     const keep = (read: ReadWaiter): boolean => {
@@ -183,7 +195,7 @@ export class LinearizableReads {
     for (const read of all) read.onFailed(error);
   }
 
-  /** All reads wait equally long, so those confirmed first are late first. */
+  /** All reads have the same timeout, so those that were confirmed first expire first. */
   private removeExpiredConfirmed(now: number, late: ReadWaiter[]): void {
     for (let head = this.confirmed.peek(); head !== undefined; head = this.confirmed.peek()) {
       const before = head.reads.length;

@@ -1,6 +1,7 @@
-// A replicated log: what this member proposes is applied by every member's state machine in the same order. The replica runs raft
-// (driver.ts), gives requests their outcomes (proposals.ts), confirms reads (reads.ts), commits the backend (committer.ts) and
-// keeps the log short (log-snapshots.ts). It knows no keys: the state machine does.
+// A replicated log: whatever this member proposes is applied by every member's state machine in the same
+// order. Replica connects the parts that run Raft (driver.ts), track proposals (proposals.ts), confirm reads
+// (reads.ts), commit the database (committer.ts) and compact the log (log-snapshots.ts). It knows nothing
+// about keys; only the state machine does.
 
 import { type DiskError, EMPTY_BYTES, isFullDisk, Ticks } from "#base";
 import { requestTimeoutMs } from "#config";
@@ -49,7 +50,7 @@ const NO_OBSERVER: ReplicaObserver = {
 export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   readonly localId: MemberId;
   readonly statistics: ReplicaStatistics;
-  /** Of the database file. */
+  /** The size limit of the database. */
   readonly quota: Quota;
   readonly committer: Committer;
   readonly node: RawNode;
@@ -61,7 +62,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     recordSnapshot: (snapshot, hardState) => this.snapshots.recordSnapshot(snapshot, hardState),
     installSnapshot: (snapshot) => this.installSnapshot(snapshot),
   };
-  /** Takes the messages of other members, and passes them on to the driver. */
+  /** Receives the messages of other members, and passes them on to the driver. */
   readonly writeGate: WriteGate;
   private readonly applying: ApplyLoop;
   private readonly snapshotReceiver: SnapshotReceiver;
@@ -72,7 +73,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   observer = NO_OBSERVER;
   confState = new ConfState();
   isLearner = false;
-  /** A database image has replaced the state since the start. */
+  /** Whether a snapshot from the leader has been installed since startup. */
   hasInstalledSnapshot = false;
   /** This member is the only voter, so no other has to be asked. */
   isOnlyVoter = false;
@@ -122,7 +123,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.ticks.every(TICK_MS, () => this.tick(clock.now()));
   }
 
-  /** Begins to take part. From now on `observer` is called. */
+  /** Starts participating in the cluster. From now on `observer` is called. */
   start(observer: ReplicaObserver): void {
     this.observer = observer;
     this.snapshots.start();
@@ -131,7 +132,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.driver.schedule();
   }
 
-  /** Ends taking part and fails every waiting request. Only the files are still in use, until `settle` resolves. */
+  /** Stops participating, and fails every waiting request. The files are in use until `settle` resolves. */
   stop(): void {
     if (this.isStopped) return;
     this.isStopped = true;
@@ -144,7 +145,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.reads.failAll(ErrStopped);
   }
 
-  /** As `stop`, and what was not committed to the backend yet never will be: the log has it. */
+  /** Like `stop`, but nothing more is committed to the database. The next start replays it from the WAL. */
   abandon(): void {
     this.abandoned = true;
     this.committer.abandon();
@@ -152,11 +153,13 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   }
 
   /**
-   * Commits what is applied and waits for background work; after `stop` and the end of peers' connections, before the files are closed.
-   * @returns whether the database has all that was applied. If not, the next start applies the rest again
+   * Commits what is applied, and waits for background work. Call it after `stop` and after closing the peer
+   * connections, but before closing the files.
+   * @returns whether the database has everything that was applied; if not, the next start applies the rest
+   *   again
    */
   async settle(): Promise<boolean> {
-    // An image that is being installed replaces the database first and the state in memory after that.
+    // Wait for a snapshot installation, which replaces the database before the state in memory.
     await this.driver.appends.settle();
     await this.snapshots.settle();
     await this.snapshotReceiver.settle();
@@ -165,13 +168,13 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
       await this.committer.commit();
       return true;
     } catch (error) {
-      // The log has what there is no room for.
+      // The WAL still has what the database has no space for.
       if (isFullDisk(error)) return false;
       throw error;
     }
   }
 
-  /** Why the database does not take what is applied, if its disk is full. */
+  /** Why the database cannot commit, if its disk is full. */
   get spaceProblem(): DiskError | undefined {
     return this.committer.spaceProblem;
   }
@@ -188,10 +191,10 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   // Writes.
 
   /**
-   * Proposes a request; `waiter` gets the outcome, perhaps before this returns.
-   * @param body the encoded request; copied
-   * @param caller who asks, as `encodeCaller` makes it; empty while authentication is off
-   * @param onlyAsLeader for what this member decides as the leader: dropped, not forwarded, if another one leads by then
+   * Proposes a request. `waiter` gets the outcome, possibly before this returns.
+   * @param body the encoded request, which is copied
+   * @param caller the user, from `encodeCaller`; empty while authentication is disabled
+   * @param onlyAsLeader drop the request instead of forwarding it if another member is the leader by then
    */
   propose(
     operation: Pick<LogOperation, "field">,
@@ -207,8 +210,9 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   }
 
   /**
-   * Proposes a change of the members; `waiter` learns whether the state machine accepted it, or gets ErrLeaderChanged if it was lost with
-   * its leader. A change that raft dropped because another one is under way is applied as nothing, so its waiter times out.
+   * Proposes a membership change. `waiter` learns whether the state machine accepted it, or gets
+   * ErrLeaderChanged if it was lost with its leader. If another change is pending, Raft turns this one into
+   * an empty entry, and its waiter times out.
    */
   proposeConfChange(type: ConfChangeType, nodeId: MemberId, context: Uint8Array, waiter: Waiter): void {
     const refusal = this.proposals.proposeConfChange(type, nodeId, context, waiter);
@@ -219,9 +223,10 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   // Reads.
 
   /**
-   * Whether local state is linearizable right now, without asking another member: this member is the only voter, leads, has
-   * committed in this term, and has applied all that is committed, so everything that was ever acknowledged is in it. (A
-   * learner may have applied, and acknowledged, what this member still has to: it sends before its own write is done.)
+   * Whether a local read is linearizable right now, without asking another member. That is so if this member
+   * is the only voter, is the leader, has committed in this term, and has applied everything committed. The
+   * last condition matters because a learner may have applied and acknowledged an entry before this member
+   * has.
    */
   get readableNow(): boolean {
     const { committer, node } = this;
@@ -242,13 +247,13 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
 
   // Messages of other members, and whether messages reached them.
 
-  /** Takes in a Snap message with its image; raft gets the message once the image is on disk. */
+  /** Receives a Snap message and its database. Raft gets the message once the database is on disk. */
   async receiveSnapshot(message: RaftMessage, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await this.snapshotReceiver.save(message.snapshot?.index ?? 0, chunks);
     this.driver.receive(message);
   }
 
-  /** The process of another member has ended: nothing listens where it was. */
+  /** Another member's process has exited: nothing is listening at its address. */
   onGone(id: MemberId): void {
     const { clock } = this.environment;
     this.succession.onGone(id, clock.now());
@@ -259,28 +264,34 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.driver.report((node) => node.reportUnreachable(id));
   }
 
-  /** Raft continues to send entries, or tries again. */
+  /** Tells Raft how a snapshot transfer ended, so that it resumes sending entries or retries. */
   onSnapshotSent(to: MemberId, delivered: boolean): void {
     this.driver.report((node) => node.reportSnapshot(to, delivered));
   }
 
-  /** After a start: takes part in no election until `takePart`. */
+  /** Keeps this member from voting and campaigning until `takePart` is called. */
   abstain(): void {
     this.driver.report((node) => node.abstain());
   }
 
-  /** Ends `abstain`. @param term, required as in raft: what other members know */
+  /** Ends `abstain`. The arguments are what the other members know; see `Raft.takePart`. */
   takePart(term: number, required: LogPosition): void {
     this.driver.report((node) => node.takePart(term, required));
   }
 
-  /** All voters have started, and none has a leader. @param rank by which they stand for election, 0 first */
+  /**
+   * All voters have started, and none has a leader.
+   * @param rank this member's place in the order of campaigning, from 0
+   */
   onAllStarted(rank: number): void {
     if (this.environment.config.initialElectionTickAdvance)
       this.succession.scheduleCampaign(rank, this.environment.clock.now());
   }
 
-  /** For `ReplicaObserver.onApplied`: a log snapshot of what was just applied, after which no start reads the entries before it. */
+  /**
+   * Requests a Raft snapshot of what was just applied, so that no later start reads the entries before it. It
+   * is meant to be called from `ReplicaObserver.onApplied`.
+   */
   requestLogSnapshot(): void {
     this.snapshots.request();
   }
@@ -295,19 +306,22 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     return this.node.leader;
   }
 
-  /** A replica that has stopped neither leads nor follows, whatever raft knew last. */
+  /** A stopped replica has no leader, whatever Raft knew last. */
   get hasLeader(): boolean {
     return !this.isStopped && this.node.leader !== NO_MEMBER;
   }
 
-  /** No majority answers this member, so that it can neither lead nor learn of a leader. */
+  /**
+   * Whether this member is partitioned from the quorum, so that it can neither lead nor learn of a leader.
+   */
   get isCutOff(): boolean {
     return this.node.isCutOff;
   }
 
   /**
-   * Whether the election that is under way began while there still was a leader, which is how a leadership transfer
-   * looks. It takes milliseconds, and the cluster may have started it by itself, so calls wait for it.
+   * Whether the election that is under way began while there still was a leader, which is how a leadership
+   * transfer looks. It takes milliseconds, and the cluster may have started it by itself, so calls wait for
+   * it.
    */
   get isChangingLeader(): boolean {
     const { leaderLostAt, lastLeaderTerm } = this;
@@ -325,20 +339,24 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     return !this.isStopped && this.node.isLeader;
   }
 
-  /** Entries up to here have had their effect. */
+  /** The index of the last applied entry. */
   get appliedIndex(): number {
     return this.committer.appliedIndex;
   }
 
-  /** Whether an entry of the present term has been applied: a new leader then knows everything older leaders committed. */
+  /**
+   * Whether an entry of the current term is applied. A new leader then has everything that earlier ones
+   * committed.
+   */
   get hasAppliedInTerm(): boolean {
     return this.committer.appliedTerm === this.node.term;
   }
 
   /**
-   * Whether a renewal of a lease may be acknowledged: the next leader, if it is not this member, gives the lease all the time
-   * that the client is told of. Voters that have heard from this leader elect none for an election timeout, and a new leader
-   * adds another to every lease, so half of one since the last confirmation is safe whatever clocks and ticks do.
+   * Whether a lease renewal may be acknowledged, because any other leader would still honour the TTL that the
+   * client is promised. Voters that have heard from this leader elect no other for an election timeout, and a
+   * new leader extends every lease by another one. So half a timeout since the last confirmation is safe,
+   * even with inexact clocks and ticks.
    */
   get leadsForCertain(): boolean {
     if (!this.isLeader) return false;
@@ -365,7 +383,8 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   private async installSnapshot(snapshot: Snapshot): Promise<void> {
     this.committer.hold();
     this.statistics.isInstalling = true;
-    // In the same turn: requests are answered meanwhile, and the old state would look for its records in the new content.
+    // The state is reloaded at the very moment of the replacement. Requests are served meanwhile, and the old
+    // state must not look for its records in the new database.
     await this.snapshots.installSnapshot(snapshot, () => this.state.restore());
     const { backend } = this.origin;
     completeConfState(backend, snapshot.confState, []);
@@ -407,17 +426,17 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     }
     this.reads.onLeaderChanged();
     this.driver.schedule();
-    if (this.isCutOff) this.refuseWaiting();
+    if (this.isCutOff) this.failWaitersThatRequireLeader();
     this.observer.onLeadership();
   }
 
   /** Clients that require a leader need not wait for an election that this member will not hear of. */
-  private refuseWaiting(): void {
+  private failWaitersThatRequireLeader(): void {
     this.proposals.onCutOff();
     this.reads.onCutOff();
   }
 
-  /** The only voter need not wait for its election timeout: its election disturbs no other member. */
+  /** The only voter need not wait for its election timeout, because its election disturbs nobody. */
   onFirstTurn(): void {
     if (!this.environment.config.initialElectionTickAdvance || !this.isOnlyVoter) return;
     this.node.campaign();
@@ -427,7 +446,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   private tick(nowMs: number): void {
     this.proposals.now = nowMs;
     this.succession.onTick(nowMs);
-    if (this.isCutOff) this.refuseWaiting();
+    if (this.isCutOff) this.failWaitersThatRequireLeader();
     this.proposals.expire();
     if (this.isOverrun) this.reads.failAll(ErrDiskBehind);
     this.reads.expire(nowMs);
@@ -437,10 +456,10 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   }
 
   setConfState(confState: ConfState): void {
-    // The change may end the link to a member, or this member.
+    // Send pending messages first, because the change may close the link to a member, or stop this one.
     this.driver.flush();
     const { leader } = this.node;
-    // The others hear a removed leader no more.
+    // The others will not hear from a removed leader again.
     if (isVoter(this.confState, leader) && !isVoter(confState, leader)) this.onGone(leader);
     this.useConfState(confState);
     writeConfState(this.origin.backend, confState);

@@ -1,12 +1,12 @@
 // How a member recognizes its own log entries. Every member applies every entry, and gives the result to the
 // client that waits for it. Mistaking one entry for another gives a client the wrong result.
 //
-// etcd compares only the request id: the low 16 bits of the member id, and a 48-bit counter that starts at the
-// wall clock. Such ids collide when two member ids share these bits, or when the clock is set back across a
-// restart. Our ids have the same layout, with three safeguards:
+// etcd compares only the request id: the low 16 bits of the member id, and a 48-bit counter that starts at
+// the wall clock. Such ids collide when two member ids share these bits, or when the clock is set back across
+// a restart. Our ids have the same layout, with three safeguards:
 //
-// - An entry also names its proposer (proto/raft-request.ts): a 64-bit value that differs for every member and
-//   every run. We never take an entry with another proposer for our own, whatever its request id.
+// - An entry also names its proposer (proto/raft-request.ts): a 64-bit value that differs for every member
+//   and every run. We never take an entry with another proposer for our own, whatever its request id.
 // - The prefix is one that no member of the cluster derives from its member id. Members that compare only the
 //   request id, which are etcd and our earlier releases, therefore never take our entries for theirs.
 // - Membership changes and leases have only an id. Their counter is shifted by a random distance.

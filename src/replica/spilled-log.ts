@@ -1,7 +1,10 @@
-// Raft's log with its old entries in a file, for members that lag. The image of a large database takes minutes to send and to install. What is written
-// meanwhile does not fit into memory, and without it the member would need one image after another. One that was down for a moment needs none at all.
+// Extends Raft's in-memory log with a file of older entries, for members that lag. Sending and installing the
+// snapshot of a large database takes minutes. The entries written meanwhile do not fit into memory, and
+// without them the member would need one snapshot after another. A member that was down only briefly then
+// needs none at all.
 //
-// The file is only a help, and no start reads it. When it is lost, or cannot be read, the member gets an image.
+// The file is only a cache, and is never read at startup. If it is lost or unreadable, the member gets a
+// snapshot.
 
 import {
   crc32c,
@@ -16,10 +19,10 @@ import {
 import { decodeEntry, type Entry, encodeEntry, entrySize, type Snapshot } from "#proto";
 import { type LogStorage, type MemoryLogStorage, TERM_COMPACTED } from "#raft";
 
-/** Entries that are written and read at once: as many as an append takes. */
+/** Entries are written and read in blocks of this size, which is what one append message carries. */
 const BLOCK_BYTES = 1024 * 1024;
 
-/** Entries from `first` on, each behind its length. */
+/** Consecutive entries from index `first` on, each preceded by its length. */
 interface Block {
   readonly first: number;
   readonly position: number;
@@ -28,10 +31,10 @@ interface Block {
 }
 
 export class SpilledLog implements LogStorage {
-  /** Of the file. */
+  /** The size of the file. */
   bytes = 0;
   private file: DiskFile | undefined;
-  /** They reach up to the first entry in memory, or beyond it. */
+  /** The blocks reach at least up to the first entry in memory. */
   private blocks: Block[] = [];
   /** Where each term begins, from the entry before the first block on. */
   private terms: { readonly index: number; readonly term: number }[] = [];
@@ -69,7 +72,7 @@ export class SpilledLog implements LogStorage {
     return index < this.memory.firstIndex();
   }
 
-  /** From the file, no more than what is left of a block. */
+  /** A read from the file returns at most the rest of one block. */
   entries(lo: number, hi: number, maxBytes: number): readonly Entry[] | undefined {
     const inMemory = this.memory.entries(lo, hi, maxBytes);
     const block = inMemory === undefined ? this.blocks.findLast(({ first }) => first <= lo) : undefined;
@@ -84,9 +87,10 @@ export class SpilledLog implements LogStorage {
   }
 
   /**
-   * Keeps the entries behind `needed` up to `last`, which are committed, so that they can leave the memory. One call at a time.
-   * @param needed at least the entry before `firstIndex`
-   * @returns false if the disk has refused; nothing is kept then
+   * Writes the committed entries after `needed` up to `last` to the file, so that they can be dropped from
+   * memory. Calls must not overlap.
+   * @param needed at least `firstIndex() - 1`
+   * @returns false after an I/O error, in which case nothing is kept
    */
   async spill(needed: number, last: number): Promise<boolean> {
     const { memory } = this;
@@ -114,7 +118,7 @@ export class SpilledLog implements LogStorage {
         await file.datasync();
         syncedAt = this.bytes;
       }
-      // A read that has failed meanwhile has put other lists in their place.
+      // A read that failed meanwhile has discarded these blocks.
       return blocks === this.blocks;
     } catch (error) {
       this.giveUp(error);
@@ -122,7 +126,7 @@ export class SpilledLog implements LogStorage {
     }
   }
 
-  /** Forgets the entries of the file, and gives its space back. Never rejects. */
+  /** Discards the spilled entries, and deletes the file. It never rejects. */
   async drop(): Promise<void> {
     const { file, path } = this;
     this.forget();
@@ -152,7 +156,7 @@ export class SpilledLog implements LogStorage {
 
   private giveUp(error: unknown): void {
     this.forget();
-    this.logger.warn("cannot keep entries for members that lag; they may need the whole database", {
+    this.logger.warn("cannot spill log entries for lagging members; they may need a snapshot", {
       path: this.path,
       error: errorText(error),
     });

@@ -1,4 +1,5 @@
-// What a replica counts and times, for the metrics and for the log: recent delays are given as the cause of a slow request.
+// The counters and latency histograms of a replica, which the metrics expose. It also remembers recent
+// delays, such as a slow fsync, so that the log line of a slow request can name the likely cause.
 
 import { type Clock, exponentialBounds, Histogram } from "#base";
 
@@ -8,10 +9,10 @@ export class ReplicaStatistics {
   readonly walWrite = new Histogram(exponentialBounds(0.001, 2, 14));
   readonly snapSave = new Histogram(exponentialBounds(0.001, 2, 14));
   readonly backendCommit = new Histogram(exponentialBounds(0.001, 2, 14));
-  /** Images of the database from other members: the whole of storing one, and its sync. */
+  /** How long it took to store a database snapshot from another member, and how long its fsync took. */
   readonly receivedSnapshotSave = new Histogram(exponentialBounds(0.1, 2, 10));
   readonly receivedSnapshotFsync = new Histogram(exponentialBounds(0.001, 2, 14));
-  /** A database image from another member is becoming this member's state. */
+  /** Whether a snapshot from the leader is being installed. */
   isInstalling = false;
   readonly applies = new ApplyTimes();
   proposalsFailed = 0;
@@ -24,7 +25,7 @@ export class ReplicaStatistics {
   }
 }
 
-/** Shorter delays explain nothing. */
+/** Shorter delays are not recorded, because they cannot explain a slow request. */
 export const NOTED_MS = 20;
 const KEPT = 32;
 
@@ -42,14 +43,17 @@ export class Delays {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Something took `ms` and has just ended. */
+  /** Records that something took `ms` and has just finished. */
   note(what: string, ms: number): void {
     if (ms < NOTED_MS) return;
     this.last[this.next] = { what, ms, endedAt: this.clock.now() };
     this.next = (this.next + 1) % KEPT;
   }
 
-  /** The longest delay of each kind that ended in the last `ms`, the longest first: `log sync 340ms, apply 21ms`. */
+  /**
+   * The longest delay of each kind that ended in the last `ms`, the longest first: `log sync 340ms, apply
+   * 21ms`.
+   */
   during(ms: number): string {
     const since = this.clock.now() - ms;
     const longest = new Map<string, number>();
@@ -61,7 +65,7 @@ export class Delays {
   }
 }
 
-/** A histogram of seconds whose long observations are delays, too. */
+/** A histogram of seconds that also records its long observations as delays. */
 export class DelayHistogram extends Histogram {
   constructor(
     bounds: readonly number[],
@@ -85,7 +89,7 @@ export class ApplyOutcomes {
   readonly failed = new Histogram(exponentialBounds(0.0001, 2, 20));
 }
 
-/** How long applying took, by operation and outcome. Finding the histogram is two array reads, because this runs for every entry. */
+/** Apply latencies by operation and outcome. This runs for every entry, so the lookup is two array reads. */
 export class ApplyTimes {
   private readonly common: (ApplyOutcomes | undefined)[] = new Array(COMMON_MAX).fill(undefined);
   private readonly rare = new Map<number, ApplyOutcomes>();

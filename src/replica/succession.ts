@@ -1,23 +1,24 @@
-// Elections that need not wait for the election timeouts of 1 to 2 s. One follows the end of a leader's process, or its removal from the
-// cluster: when nothing listens at its address any more, or the removal is applied, each follower forgets it, so that it grants votes. The
-// other one follows the start of all members. The voters stand for election one after another, so that they do not split the votes.
+// Starts an election early, without waiting for the election timeout of 1 to 2 s, when it is known that there
+// is no leader. That is the case when the leader's process has exited (nothing listens at its address), when
+// its removal is applied, and when all members have just started. Followers then forget the leader, so that
+// they grant votes, and campaign one after another, so that they do not split the vote.
 //
-// A wrong report does no harm: members that still have the leader refuse the pre-vote, and the leader's next message makes it
-// known again. Renewals of leases stay safe, because a leader gives every lease an election timeout more than the leader before
-// it can have acknowledged.
+// A false alarm does no harm: members that still have the leader reject the pre-vote, and the leader's next
+// message restores it. Lease renewals stay safe, because a new leader extends every lease by an election
+// timeout.
 
 import { type MemberId, NO_MEMBER } from "#proto";
 import type { RawNode } from "#raft";
 import type { RaftDriver } from "./driver.js";
 
-/** Time for the other members to notice the end of the leader, before the first candidate asks for their votes. */
+/** How long the first candidate waits, so that the other members also notice that the leader is gone. */
 export const NOTICE_MS = 10;
 
 export class Succession {
-  /** Each member has this time for its candidacy. Then it is the next one's turn. */
+  /** The time that each member has for its campaign before the next one starts. */
   private readonly stepMs: number;
   private turnAtMs = Number.POSITIVE_INFINITY;
-  /** Term of the leader that is gone, or of the start. */
+  /** The term of the lost leader, or the term at startup. */
   private term = 0;
 
   constructor(
@@ -28,7 +29,7 @@ export class Succession {
     this.stepMs = electionTimeoutMs / 2;
   }
 
-  /** The process of this member has ended, or it was removed. */
+  /** Called when the process of member `id` has exited, or that member was removed. */
   onGone(id: MemberId, nowMs: number): void {
     const { node } = this.driver;
     if (node.leader !== id || node.isLeader) return;
@@ -40,7 +41,10 @@ export class Succession {
     if (rank >= 0) this.scheduleCampaign(rank, nowMs + NOTICE_MS);
   }
 
-  /** The voters have no leader and stand for election from now on. @param rank of this member among them, 0 for the first */
+  /**
+   * Schedules this member's campaign.
+   * @param rank its place in the order of the voters, from 0
+   */
   scheduleCampaign(rank: number, nowMs: number): void {
     this.term = this.driver.node.term;
     this.turnAtMs = nowMs + rank * this.stepMs;
@@ -49,7 +53,7 @@ export class Succession {
   /** To be called every 100 ms or so, and `NOTICE_MS` after `onGone`. */
   onTick(nowMs: number): void {
     if (nowMs < this.turnAtMs) return;
-    // Repeated, as the others may not be ready to vote yet.
+    // Campaign at every tick of this member's slot, because the others may not be ready to vote yet.
     if (nowMs < this.turnAtMs + this.stepMs) this.driver.report((node) => this.campaign(node));
     else this.turnAtMs = Number.POSITIVE_INFINITY;
   }

@@ -1,4 +1,5 @@
-// A driver and its proposals in tests, without files and without other members.
+// Test helpers that run a real Raft driver and its proposals without files or other members. The test
+// controls the clock, and when WAL writes become durable.
 
 import { type Clock, EMPTY_BYTES, Failure, SeededRandom, SILENT, utf8, utf8Text } from "#base";
 import { defaultConfig, type Environment, type EtcdConfig } from "#config";
@@ -21,7 +22,7 @@ import { LinearizableReads } from "./reads.js";
 import { ReplicaStatistics } from "./statistics.js";
 import { OutcomeCallbacks } from "./waiters.js";
 
-/** What a part of a member works in. */
+/** Creates an environment with default settings. */
 export function environmentOf(
   clock: Clock,
   config: Partial<EtcdConfig> = {},
@@ -57,7 +58,7 @@ export class HeldLog implements LogWriter {
   }
 }
 
-/** Member 1. Its requests are texts. */
+/** Member 1 of a cluster, whose requests are plain strings. */
 export class PlayedReplica implements DriverHost {
   readonly clock = new ManualClock();
   readonly storage = new MemoryLogStorage();
@@ -67,12 +68,12 @@ export class PlayedReplica implements DriverHost {
   readonly errors: unknown[] = [];
   /** The requests that were applied. */
   readonly applied: string[] = [];
-  /** How many were applied each time that answers could leave. */
+  /** How many requests had been applied at each flush of responses. */
   readonly answered: number[] = [];
   /** What became of this member's own requests. */
   readonly outcomes: string[] = [];
   readonly sent: RaftMessage[] = [];
-  /** What the log says of messages that raft did not take. */
+  /** The log fields of the messages that Raft rejected. */
   readonly refusals: unknown[] = [];
 
   readonly committer = { appliedIndex: 0, keepsUp: true, bytes: 0, pendingMs: 0 };

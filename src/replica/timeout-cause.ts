@@ -1,5 +1,5 @@
-// The error of a request that got no result in time. A request that was under way when the leader was lost may have been lost with
-// it; etcd says so in the error's text, and so do we.
+// Chooses the error for a proposal that has timed out. A request that was in flight when the leader failed
+// was probably lost with it. etcd has a separate error message for that case, and so does this.
 
 import { ErrTimeout, ErrTimeoutDueToLeaderFail, type RpcError } from "#proto";
 
@@ -9,7 +9,10 @@ export class TimeoutCause {
 
   constructor(private readonly electionTimeoutMs: number) {}
 
-  /** @param startedAt of the request. The last leader counts as lost two election timeouts before the present one was elected. */
+  /**
+   * Returns the error for a request that began at `startedAt`. The previous leader is assumed to have failed
+   * two election timeouts before the current one was elected.
+   */
   errorFor(startedAt: number): RpcError {
     const lostAt = this.electedAt - 2 * this.electionTimeoutMs;
     return startedAt > lostAt && startedAt < this.electedAt ? ErrTimeoutDueToLeaderFail : ErrTimeout;

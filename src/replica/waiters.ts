@@ -1,29 +1,39 @@
-// Requests that wait for their log entry to be applied. Counters of requests are consecutive, so the waiters stand in a
-// ring, each in the place that its counter names, from the oldest that still waits to the newest. Every waiter gets the
-// same time, so the oldest is always the first to expire, and one timer serves all. Hot: one add and one take per
-// write (bench: put rows of `npm run bench`).
+// Holds the requests that wait for their log entry to be applied. Request counters are consecutive, so the
+// waiters are stored in a ring buffer indexed by counter. All have the same timeout, so the oldest always
+// expires first and no timer per request is needed. Every write adds and removes one waiter (benchmark: the
+// put rows of `npm run bench`).
 
 import { EMPTY_BYTES, panic, slotsOf } from "#base";
 import type { EntryOutcome, RpcError } from "#proto";
 
-/** A request that waits for its log entry, and the entry until it is applied. Exactly one of the two methods is called, once. */
+/** A request that waits for its log entry. Exactly one of its two methods is called, once. */
 export abstract class Waiter {
   /** Milliseconds on the monotonic clock. */
   deadline = 0;
   /** Identifies the entry among those of this run: its sequence number from `RequestIds`. */
   counter = 0;
-  /** The entry's payload: a leader may lose it with its leadership, and then it is proposed again to the next one. Empty for a change of the
-   *  members, which its caller has to judge again before it is repeated. */
+  /**
+   * The entry's payload, kept so that it can be proposed again if it is lost with a leader. It is empty for a
+   * membership change, which its caller must check again before retrying.
+   */
   data: Uint8Array = EMPTY_BYTES;
-  /** The entry holds only while this member leads in this term; 0 for one that always holds. */
+  /** The entry is valid only while this member leads in this term; 0 if there is no such condition. */
   boundTo = 0;
-  /** Term of the leader that has the entry, or to which it was sent; 0 while it waits here. No leader of another term can take it. */
+  /**
+   * The term of the leader that the entry was given or sent to, which no other leader accepts; 0 while
+   * queued.
+   */
   givenIn = 0;
-  /** A database image has come since, and may contain its effect. */
+  /** A snapshot has been installed since then, which may include the entry's effect. */
   mayBeInSnapshot = false;
-  /** Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader. */
+  /**
+   * Fail with ErrNoLeader when this member is partitioned from the quorum, instead of waiting for a leader.
+   */
   requiresLeader = false;
-  /** The client's call, if there is one. An entry that has had to wait is not proposed once its call is cancelled. */
+  /**
+   * The client's call, if there is one. An entry that has had to wait is not proposed once its call is
+   * cancelled.
+   */
   call: { readonly cancelled: boolean } | undefined = undefined;
 
   abstract onApplied(outcome: EntryOutcome): void;
@@ -32,13 +42,13 @@ export abstract class Waiter {
 }
 
 const SLOTS_MIN = 1024;
-/** A larger ring gives its memory back once it is empty. */
+/** A ring that has grown beyond this size is shrunk once it is empty. */
 const SLOTS_KEPT = 64 * 1024;
 
 export class Waiters {
   private slots: (Waiter | undefined)[] = slotsOf(SLOTS_MIN, undefined);
   private mask = SLOTS_MIN - 1;
-  /** Every waiter's counter is in [first, next); the place of `first` is taken unless the ring is empty. */
+  /** Every waiter's counter is in [first, next). The slot of `first` is occupied unless the ring is empty. */
   first = 0;
   private next = 0;
   /** How many wait. */
@@ -46,13 +56,13 @@ export class Waiters {
   /** Encoded size of the entries that are waited for. */
   bytes = 0;
 
-  constructor(private readonly patienceMs: number) {}
+  constructor(private readonly timeoutMs: number) {}
 
   /** @param counter above that of every waiter so far */
   add(counter: number, waiter: Waiter, now: number): void {
     if (counter < this.next) panic("request counters ascend", { counter, next: this.next });
     waiter.counter = counter;
-    waiter.deadline = now + this.patienceMs;
+    waiter.deadline = now + this.timeoutMs;
     if (this.size === 0) this.first = counter;
     while (counter - this.first >= this.slots.length) this.resize(this.slots.length * 2);
     this.slots[counter & this.mask] = waiter;
@@ -94,7 +104,7 @@ export class Waiters {
   }
 
   failAll(error: RpcError): void {
-    // Only those who wait now: one that fails may add another.
+    // Fail only the current waiters, because a callback may add a new one.
     const end = this.next;
     while (this.size > 0 && this.first < end) this.remove(this.first)!.onFailed(error);
   }

@@ -1,8 +1,9 @@
-// The gate in front of the Raft log (fairness/gate.ts). The writes of this member's clients pass it, and on the leader so
-// do the proposals that followers forward: each follower competes as one client. An etcd-ts follower limits what it
-// forwards by its own gate, but a Go follower forwards everything at once.
+// The gate in front of the Raft log (fairness/gate.ts). The writes of this member's clients pass it, and on
+// the leader so do the proposals that followers forward: each follower competes as one client. An etcd-ts
+// follower limits what it forwards by its own gate, but a Go follower forwards everything at once.
 //
-// What the member proposes itself, such as the revocation of an expired lease, does not pass the gate and so goes first.
+// What the member proposes itself, such as the revocation of an expired lease, does not pass the gate and so
+// goes first.
 
 import { type Clock, Ring } from "#base";
 import type { Environment } from "#config";
@@ -90,7 +91,7 @@ export class WriteGate {
     }
   }
 
-  /** Gives up the forwarded messages that Raft has dropped or that were lost with the leadership. */
+  /** Releases the forwarded messages that Raft has dropped, or that were lost with the leadership. */
   tick(nowMs: number): void {
     const { appended } = this;
     const latestMs = this.node.isLeader && !this.isStopped ? nowMs - REQUEST_TIMEOUT_MS : nowMs;

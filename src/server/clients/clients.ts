@@ -1,5 +1,6 @@
-// Tells whose call it is. A client is known by its user, else by the common name of its certificate, else by its address. Only
-// names that have been verified count, so nobody can spend another's share. Hot: once per call.
+// Attributes each call to a client, for fair scheduling, throttling and usage accounting. A client is
+// identified by its user, or else by its certificate's common name, or else by its address. Only verified
+// names count, so nobody can use up another client's share. This runs once per call.
 
 import { type Clock, EMPTY_BYTES } from "#base";
 import { prefixLength, targetOf, UsageTable } from "#fairness";

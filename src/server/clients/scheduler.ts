@@ -1,5 +1,6 @@
-// Sends the writes and the linearizable reads of clients through their gates (fairness/gate.ts). The two have separate gates, so a
-// read never waits for a backlog of writes, not even on the same connection. Hot: one `Write` per put, one `Read` per get.
+// Sends the writes and the linearizable reads of clients through their gates (fairness/gate.ts). The two have
+// separate gates, so a read never waits for a backlog of writes, not even on the same connection. Hot: one
+// `Write` per put, one `Read` per get.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { BytePages, type Clock, copyInto, EMPTY_BYTES, isAlone } from "#base";
@@ -29,7 +30,10 @@ export class Scheduler {
   readonly writes: Gate;
   readonly reads: Gate;
   readonly clock: Clock;
-  /** When the last read was served. Reads are served back to back, so this is when the work on the next one began. */
+  /**
+   * When the last read was served. Reads are served back to back, so this is when the work on the next one
+   * began.
+   */
   readEndedMs = 0;
 
   constructor(

@@ -1,5 +1,5 @@
-// One user on one connection, and the meters of its calls. A connection usually has one session; that of a proxy has one
-// for each user whose token it passes on.
+// One user on one connection, and the meters of its calls. A connection usually has one session; that of a
+// proxy has one for each user whose token it passes on.
 
 import { latin1Text } from "#base";
 import { type ClientUsage, Flow, Party, type RateLimiter, type UsageRow, type UsageTable } from "#fairness";
@@ -16,7 +16,10 @@ const METERS_KEPT = 8;
 export interface MeteredMethod {
   readonly name: string;
   readonly kind: "unary" | "serverStream" | "bidi";
-  /** Whether its calls keep the cluster and its clients' leases alive. They overtake other calls and are never throttled. */
+  /**
+   * Whether its calls keep the cluster and its clients' leases alive. They overtake other calls and are never
+   * throttled.
+   */
   readonly isUrgent: boolean;
   /** Where its request has the key that it is about. */
   readonly subject: SubjectKind;

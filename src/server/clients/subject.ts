@@ -1,6 +1,6 @@
-// The key or range that a request is about, for the usage table and for the log line of a slow request. It is found without
-// decoding the request and never includes a value. Bytes that are not a valid request have no subject; the handler rejects
-// them. Hot: once per call of the KV service.
+// Extracts the key or range that a request is about, for the usage table and for the log line of a slow
+// request. This subject is found without decoding the request, and never includes a value. An invalid request
+// has no subject; its handler rejects it. This runs once per call of the KV service. A subject is encoded as:
 //
 //   offset  size  field
 //        0     1  n, the length of the key
@@ -34,7 +34,10 @@ class Cursor {
   start = 0;
   end = 0;
 
-  /** Moves to the content of the length-delimited field whose one-byte tag is at `at`. @returns false if it is cut off */
+  /**
+   * Moves to the content of the length-delimited field whose one-byte tag is at `at`.
+   * @returns false if it is truncated
+   */
   enter(at: number): boolean {
     const { bytes } = this;
     let length = 0;
@@ -61,7 +64,10 @@ export function subjectKindOf(method: string): SubjectKind {
   return KINDS[method] ?? "none";
 }
 
-/** A copy of the request's subject. Encoders write fields in the order of their numbers, and this relies on it. */
+/**
+ * A copy of the request's subject. Encoders write fields in the order of their numbers, and this relies on
+ * it.
+ */
 export function subjectOf(kind: SubjectKind, message: Uint8Array): Uint8Array | undefined {
   if (kind === "none") return undefined;
   cursor.bytes = message;

@@ -1,6 +1,7 @@
-// Applies the limits of `etcdctl throttle` and of --client-limits to calls. One limit applies to a session: the first that exists
-// of that for its user, for its address, for every user, and for every address. A throttle replaces the permanent limit for
-// the same client until it expires. Hot: without limits a call costs one comparison.
+// Applies the limits of `etcdctl throttle` and of --client-limits to calls. One limit applies to a session:
+// the first that exists of that for its user, for its address, for every user, and for every address. A
+// throttle replaces the permanent limit for the same client until it expires. Hot: without limits a call
+// costs one comparison.
 
 import type { Clock, Logger, Timer } from "#base";
 import type { Environment } from "#config";
@@ -49,7 +50,10 @@ export class Throttling {
     return [...this.inForce.values()];
   }
 
-  /** The limiter at which a call of this size has to wait. Undefined if it may start now; it is charged for then. */
+  /**
+   * Returns the limiter at which a call of this size has to wait. If it may start now, the call is charged
+   * and the result is undefined.
+   */
   delayOf(session: Session, bytes: number): RateLimiter | undefined {
     if (this.seen !== this.throttles.limits) this.refresh();
     if (session.limitsVersion !== this.version) {
@@ -60,7 +64,10 @@ export class Throttling {
     return limiter === undefined || limiter.tryStart(bytes, this.clock.now()) ? undefined : limiter;
   }
 
-  /** Calls `start` when the limit allows it, unless the call is cancelled by then. @returns false if the queue is full */
+  /**
+   * Calls `start` when the limit allows it, unless the call is cancelled by then.
+   * @returns false if the queue is full
+   */
   delay(
     limiter: RateLimiter,
     call: { readonly cancelled: boolean },

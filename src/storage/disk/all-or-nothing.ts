@@ -1,13 +1,14 @@
-// What a tool writes is there as a whole or not at all, also when ctrl-C or the end of a session breaks it off.
+// Removes a tool's unfinished output files when it fails, or when it is interrupted by Ctrl-C, SIGTERM or
+// SIGHUP. A backup or a restored data directory then either is complete or does not exist.
 
 import { rmSync } from "node:fs";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** What is being written, by all calls. */
+/** The paths that all calls are currently writing. */
 const unfinished = new Set<string>();
 
-/** Removes `paths` when `work` fails, and when a signal ends the process before it is done. */
+/** Removes `paths` if `work` fails, or if a signal terminates the process before it is done. */
 export async function allOrNothing<T>(paths: readonly string[], work: () => Promise<T>): Promise<T> {
   if (unfinished.size === 0) for (const signal of SIGNALS) process.on(signal, endBy);
   for (const path of paths) unfinished.add(path);
@@ -23,7 +24,7 @@ export async function allOrNothing<T>(paths: readonly string[], work: () => Prom
 }
 
 function endBy(signal: NodeJS.Signals): void {
-  // A program that listens too decides itself what the signal means.
+  // An application with its own listener decides for itself what the signal means.
   if (process.listenerCount(signal) > 1) return;
   remove(unfinished);
   stopListening();
@@ -35,6 +36,6 @@ function stopListening(): void {
 }
 
 function remove(paths: Iterable<string>): void {
-  // A write that has begun may add a file meanwhile.
+  // Retry, because a write in flight may still add a file.
   for (const path of paths) rmSync(path, { recursive: true, force: true, maxRetries: 5 });
 }

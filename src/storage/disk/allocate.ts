@@ -1,30 +1,34 @@
-// Gives a file its space without writing it. Node offers no such call, so the program `fallocate` does it.
+// Preallocates disk space for a file, such as a WAL segment, without writing to it. Node does not expose
+// fallocate(2), so the `fallocate` command is used.
 //
-// One shell starts that program for all files. For Node to start a process is to copy the tables of its memory and to fault on each page afterwards:
-// with 300 MB in use a pause of 15 ms and 75 ms of work, which a member that writes large values would pay several times a second.
+// One long-lived shell runs that command for all files. Spawning a process from Node copies its page tables
+// and causes a page fault on each page afterwards. With 300 MB in use, that costs a 15 ms pause and 75 ms of
+// CPU time, which a member that writes large values would pay several times per second.
 
 import { spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import { resolve } from "node:path";
 
-/** Answers each line with one character. It ends with its input, and so with this process. */
+/**
+ * Responds to each request with one character. It exits when its input closes, and thus with this process.
+ */
 const SCRIPT =
   'while read -r bytes && IFS= read -r path; do fallocate -l "$bytes" "$path" && printf y || printf n; done';
-/** The shell ends after this long without a file. */
+/** The shell is closed after this long without a request. */
 const IDLE_MS = 600_000;
 /** A `fallocate` that takes longer is given up, and the caller writes zeros instead. */
 const TIMEOUT_MS = 5000;
 
 let shell: Shell | undefined;
 
-/** False if the system, or the file system, cannot do it. */
+/** Preallocates the file. Resolves to false if the system or the file system does not support that. */
 export function allocate(path: string, bytes: number): Promise<boolean> {
   const absolute = resolve(path);
   if (absolute.includes("\n")) return Promise.resolve(false);
   try {
     if (shell === undefined || shell.isOver) shell = new Shell();
   } catch {
-    // Node throws where a process may start no other, or has no memory for it.
+    // Node throws if the process may not spawn another one, or lacks the memory for it.
     return Promise.resolve(false);
   }
   return shell.ask(`${bytes}\n${absolute}\n`);
@@ -35,7 +39,7 @@ class Shell {
   private readonly child = spawn("sh", ["-c", SCRIPT], { cwd: "/", stdio: ["pipe", "pipe", "ignore"] });
   private readonly waiting: ((isDone: boolean) => void)[] = [];
   private readonly idle = setTimeout(() => this.end(), IDLE_MS).unref();
-  /** Absent if the process had no descriptors left for them. */
+  /** Undefined if the process had no file descriptors left for the pipes. */
   private readonly input = this.child.stdin as Socket | undefined;
   private readonly output = this.child.stdout as Socket | undefined;
 
@@ -47,7 +51,7 @@ class Shell {
       for (const answer of answers.toString("latin1")) this.waiting.shift()?.(answer === "y");
       if (this.waiting.length === 0) output.unref();
     });
-    // Only an answer that is due keeps the process alive.
+    // Only a pending response keeps the process alive.
     child.unref();
     input?.unref();
   }

@@ -1,7 +1,8 @@
-// The lock by which an etcd that has a database open keeps other programs from writing to it: etcd itself, and tools such as
-// `etcdutl defrag`. It is taken shared, so that programs that only read the file may go on.
+// Takes the flock on a database file that etcd and tools such as `etcdutl defrag` respect, so that they
+// cannot write to it while this process has it open. The lock is shared, so read-only tools still work.
 //
-// It belongs to the file and not to its name: a file that takes the place of another one has to be locked before.
+// The lock belongs to the inode and not to the name, so a file that replaces the database must be locked
+// before it is renamed.
 
 import * as fs from "node:fs";
 import type { DiskLock } from "#base";
@@ -12,10 +13,13 @@ interface Held {
   users: number;
 }
 
-/** By device and inode. What this process has locked it need not ask the kernel for again. */
+/** The locks that this process holds, by device and inode. They are counted instead of being taken again. */
 const held = new Map<string, Held>();
 
-/** Locks the database at `file`, which is made, empty, if it is missing. Undefined: another program writes to it. */
+/**
+ * Locks the database, and creates an empty file if it is missing. Returns undefined if another process is
+ * writing to it.
+ */
 export function lockDatabase(file: string): DiskLock | undefined {
   if (process.platform === "win32") return { release: async () => {} };
   const known = fs.statSync(file, { bigint: true, throwIfNoEntry: false });

@@ -1,4 +1,5 @@
-// Directories that outlive a power failure: making one is durable only once the directory that it stands in was synced.
+// Creates directories so that they survive a power loss. A new directory is durable only once its parent
+// directory has been fsynced.
 
 import type { Disk } from "#base";
 
@@ -7,7 +8,7 @@ export function parentOf(path: string): string {
   return slash < 0 ? "." : slash === 0 ? "/" : path.slice(0, slash);
 }
 
-/** Makes the directory and its missing parents (0700), durably. What is there already is left as it is. */
+/** Durably creates the directory and its missing parents with mode 0700. Existing ones are left unchanged. */
 export async function makeDurableDirectory(disk: Disk, path: string): Promise<void> {
   const missing: string[] = [];
   for (let at = path; (await disk.stat(at)) === undefined; at = parentOf(at)) missing.push(at);

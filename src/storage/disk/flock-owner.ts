@@ -1,20 +1,24 @@
-// Who holds a flock(2) or fcntl lock on a file, as Linux lists it in /proc/locks. Node can neither take nor test such a
-// lock, and etcd holds them on its database and its segments. Tools that only read a database take it shared, which is listed as READ: they
-// do not count.
+// Finds the process that holds a flock(2) or fcntl lock on a file, by reading /proc/locks on Linux. etcd
+// holds such locks on its database and its WAL segments, and Node has no call to test them. Read-only tools
+// take shared locks, which are listed as READ and are ignored here. A line has the fields number, kind, mode,
+// access, pid, device:inode and range:
 //
-//   1: FLOCK  ADVISORY  WRITE 4711 fe:01:1835035 0 EOF      (number, kind, mode, access, pid, device:inode, range)
+//   1: FLOCK  ADVISORY  WRITE 4711 fe:01:1835035 0 EOF
 
 import * as fs from "node:fs";
 import { promisify } from "node:util";
 
-/** The process with a lock for writing on any of `paths`: its pid, 0 when that is not visible here, undefined when there is none. */
+/**
+ * Returns the pid of another process with a write lock on any of `paths`, 0 if its pid is not visible from
+ * here, or undefined if there is none.
+ */
 export async function flockOwner(paths: readonly string[]): Promise<number | undefined> {
   if (process.platform !== "linux") return undefined;
   let table: string;
   try {
     table = await promisify(fs.readFile)("/proc/locks", "latin1");
   } catch {
-    // Some containers hide it. Then our own lock is all that there is.
+    // Some containers hide this file. Our own lock is then the only protection.
     return undefined;
   }
   const owners = parseLocks(table);

@@ -1,9 +1,10 @@
-// flock(2), the lock that etcd takes on its database. Every process that reaches the file sees it, also from another container, and the
-// kernel ends it with the process, SIGKILL included.
+// Takes flock(2) locks, the kind that etcd takes on its database. Every process that can reach the file sees
+// such a lock, even from another container, and the kernel releases it when the process exits or is killed.
 //
-// Node offers no such call on Linux. But the lock belongs to the open file and not to the process that takes it: the program `flock` (of
-// util-linux or busybox) takes it on a descriptor that it inherits, and ends. Images without that program can have the package koffi.
-// macOS and the BSDs: open(2) takes the same lock by itself.
+// Node does not expose the call on Linux. But the lock belongs to the open file description rather than to a
+// process, so the `flock` command (util-linux or busybox) can take it on an inherited descriptor and then
+// exit. Container images without that command can use the package koffi instead. On macOS and the BSDs,
+// open(2) takes the same lock.
 
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
@@ -12,7 +13,10 @@ import { loadKoffi } from "./koffi.js";
 /** Exclusive: no other process has the lock. Shared: none has it exclusively. */
 export type LockMode = "exclusive" | "shared";
 
-/** Takes the lock on an open file. False: another process has it; undefined: this system cannot take a lock in this way. */
+/**
+ * One way to lock an open file. Returns false if another process holds the lock, and undefined if this way is
+ * not available.
+ */
 type Way = (fd: number, mode: LockMode) => boolean | undefined;
 
 /** Flags of open(2) on macOS and the BSDs, which `fs.constants` does not have. */
@@ -25,8 +29,9 @@ const EWOULDBLOCK = 11;
 const ATTEMPTS = 5;
 
 /**
- * Opens the file, which is made if it is missing, and takes its lock. The lock ends when the descriptor is closed.
- * Undefined: another process has it. @throws Error with the code ENOLCK when there is no way to lock the file
+ * Opens or creates the file and locks it, until the returned descriptor is closed. Returns undefined if
+ * another process holds the lock.
+ * @throws Error with the code ENOLCK if there is no way to lock the file
  */
 export function openLocked(file: string, mode: LockMode): number | undefined {
   for (let attempt = 1; ; attempt++) {
@@ -35,7 +40,8 @@ export function openLocked(file: string, mode: LockMode): number | undefined {
     let isLocked = false;
     try {
       isLocked = process.platform !== "linux" || flock(fd, mode);
-      // If another file has taken its name meanwhile, that one has to be locked. Some file systems number a file anew each time.
+      // If another file has been renamed over it meanwhile, that one must be locked instead. The attempts are
+      // limited, because some file systems report a new inode number each time.
       if (isLocked && (isAt(fd, file) || attempt === ATTEMPTS)) return fd;
     } catch (error) {
       fs.closeSync(fd);
@@ -64,7 +70,7 @@ function isAt(fd: number, file: string): boolean {
   return named?.ino === open.ino && named.dev === open.dev;
 }
 
-/** Linux only. False: another process has the lock. @throws as `openLocked` */
+/** Locks an open file on Linux. Returns false if another process holds the lock. @throws like `openLocked` */
 export function flock(fd: number, mode: LockMode, ways: readonly Way[] = [byProgram, byLibrary]): boolean {
   for (const way of ways) {
     const result = way(fd, mode);

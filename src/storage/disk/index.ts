@@ -1,4 +1,5 @@
-// disk: the Disk port, over real files and over memory.
+// The two implementations of the Disk port, on real files and in memory, and the file helpers that other
+// modules use.
 
 export { allOrNothing } from "./all-or-nothing.js";
 export { DirectFile } from "./direct-file.js";

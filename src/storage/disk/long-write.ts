@@ -1,12 +1,13 @@
-// Writes a file of gigabytes, such as a copy of the database, while the log's syncs go on beside it.
+// Writes a file of gigabytes, such as a database snapshot, without stalling the WAL. The file is written and
+// fsynced in bounded chunks, so a WAL fsync never has to wait for a large amount of dirty data.
 
 import { type DiskFile, piecesOf, UNSYNCED_BYTES_MAX } from "#base";
 import { mappedMemory } from "./mapped-memory.js";
 import { openUncached } from "./uncached-file.js";
 
 /**
- * Fills a new file. It still needs its sync afterwards.
- * @param passesCache is asked with the first bytes whether to write past the system's cache
+ * Fills a new file. The caller must still fsync it afterwards.
+ * @param passesCache decides from the first bytes whether to bypass the page cache
  * @returns the length of the file
  */
 export async function writeLong(
@@ -18,7 +19,7 @@ export async function writeLong(
   let at = 0;
   let writing = Promise.resolve();
   try {
-    // One piece fills while the other is written.
+    // One buffer is filled while the other is written.
     const memories = [mappedMemory(UNSYNCED_BYTES_MAX), mappedMemory(UNSYNCED_BYTES_MAX)];
     for await (const piece of piecesOf(chunks, memories)) {
       await writing;

@@ -1,5 +1,5 @@
-// A disk in memory, for servers that keep nothing: it ends with the process. The simulation has one that fails, and that loses what was not
-// synced (sim/disk/).
+// An implementation of the Disk port in memory, for servers that persist nothing and for tests. The
+// simulation has its own (sim/disk/), which also fails and loses data that was not fsynced.
 
 import { type Disk, DiskError, type DiskFile, type DiskLock, type FileStat, type OpenMode } from "#base";
 import { parentOf } from "./directories.js";
@@ -9,12 +9,12 @@ const ZEROS: Uint8Array = new Uint8Array(CHUNK_BYTES);
 
 class MemoryFile {
   size = 0;
-  /** Absent where nothing but zeros was written, as in a new segment of the log. */
+  /** A chunk is absent if only zeros were written to it, as in a new WAL segment. */
   private chunks = new Map<number, Uint8Array>();
 
   constructor(readonly permissions: number) {}
 
-  /** Reads into `target`, from `start` on, and returns how many bytes there were. */
+  /** Reads into `target` at `start`, and returns the number of bytes read. */
   read(position: number, target: Uint8Array, start: number, length: number): number {
     const end = Math.min(position + length, this.size);
     for (let at = position; at < end; ) {
@@ -68,7 +68,7 @@ const DIRECTORY = "directory";
 const DIRECTORY_MODE = 0o700;
 
 export class MemoryDisk implements Disk {
-  /** By path, without slashes at its ends; the root is "". */
+  /** Keyed by path without leading or trailing slashes. The root is "". */
   private readonly nodes = new Map<string, MemoryFile | typeof DIRECTORY>([["", DIRECTORY]]);
   private readonly locks = new Set<string>();
 
@@ -148,7 +148,7 @@ export class MemoryDisk implements Disk {
     return { release: async () => void this.locks.delete(name) };
   }
 
-  /** The file or directory of this name with all that is in it. */
+  /** Returns the file or directory of this name, and everything below it. */
   private below(name: string): [string, MemoryFile | typeof DIRECTORY][] {
     return [...this.nodes].filter(([other]) => other === name || other.startsWith(`${name}/`));
   }
@@ -161,7 +161,7 @@ export class MemoryDisk implements Disk {
     throw new DiskError(node === undefined ? "ENOENT" : "ENOTDIR", operation, path);
   }
 
-  /** The name of what is, or is to be, at `path`. */
+  /** Checks that the parent directory exists, and returns the normalized name of `path`. */
   private placeOf(operation: string, path: string): string {
     this.checkDirectory(operation, parentOf(nameOf(path)));
     return nameOf(path);
@@ -204,7 +204,7 @@ class OpenFile implements DiskFile {
     return this.file.size;
   }
 
-  // The disk ends with the process: nothing outlives it, however often it is synced.
+  // Nothing outlives the process, so an fsync has no effect.
   datasyncSync(): void {}
   async datasync(): Promise<void> {}
   async sync(): Promise<void> {}

@@ -1,13 +1,14 @@
-// Sums of long input by the processor's own instructions, through the package @node-rs/crc32. CRC-32C: 5 GB/s, where the tables of #base make 1.
-// CRC-32: 7 GB/s, where Node's zlib makes half of that.
+// Computes checksums of long inputs with the CPU's CRC instructions, through the package @node-rs/crc32.
+// CRC-32C runs at 5 GB/s instead of the 1 GB/s of the tables in #base, and CRC-32 at 7 GB/s, twice as fast as
+// Node's zlib.
 
 import { createRequire } from "node:module";
 import { crc32 as zlibCrc32 } from "node:zlib";
 import { type LongSum, sumLongInputBy } from "#base";
 
-/** Below this the call into the package costs what it saves. */
+/** For shorter inputs, the native call costs as much as it saves. */
 const LONG_BYTES = 8 * 1024;
-/** Loading the package takes 6 ms, which zlib needs for this much more. */
+/** Loading the package takes 6 ms, which pays off only after this many bytes. */
 const WORTH_LOADING_BYTES = 40 << 20;
 
 interface Package {
@@ -18,7 +19,7 @@ interface Package {
 let loaded: Package | undefined;
 let longBytesSummed = 0;
 
-/** For this thread. The package is loaded at the first long input. */
+/** Enables the native CRC-32C in this thread. The package is loaded at the first long input. */
 export function useNativeCrc32c(): void {
   sumLongInputBy((bytes, crc) => {
     const sum = load().crc32c;
@@ -34,7 +35,7 @@ export function crc32(bytes: Uint8Array): number {
   return (sum ?? zlibCrc32)(bytes);
 }
 
-/** Its binary is an optional package. Without it the slower sums go on. */
+/** The native binary is an optional package. Without it, the slower implementations are used. */
 function load(): Package {
   try {
     loaded ??= createRequire(import.meta.url)("@node-rs/crc32") as Package;

@@ -1,8 +1,9 @@
-// The Disk port over node:fs. Plain descriptors and the callback calls of node:fs rather than FileHandle: no finalizer
-// can close a log file behind our back, and the synchronous calls work on the same descriptor. Files are created 0600
-// and directories 0700, since values, password hashes and tokens end up in them.
+// The implementation of the Disk port on real files. Files are created with mode 0600 and directories with
+// 0700, since they contain values, password hashes and tokens.
 //
-// Not fs.promises: a start would load ten more modules of Node for a few calls.
+// It uses plain descriptors rather than FileHandle, so that no finalizer can close a WAL file unexpectedly,
+// and so that synchronous calls work on the same descriptor. It also avoids fs.promises, which would load ten
+// more of Node's modules at startup.
 
 import * as fs from "node:fs";
 import { dirname } from "node:path";
@@ -42,7 +43,7 @@ export class NodeDisk implements Disk {
     return new NodeFile(path, await settle("open", path, open(path, mode, permissions)));
   }
 
-  /** An ordinary file where the system, or the file system, has no O_DIRECT. */
+  /** Opens a file for O_DIRECT writes, or as an ordinary file if the system or file system lacks that. */
   async openDirect(path: string): Promise<AsyncFile> {
     const { O_DIRECT, O_WRONLY } = fs.constants;
     const fd = await settle("open", path, open(path, "r+"));
@@ -111,7 +112,7 @@ export class NodeDisk implements Disk {
     await settle("remove", path, rm(path, { force: true, recursive: true }));
   }
 
-  /** Windows cannot open a directory and needs no such call; everywhere else a failure counts. */
+  /** Windows cannot open a directory, and does not need this. Everywhere else, a failure is an error. */
   async syncDirectory(path: string): Promise<void> {
     if (process.platform === "win32") return;
     const fd = await settle("open", path, open(path, "r"));
@@ -126,7 +127,10 @@ export class NodeDisk implements Disk {
     return settle("lock", path, lockPath(path));
   }
 
-  /** Takes the lock that etcd takes on its database. Undefined: another program writes to it. */
+  /**
+   * Takes the same lock that etcd takes on its database. Returns undefined if another process is writing to
+   * it.
+   */
   async lockDatabase(path: string): Promise<DiskLock | undefined> {
     try {
       return lockDatabase(path);
@@ -136,8 +140,11 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** Makes a folder and those above it. Node's own `recursive` never ends where a file system makes no folders and calls that ENOENT, as /proc
- *  does. @throws DiskError */
+/**
+ * Creates a directory and its parents. Node's `recursive` option loops forever on a file system that rejects
+ * mkdir with ENOENT, as /proc does.
+ * @throws DiskError
+ */
 export function makeDirectorySync(path: string, permissions: number): void {
   try {
     fs.mkdirSync(path, permissions);
@@ -150,7 +157,8 @@ export function makeDirectorySync(path: string, permissions: number): void {
 }
 
 /**
- * Interprets a failed mkdir. Returns the parent that must be created first, or undefined if the directory exists.
+ * Interprets a failed mkdir. Returns the parent that must be created first, or undefined if the directory
+ * exists.
  * @throws DiskError for any other cause
  */
 function missingParent(path: string, error: unknown): string | undefined {

@@ -1,5 +1,6 @@
-// An open file of the real disk. Writes are positional and retried until all bytes are taken; a short read means the end of the file and
-// nothing else.
+// An open file of NodeDisk. Reads and writes are positional, and are continued until all bytes are
+// transferred, so a short read always means the end of the file. System errors become DiskErrors that name
+// the operation and the path.
 
 import * as fs from "node:fs";
 import { promisify } from "node:util";

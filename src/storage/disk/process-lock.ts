@@ -1,15 +1,16 @@
-// A lock that one process holds on a file path and that dies with the process, SIGKILL included: no file that a crash could leave
-// behind means anything, so there is never a stale lock for an operator to remove. The file is a regular one, which every tool can copy,
-// and it stays: a lock on a file that was removed would be another lock.
+// The exclusive lock that keeps two processes from using one data directory. It is released when its process
+// exits, even by SIGKILL, so an operator never has to remove a stale lock. The lock file is a regular file
+// that any tool can copy. It is never deleted, because a lock on a deleted file would not exclude a lock on a
+// new one.
 //
-// Linux: two locks, taken in this order.
-// 1. An abstract socket named by the device and inode of the lock's directory (so that a bind mount, a symlink or
-//    another spelling of the path is the same lock). Binding is atomic, which decides every race on one machine. But
-//    abstract names belong to a network namespace: two containers with a shared volume do not see each other's.
-// 2. flock(2) on the file (flock.ts), which all containers do see.
-// macOS and the BSDs: the second lock alone. Windows: a named pipe.
+// Linux takes two locks, in this order:
+// 1. An abstract socket, named after the device and inode of the lock's directory, so that a bind mount or a
+//    symlink leads to the same lock. Binding is atomic, which settles every race on one machine. But abstract
+//    names belong to a network namespace, so two containers with a shared volume do not see each other's.
+// 2. flock(2) on the file (flock.ts), which all containers see.
 //
-// Releases up to 0.1.0 had a socket in place of the file. It is held if connections to it are answered.
+// macOS and the BSDs use only the second lock, and Windows uses a named pipe. Releases up to 0.1.0 had a
+// socket in place of the file, which counts as held if it accepts connections.
 
 import * as fs from "node:fs";
 import * as net from "node:net";
@@ -17,7 +18,9 @@ import * as path from "node:path";
 import type { DiskLock } from "#base";
 import { openLocked } from "./flock.js";
 
-/** Takes the lock at `lockFile`, whose directory must exist. Undefined: a live process has it. */
+/**
+ * Takes the lock at `lockFile`, whose directory must exist. Returns undefined if another process holds it.
+ */
 export async function lockPath(lockFile: string): Promise<DiskLock | undefined> {
   const directory = path.dirname(lockFile);
   const { dev, ino } = fs.statSync(directory, { bigint: true });
@@ -45,7 +48,7 @@ class HeldLock implements DiskLock {
     const server = net.createServer((socket) => socket.destroy());
     const code = await new Promise<string>((resolve) => {
       server.once("error", (error: NodeJS.ErrnoException) => resolve(error.code ?? "EIO"));
-      // Workers of Node's module `cluster` would share the address.
+      // Without `exclusive`, the workers of Node's `cluster` module would share the address.
       server.listen({ path: address, exclusive: true }, () => resolve(""));
     });
     if (code === "EADDRINUSE") return false;
@@ -70,7 +73,7 @@ class HeldLock implements DiskLock {
   }
 }
 
-/** Removes the socket of an earlier release. False: a live process has it. */
+/** Removes the socket of an earlier release. Returns false if a running process is listening on it. */
 async function clearSocket(file: string): Promise<boolean> {
   if (fs.lstatSync(file, { throwIfNoEntry: false })?.isSocket() !== true) return true;
   // The path of a socket may not exceed 107 bytes, so the directory is reached through a descriptor.
@@ -85,7 +88,7 @@ async function clearSocket(file: string): Promise<boolean> {
   }
 }
 
-/** Whether a live process has the socket. Only ECONNREFUSED and ENOENT mean no: in doubt it is held. */
+/** Whether a process is listening on the socket. Any error but ECONNREFUSED and ENOENT counts as yes. */
 function isAnswered(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect({ path: address });

@@ -1,5 +1,6 @@
-// A second way to an open file, past the system's cache (O_DIRECT), for gigabytes that are read or written once. In the cache they would take the
-// place of pages that requests need. A virtual machine that hands freed memory back to its host also stalls its disk meanwhile, and so the log.
+// Reads and writes large files with O_DIRECT, bypassing the page cache. It is meant for gigabytes that are
+// accessed once, such as backups, which would otherwise evict the pages that requests need. On a virtual
+// machine that returns freed memory to its host, that eviction also stalls the disk, and with it the WAL.
 
 import { close, constants, fstatSync, open } from "node:fs";
 import { totalmem } from "node:os";
@@ -9,24 +10,30 @@ import { BLOCK_BYTES } from "./direct-file.js";
 import { mappedMemory } from "./mapped-memory.js";
 import { NodeFile } from "./node-file.js";
 
-/** Read at a time, since the system reads nothing ahead for such a file. A walk begins with little, and doubles that while it goes on in order. */
+/**
+ * How much is read at a time, since the kernel does no readahead with O_DIRECT. A tree walk starts with the
+ * minimum, and doubles it while its reads are sequential.
+ */
 const WINDOW_BYTES = 1 << 20;
 const WINDOW_BYTES_MIN = 1 << 16;
 
-/** Whether the cache cannot hold a file. One that it can hold is better read from there: that may spare the disk all of it. */
+/**
+ * Whether a file is too large for the page cache. A smaller one may already be cached, and is better read
+ * that way.
+ */
 export function exceedsMemory(bytes: number): boolean {
   return bytes > Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY);
 }
 
 /**
- * `file` past the cache; undefined where the system or the disk has no such way, or the path names another file by now.
- * It is closed by itself, before `file`.
+ * Opens `file` again with O_DIRECT. Returns undefined if that is not supported, or if the path now refers to
+ * another file. The result must be closed separately, before `file`.
  */
 export async function openUncached(file: DiskFile, mode: "r" | "w"): Promise<DiskFile | undefined> {
   const { O_DIRECT, O_RDONLY, O_WRONLY } = constants;
   const { descriptor, path } = file;
   if (descriptor === undefined || O_DIRECT === undefined) return undefined;
-  // File systems refuse it with many codes. What is wrong with the file itself shows through the cache too.
+  // File systems reject O_DIRECT with many error codes. A real problem also shows in buffered I/O.
   const direct = await promisify(open)(path, O_DIRECT | (mode === "r" ? O_RDONLY : O_WRONLY)).catch(() => {});
   if (direct === undefined) return undefined;
   const [one, other] = [descriptor, direct].map((fd) => fstatSync(fd, { bigint: true }));
@@ -36,12 +43,12 @@ export async function openUncached(file: DiskFile, mode: "r" | "w"): Promise<Dis
   return undefined;
 }
 
-/** `file` for one pass over all of it: past the cache if that cannot hold it. As `openUncached`. */
+/** Like `openUncached`, for one pass over the whole file, but only if it is too large for the page cache. */
 export async function openForPass(file: DiskFile): Promise<DiskFile | undefined> {
   return exceedsMemory(await file.size()) ? openUncached(file, "r") : undefined;
 }
 
-/** Has `pass` read all of `file`, as `openForPass` gives it. */
+/** Lets `pass` read all of `file`, bypassing the page cache if the file is too large for it. */
 export async function readThrough<T>(file: DiskFile, pass: (file: DiskFile) => T | Promise<T>): Promise<T> {
   const uncached = await openForPass(file);
   try {
@@ -52,8 +59,8 @@ export async function readThrough<T>(file: DiskFile, pass: (file: DiskFile) => T
 }
 
 /**
- * One call at a time, and what is read must not change. O_DIRECT takes whole blocks only, from memory that begins at a page; whatever it refuses
- * goes through the cache.
+ * Calls must not overlap, and the data being read must not change. O_DIRECT accepts only whole blocks in
+ * page-aligned memory; anything that it rejects falls back to buffered I/O.
  */
 export class UncachedFile extends NodeFile {
   private readonly memory = mappedMemory(WINDOW_BYTES);
@@ -61,7 +68,7 @@ export class UncachedFile extends NodeFile {
   private window = EMPTY_BYTES;
   private start = 0;
   private ahead = WINDOW_BYTES_MIN;
-  /** Where the last read through the cache ended. */
+  /** Where the last buffered read ended. */
   private strayEnd = Number.POSITIVE_INFINITY;
 
   /** @param direct the same file, opened with O_DIRECT */
@@ -79,7 +86,7 @@ export class UncachedFile extends NodeFile {
     while (done < length) {
       const start = this.moveTo(position + done);
       this.window = await this.direct.read(start, WINDOW_BYTES, this.memory).catch((error: unknown) => {
-        expectRefusal(error);
+        expectEinval(error);
         return super.read(start, WINDOW_BYTES, this.memory);
       });
       const count = this.copyFromWindow(position + done, target, done, length - done);
@@ -89,7 +96,10 @@ export class UncachedFile extends NodeFile {
     return target.subarray(0, done);
   }
 
-  /** A walk over a tree strays now and then, as for a branch page. Such reads go through the cache, and the window stays where it is. */
+  /**
+   * A tree walk sometimes jumps, for example to a branch page. Such reads are buffered, and leave the window
+   * where it is.
+   */
   override readSync(position: number, target: Uint8Array, at: number, length: number): number {
     let done = this.copyFromWindow(position, target, at, length);
     while (done < length) {
@@ -110,7 +120,7 @@ export class UncachedFile extends NodeFile {
 
   override async write(position: number, bytes: Uint8Array): Promise<void> {
     await this.direct.write(position, bytes).catch((error: unknown) => {
-      expectRefusal(error);
+      expectEinval(error);
       return super.write(position, bytes);
     });
   }
@@ -119,7 +129,7 @@ export class UncachedFile extends NodeFile {
     return this.direct.close();
   }
 
-  /** Copies what the window has of these bytes, from their beginning. @returns how many */
+  /** Copies as much of the start of this range as the window contains, and returns the number of bytes. */
   private copyFromWindow(position: number, target: Uint8Array, at: number, length: number): number {
     const from = position - this.start;
     if (from < 0 || from >= this.window.length) return 0;
@@ -128,7 +138,7 @@ export class UncachedFile extends NodeFile {
     return count;
   }
 
-  /** Empties the window. @returns where it begins now: at the block of `position` */
+  /** Empties the window, moves it to the block that contains `position`, and returns that block's offset. */
   private moveTo(position: number): number {
     this.window = EMPTY_BYTES;
     this.strayEnd = Number.POSITIVE_INFINITY;
@@ -141,18 +151,18 @@ export class UncachedFile extends NodeFile {
     try {
       this.window = memory.subarray(0, this.direct.readSync(start, memory, 0, length));
     } catch (error) {
-      expectRefusal(error);
+      expectEinval(error);
       this.window = memory.subarray(0, super.readSync(start, memory, 0, length));
     }
   }
 }
 
-/** So near that a read from there is likely to go on in order. */
+/** Whether `position` follows so closely after `end` that the reads are probably sequential. */
 function isSoonAfter(position: number, end: number): boolean {
   return position >= end && position - end < WINDOW_BYTES_MIN;
 }
 
-/** Throws any error but that of a call which O_DIRECT does not take. */
-function expectRefusal(error: unknown): void {
+/** Rethrows any error except the EINVAL with which O_DIRECT rejects a call. */
+function expectEinval(error: unknown): void {
   if (errorCode(error) !== "EINVAL") throw error;
 }

@@ -1,4 +1,5 @@
-// wal: the write-ahead log.
+// The exports of the write-ahead log (WAL), which stores Raft's entries, term and vote in etcd's file format.
+// Start reading at wal.ts.
 
 export * from "./record.js";
 export { validSnapshots, verifyWal } from "./scan.js";

@@ -1,6 +1,7 @@
-// Names of the segments: `<seq>-<index>.wal`, both 16 hex digits. `seq` counts segments from 0, `index` is the raft index
-// of the first entry that the segment may hold. Sorted as text they are in order. Other names are not segments:
-// `N.tmp` is one in preparation, `*.broken` a copy made before a repair.
+// Formats and parses the names of WAL segments, and finds the segments in a directory. A name is
+// `<seq>-<index>.wal`, both as 16 hex digits, so names sort in order. `seq` counts segments from 0, and
+// `index` is the Raft index of the first entry that the segment may hold. Other files are not segments:
+// `N.tmp` is a preallocated one, and `*.broken` is a copy from before a repair.
 
 import type { Disk } from "#base";
 import { WalError } from "./wal-error.js";
@@ -22,7 +23,7 @@ function hex16(value: number): string {
   return value.toString(16).padStart(16, "0");
 }
 
-/** Undefined for what is not the name of a segment. */
+/** Returns undefined if the name is not that of a segment. */
 export function parseSegmentName(name: string): SegmentName | undefined {
   const match = NAME.exec(name);
   if (match === null) return undefined;
@@ -44,7 +45,7 @@ export async function listSegments(disk: Disk, directory: string): Promise<Segme
   return found;
 }
 
-/** The segments from the one that holds the entry after `index` on. Throws when that one, or one after it, is missing. */
+/** Returns the segment that holds the entry after `index`, and all later ones. Throws if any is missing. */
 export function segmentsFrom(
   segments: readonly SegmentName[],
   index: number,

@@ -1,17 +1,21 @@
-// Keeps one empty segment file ready that has its space, so that changing over to the next segment costs a rename and
-// nothing more. The file is `0.tmp` or `1.tmp` in turn: the one just renamed must not be touched any more. A `.tmp` left by
-// a crash, or by an etcd, means nothing and is removed when the log is opened.
+// Preallocates the next WAL segment in the background, so that switching segments costs only a rename. The
+// file alternates between `0.tmp` and `1.tmp`, because the one that was just handed over must not be touched
+// again. A `.tmp` file left by a crash or by etcd is removed when the WAL is opened.
 //
-// Failing to prepare one is not yet a failure of the log, whose current segment has its space: `problem` tells the
-// member to stop taking writes while there is still room. `take` then tries once more with an empty file.
+// A failed preallocation is not yet a failure of the WAL, whose current segment still has space. `problem`
+// tells the member to stop accepting writes in time. If the segment is needed anyway, `acquire` falls back to
+// an empty file.
 
 import { type AsyncFile, type Disk, DiskError } from "#base";
 import { createFilled } from "./segment-file.js";
 
-/** What must stay free beside a new segment, as a part of one: the database grows while the segment is being filled. */
+/**
+ * The free space that must remain after preallocating, as a fraction of a segment. The database also grows
+ * while the segment fills up.
+ */
 const ROOM_BESIDE = 1 / 4;
 
-/** Gives back the space of segments that were prepared and never used. For a log that is not open. */
+/** Removes segments that were preallocated and never used. The WAL must not be open. */
 export async function removePrepared(disk: Disk, directory: string): Promise<void> {
   for (const round of [0, 1]) await disk.remove(preparedPath(directory, round));
 }
@@ -34,7 +38,7 @@ export class NextSegment {
     private readonly sync: boolean,
   ) {}
 
-  /** Begins to prepare a file in the background, unless one is ready or under way. */
+  /** Starts preallocating a file in the background, unless one is ready or in progress. */
   prepare(): void {
     this.preparing ??= this.create(false);
   }
@@ -45,18 +49,21 @@ export class NextSegment {
     const file = await this.preparing;
     this.preparing = undefined;
     const path = this.path();
-    // Only here: attempts that fail must not lead back to the file that is handed over.
+    // Advance only here. If failed attempts did, they could come back to the file that is handed over.
     this.round++;
     return file ?? this.disk.open(path, "w+");
   }
 
-  /** Tries a failed preparation again. `problem` stays until it has worked or failed anew. @param needsReserve only with room for two segments */
+  /**
+   * Retries a failed preallocation. `problem` stays set until that has succeeded or failed again.
+   * @param needsReserve only if the disk has space for two segments
+   */
   retry(needsReserve: boolean): void {
     if (this.problem === undefined || this.isBusy) return;
     this.preparing = this.create(needsReserve);
   }
 
-  /** Waits for the background work to end and removes what it made. */
+  /** Waits for the background work, and removes the file that it created. */
   async close(): Promise<void> {
     const file = await this.preparing;
     this.preparing = undefined;
@@ -70,7 +77,7 @@ export class NextSegment {
     try {
       const free = await this.disk.freeBytes(this.directory);
       if (needsReserve && free < 2 * this.segmentBytes) return undefined;
-      // To fill the disk and give the space back would end the member: the database cannot be written in between.
+      // Check first: filling the disk even briefly could make a database write fail, and stop the member.
       if (free < (1 + ROOM_BESIDE) * this.segmentBytes) throw new DiskError("ENOSPC", "write", this.path());
       const file = await createFilled(this.disk, this.path(), this.segmentBytes, this.sync, true);
       this.problem = undefined;
@@ -84,7 +91,7 @@ export class NextSegment {
     }
   }
 
-  /** A half-filled file would hold on to the last free space of a full disk. */
+  /** A partly written file would occupy the last free space of a full disk. */
   private async giveSpaceBack(): Promise<void> {
     try {
       await this.disk.remove(this.path());

@@ -1,14 +1,16 @@
-// One record of the log and its frame (docs/formats/wal.md).
+// Encodes and decodes single WAL records and their frames (docs/formats/wal.md):
 //
-//   0   8  little-endian length field: bits 0-55 length of the record, bits 56-63 0x80 | padding, or 0 without padding
-//   8   n  walpb.Record: type (1, varint), crc (2, varint), data (3, bytes; absent when there is none)
-//   8+n p  zero bytes up to a multiple of 8, so that no length field ever spans two sectors
+//   0   8  little-endian length field: bits 0-55 are the record's length, and bits 56-63 are
+//          0x80 | padding, or 0 without padding
+//   8   n  walpb.Record: type (1, varint), crc (2, varint), data (3, bytes; absent if empty)
+//   8+n p  zeros up to a multiple of 8, so that no length field spans two sectors
 //
-// `crc` is the CRC-32C of the data of all records so far, this one included, across segments. It covers neither the type
-// nor the frame. The decoder makes up for that: it takes exactly the bytes that etcd's encoder produces and nothing
-// else, so a flipped bit in what the sum leaves out does not read as a different valid record.
+// `crc` is the running CRC-32C of the data of all records up to this one, across segments. It covers neither
+// the type nor the frame. To compensate, the decoder accepts only exactly the bytes that etcd's encoder
+// produces, so a flipped bit outside the checksum is not read as a different valid record.
 //
-// Hot: one entry is encoded straight into the output buffer and summed there. bench: tools/bench-wal.mjs
+// This is on the hot path: an entry is encoded directly into the output buffer, and its checksum is computed
+// there (tools/bench-wal.mjs).
 
 import { crc32c, varintSize, WireError, WireReader, WireWriter } from "#base";
 import {
@@ -29,14 +31,16 @@ export const RECORD_TYPE_NAMES: readonly string[] = ["", "metadata", "entry", "s
 
 /** Size of the length field. */
 export const FRAME_HEADER_BYTES = 8;
-/** Type, crc and the head of the data field at their longest. */
+/** The maximum size of a record's header: its type, its crc, and the tag and length of its data. */
 export const RECORD_HEAD_BYTES_MAX = 2 + 6 + 6;
 /** The smallest record: a type and a one-byte crc. */
 export const RECORD_BYTES_MIN = 4;
-/** Ours is far above any request limit; it keeps lengths within 32 bits. */
+/** This is far above any request limit, and keeps lengths within 32 bits. */
 export const RECORD_BYTES_MAX = 0x7fffffff;
 
-/** Marks a raft snapshot in the log: entries up to `index` are in it. Index 0 is the empty one of a new log. */
+/**
+ * The WAL record of a Raft snapshot, which covers the entries up to `index`. A new WAL has one with index 0.
+ */
 export class WalSnapshot {
   /** Absent in logs of etcd before 3.5 and in the empty snapshot. */
   readonly confState: ConfState | undefined;
@@ -50,7 +54,7 @@ export class WalSnapshot {
   }
 }
 
-/** Encodes records one after the other into `out` and keeps the running sum. */
+/** Appends encoded records to `out`, and maintains the running checksum. */
 export class RecordEncoder {
   readonly out = new WireWriter(1 << 16);
 
@@ -87,13 +91,13 @@ export class RecordEncoder {
     this.end(RecordType.Snapshot, at, start);
   }
 
-  /** The record that opens a segment and carries the sum over from the one before. */
+  /** Writes the first record of a segment, which carries the checksum over from the previous one. */
   carryCrc(): void {
     const at = this.out.length;
     this.end(RecordType.Crc, at, this.begin(0));
   }
 
-  /** Leaves a gap for the head, guessed from the size of the data, and returns where the data starts. */
+  /** Leaves a gap for the header, estimated from the size of the data, and returns where the data starts. */
   private begin(dataBytesGuess: number): number {
     const gap = FRAME_HEADER_BYTES + 2 + 6 + 1 + varintSize(dataBytesGuess);
     this.out.reserve(gap);
@@ -101,7 +105,10 @@ export class RecordEncoder {
     return this.out.length;
   }
 
-  /** Sums the data where it lies, then writes head and padding around it; a wrong guess of the gap moves the data. */
+  /**
+   * Computes the data's checksum in place, then writes the header and the padding around it. If the gap was
+   * estimated wrongly, the data is moved.
+   */
   private end(type: RecordType, at: number, dataStart: number): void {
     const out = this.out;
     const dataBytes = out.length - dataStart;
@@ -136,8 +143,8 @@ export class RecordHead {
 }
 
 /**
- * Reads type, crc and the head of the data. The data itself need not be in the buffer.
- * @returns false unless the bytes are what the encoder writes
+ * Parses a record's header. The data itself need not be in the buffer.
+ * @returns false unless the bytes are exactly what the encoder writes
  */
 export function parseRecordHead(buf: Uint8Array, start: number, end: number, into: RecordHead): boolean {
   if (end - start < RECORD_BYTES_MIN || buf[start] !== 0x08 || buf[start + 2] !== 0x10) return false;
@@ -189,7 +196,7 @@ export function decodeWalSnapshot(buf: Uint8Array, start: number, end: number): 
   return new WalSnapshot(index, term, confState);
 }
 
-/** Throws WireError for anything but the three numbers of a HardState, in order: an entry must not pass for one. */
+/** Decodes a HardState strictly, so that an entry cannot be mistaken for one. Throws WireError otherwise. */
 export function decodeStateRecord(buf: Uint8Array, start: number, end: number): HardState {
   const r = new WireReader(buf, start, end);
   const state = new HardState();

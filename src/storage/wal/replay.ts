@@ -1,12 +1,13 @@
-// What the records of a log add up to, from a snapshot on. Records are replayed in order: an entry at an index that is
-// already there replaces it and everything after it (a new leader overwrote what was not committed), the last state
-// wins. Besides the sums, replay checks what must hold in any log that a raft member wrote, because the sums leave out
-// the type of a record and because a log that lost a piece must not be taken for a shorter one:
-// - every segment opens with its crc record and the metadata, and those appear nowhere else;
-// - entries follow each other without a gap, terms never go down from one to the next, and no committed entry is
-//   replaced;
-// - a state's commit index lies within the log. (etcd before 3.4.8 wrote the state in front of the snapshot record that
-//   covers it; so the check waits for the next record.)
+// Replays the records of a WAL, from a snapshot on, to recover its entries and its hard state. An entry at an
+// existing index replaces that entry and all later ones, because a new leader has overwritten uncommitted
+// entries. The last hard state wins.
+//
+// Checksums do not cover a record's type, and a WAL that has lost a part must not pass for a shorter one. So
+// replay also checks what holds for any WAL that a Raft member wrote:
+// - Every segment begins with a crc record and the metadata, which appear nowhere else.
+// - Entries have no gaps, their terms never decrease, and no committed entry is replaced.
+// - The commit index lies within the log. This check waits for the next record, because etcd before 3.4.8
+//   wrote the hard state before the snapshot record that covers it.
 
 import { equalBytes, WireError } from "#base";
 import { decodeEntry, type Entry, EntryType, HardState } from "#proto";
@@ -15,14 +16,14 @@ import type { SegmentReader } from "./segment-reader.js";
 import { WalError, type WalErrorKind } from "./wal-error.js";
 
 export class Replay {
-  /** Entries with an index above that of `start`, one for each index. Empty unless they are kept. */
+  /** The entries after `start`, one for each index. Empty unless `keepEntries` is set. */
   readonly entries: Entry[] = [];
   readonly snapshots: WalSnapshot[] = [];
   metadata: Uint8Array | undefined;
   hardState = new HardState();
   /** Index of the last entry, or of the last snapshot if that is beyond it. */
   lastIndex: number;
-  /** Whether the record of `start` was met. */
+  /** Whether the snapshot record of `start` was found. */
   matched = false;
   private recordsInSegment = 0;
   private isFirstSegment = true;
@@ -36,7 +37,7 @@ export class Replay {
     this.lastIndex = Math.max(0, firstIndex - 1);
   }
 
-  /** Call behind the last record of each segment. */
+  /** Call this after the last record of each segment. */
   endSegment(reader: SegmentReader): void {
     if (this.recordsInSegment < 2) {
       throw reader.corrupt("the segment ends before its metadata record");
@@ -45,7 +46,7 @@ export class Replay {
     this.recordsInSegment = 0;
   }
 
-  /** Takes the current record of `reader`. */
+  /** Processes the current record of `reader`. */
   accept(reader: SegmentReader): void {
     const { window: buf, head } = reader;
     const place = this.recordsInSegment++;
@@ -72,10 +73,10 @@ export class Replay {
     }
   }
 
-  /** Checks that concern the log as a whole. Call behind the last segment. */
+  /** Runs the checks that concern the whole WAL. Call it after the last segment. */
   finish(reader: SegmentReader): void {
     this.checkCommitted(reader);
-    // Only now: an entry read early may have followed another one than that of the snapshot, and be replaced by now.
+    // This can only be checked now: an entry from another history may have been replaced by a later record.
     if (this.entries.length > 0 && this.entries[0].term < this.start.term) {
       throw fault(
         reader,
@@ -97,7 +98,7 @@ export class Replay {
       );
     }
     if (entry.index > this.start.index) this.keep(reader, entry);
-    // It also replaces all that follows it: those entries are not the ones behind the snapshot.
+    // An entry at or below the snapshot also replaces all later ones, so those do not follow the snapshot.
     else this.entries.length = 0;
     this.lastIndex = entry.index;
   }
@@ -146,8 +147,8 @@ export class Replay {
       );
     }
     this.matched = true;
-    // A snapshot that was received in the place of a log that conflicts with it: terms never fall along a log, so what was
-    // written before and stands behind it is of another history, and raft has dropped it.
+    // This snapshot was received in place of a conflicting log. Terms never decrease along a log, so the
+    // entries after it that were written earlier belong to another history, which Raft has dropped.
     if (this.entries.length > 0 && this.entries[0].term < snapshot.term) {
       this.entries.length = 0;
       this.lastIndex = snapshot.index;
@@ -163,12 +164,16 @@ export class Replay {
     this.metadata = data;
   }
 
-  /** The sum of the segment before must be the one that this segment goes on from. */
+  /** A segment must continue the checksum of the previous one. */
   private acceptCrc(reader: SegmentReader): void {
     const { head } = reader;
     if (head.dataEnd > head.dataStart) throw fault(reader, "a crc record with data");
     if (!this.isFirstSegment && head.crc !== reader.crc) {
-      throw fault(reader, "the segment does not continue the sum of the one before", "wal: crc mismatch");
+      throw fault(
+        reader,
+        "the segment does not continue the checksum of the previous one",
+        "wal: crc mismatch",
+      );
     }
     reader.crc = head.crc;
   }

@@ -1,5 +1,5 @@
-// Reads a whole log, segment by segment, mostly into a Replay. Three uses of that: to look for the snapshots that a member may start
-// from, to verify a log without touching it, and (in wal.ts) to open it for writing.
+// Reads a whole WAL, segment by segment, usually into a Replay. This is used to find the snapshots that a
+// member may start from, to verify a WAL without modifying it, and to open it for writing (wal-start.ts).
 
 import type { AsyncFile, Disk } from "#base";
 import type { HardState } from "#proto";
@@ -10,9 +10,9 @@ import { SegmentReader, Step } from "./segment-reader.js";
 import { findLaterWrite } from "./unsynced-write.js";
 import { WalError } from "./wal-error.js";
 
-/** Where a scan ended: the state to go on from. */
+/** Where a scan ended, which is where appending would continue. */
 export interface ScanEnd {
-  /** Offset in the last segment behind its last good record. */
+  /** The offset in the last segment after its last valid record. */
   readonly offset: number;
   /** Size of the last segment. */
   readonly fileBytes: number;
@@ -21,7 +21,7 @@ export interface ScanEnd {
   readonly torn: boolean;
 }
 
-/** Gets the records of a log, and each end of a segment and of the whole. */
+/** Receives the records of a WAL, the end of each segment, and the end of the whole. */
 export interface RecordSink {
   accept(reader: SegmentReader): void;
   endSegment?(reader: SegmentReader): void;
@@ -29,8 +29,9 @@ export interface RecordSink {
 }
 
 /**
- * Reads `segments`; throws WalError for damage.
- * @param checkAll check every sum in all segments; otherwise only in the last one, which alone may be torn
+ * Reads `segments`, and throws WalError if they are corrupt.
+ * @param checkAll verify every checksum in all segments; otherwise only in the last one, which alone can be
+ *   torn
  */
 export async function scanSegments(
   disk: Disk,
@@ -70,10 +71,10 @@ async function scanSegment(reader: SegmentReader, sink: RecordSink): Promise<Ste
 }
 
 /**
- * The snapshots that the log vouches for, oldest first: those up to the commit index of the last state. A member may
- * start from one of these only; a snapshot file beyond may belong to a write that never completed. Whatever the member
- * starts from is then read with every sum checked.
- * @param from leaves out segments that only older snapshots than this index need
+ * Returns the snapshot records up to the WAL's last commit index, oldest first. A member may start only from
+ * one of these, because a later snapshot file may belong to a write that never completed. Not all checksums
+ * are verified here; that happens when the WAL is opened.
+ * @param from skips the segments that only snapshots below this index need
  */
 export async function validSnapshots(disk: Disk, directory: string, from = 0): Promise<WalSnapshot[]> {
   const all = await listSegments(disk, directory);
@@ -85,8 +86,8 @@ export async function validSnapshots(disk: Disk, directory: string, from = 0): P
 }
 
 /**
- * Checks every record from `snapshot` on without changing anything; a torn tail is no damage.
- * @returns the last state
+ * Verifies every record from `snapshot` on, without modifying anything. A torn tail is not an error.
+ * @returns the last hard state
  */
 export async function verifyWal(disk: Disk, directory: string, snapshot: WalSnapshot): Promise<HardState> {
   const segments = segmentsFrom(await listSegments(disk, directory), snapshot.index, directory);
@@ -106,9 +107,9 @@ export async function verifyWal(disk: Disk, directory: string, snapshot: WalSnap
 const STATE_BYTES_MAX = 64;
 
 /**
- * Returns the offset behind the last byte of a torn write, which is `end.offset` when there is none. Throws WalError when
- * more than one write stands behind the last good record.
- * @param state the last good one
+ * Returns the offset after the last byte of a torn write, or `end.offset` if there is none. Throws WalError
+ * if more than one write follows the last valid record.
+ * @param state the last valid hard state
  */
 export async function endOfTornWrite(
   file: AsyncFile,
@@ -140,7 +141,8 @@ export function snapshotNotFound(directory: string, snapshot: WalSnapshot): WalE
 /** The first byte past the last one in `[from, end)` that is not zero, or `from` when all are zero. */
 function endOfData(file: AsyncFile, from: number, end: number): number {
   let last = from;
-  // The tail of a new segment is 64 MB of zeros. Pieces that fit a processor's cache, without a change of threads for each, keep a start short.
+  // The tail of a new segment is 64 MB of zeros. Reading it synchronously, in chunks that fit the CPU cache,
+  // keeps startup short.
   const memory = new Uint8Array(Math.min(TAIL_CHUNK_BYTES, end - from));
   for (let at = from; at < end; at += memory.length) {
     let size = file.readSync(at, memory, 0, Math.min(memory.length, end - at));
@@ -152,5 +154,5 @@ function endOfData(file: AsyncFile, from: number, end: number): number {
 }
 
 const TAIL_CHUNK_BYTES = 256 << 10;
-/** Files are filled and copied in pieces of this size. */
+/** Files are filled and copied in chunks of this size. */
 export const ZEROS: Uint8Array = new Uint8Array(1 << 20);

@@ -1,18 +1,22 @@
-// Making and mending the files of segments. A new segment has its space before it takes records. Where the disk cannot give that
-// without a write, it is filled with real zeros.
+// File operations on WAL segments: creating one with preallocated space, repairing a torn tail, and removing
+// one without stalling the disk. Where the file system cannot preallocate, a new segment is filled with
+// zeros.
 
 import { type AsyncFile, type Disk, DiskError, type Logger } from "#base";
 import type { HardState } from "#proto";
 import { endOfTornWrite, type ScanEnd, ZEROS } from "./scan.js";
 
-/** Opens a segment to append to it. @param sync each write is synced, so that nothing is gained by the system's cache */
+/**
+ * Opens a segment for appending.
+ * @param sync whether each write is fsynced; if so, the page cache gains nothing and is bypassed
+ */
 export function openSegment(disk: Disk, path: string, sync: boolean): Promise<AsyncFile> {
   return (sync ? disk.openDirect?.(path) : undefined) ?? disk.open(path, "r+");
 }
 
 /**
- * Creates (or empties) the file at `path` and fills it with `bytes` zeros, durably if `sync`. Never blocks for long.
- * @param mayAllocate the disk is asked for the space first, which takes longer than to write a few megabytes
+ * Creates or empties the file at `path`, and gives it `bytes` zero bytes, durably if `sync` is set.
+ * @param mayAllocate try fallocate first, which is slower than writing only for a few megabytes
  */
 export async function createFilled(
   disk: Disk,
@@ -34,10 +38,12 @@ export async function createFilled(
   }
 }
 
-/** Written at a time through the cache. Linux keeps in one piece in its cache what was written at once, and a short record in a piece of a megabyte costs its sync a
- *  tenth more, and counts as a megabyte in /proc/PID/io. */
+/**
+ * The size of one buffered write. Linux caches what was written at once as one large folio. A short record in
+ * a 1 MB folio makes its fsync a tenth slower, and counts as a megabyte in /proc/PID/io.
+ */
 const PIECE_BYTES = 64 * 1024;
-/** Between two syncs: small enough that a sync of the log next door does not have to wait long for its turn. */
+/** How much is written between two fsyncs. It is small enough not to delay the WAL's own fsyncs much. */
 const SYNC_EVERY_BYTES = 4 * ZEROS.length;
 
 async function fillZeros(file: AsyncFile, from: number, to: number, sync: boolean): Promise<void> {
@@ -49,17 +55,18 @@ async function fillZeros(file: AsyncFile, from: number, to: number, sync: boolea
 }
 
 /**
- * How much of the end of the log is written once more when it is opened. A longer write, as of a follower that gets much while it waits for
- * its disk, is synced each time that so much of it is written.
+ * How much of the end of the WAL is rewritten when it is opened. No more than this is ever unsynced: a longer
+ * write, such as a follower's after a disk stall, is fsynced at these intervals.
  */
 export const REWRITE_BYTES = 20 << 20;
 
 /**
- * Makes the last segment end in zeros behind its last good record, so that new records meet nothing old, and makes sure
- * that the medium has what was read. What is cut off was never acknowledged (unsynced-write.ts has the rule); a copy of
- * the file is kept as `<name>.broken` if the disk has room. Throws WalError, before anything is changed, for a tail that was.
+ * Repairs the last segment so that only zeros follow its last valid record, and makes sure that what was read
+ * is really on disk. Whatever is truncated was never acknowledged (unsynced-write.ts has the rule), and a
+ * copy of the file is kept as `<name>.broken` if there is space. If the tail may have been acknowledged, this
+ * throws WalError before changing anything.
  */
-export async function mendTail(
+export async function repairTail(
   disk: Disk,
   file: AsyncFile,
   end: ScanEnd,
@@ -79,8 +86,9 @@ export async function mendTail(
     copy = await keepCopy(disk, file, end.fileBytes, logger);
     await file.truncate(end.offset);
   }
-  // After a failed sync Linux goes on showing the bytes that it could not write, as if they were there, also to the next process; a log
-  // that trusted them would lose them in the next power failure. Only the last write was not yet synced.
+  // After a failed fsync, Linux keeps serving the unwritten bytes from the page cache, even to the next
+  // process. A WAL that trusted them would lose them in the next power failure. Only the last write can be
+  // affected, so it is written again.
   for (let at = Math.max(0, end.offset - REWRITE_BYTES); at < end.offset; at += ZEROS.length)
     await file.write(at, await file.read(at, Math.min(ZEROS.length, end.offset - at)));
   await file.sync();
@@ -91,21 +99,21 @@ export async function mendTail(
   await file.sync();
 }
 
-/** Space of a removed segment that is given back at a time. */
+/** How much of a removed segment's space is freed at a time. */
 const RELEASE_BYTES = 16 << 20;
 
 /**
- * Removes a segment durably, then gives its space back piece by piece: all of it at once keeps the file system, and a disk
- * that discards what is freed, from serving a sync of the log.
+ * Removes a segment durably, then frees its space in steps. Freeing it all at once would stall the WAL's
+ * fsyncs, in the file system and on a disk that discards freed blocks.
  */
 export async function removeSegment(disk: Disk, directory: string, name: string): Promise<void> {
   const path = `${directory}/${name}`;
-  // Somebody's backup may be hard links to the segments.
+  // A backup may consist of hard links to the segments, which must not be truncated.
   const isLinked = ((await disk.stat(path))?.links ?? 1) > 1;
   const file = await disk.open(path, "r+");
   try {
     await disk.remove(path);
-    // A crash must not bring the name back with half of the content.
+    // Otherwise a crash could bring the name back with a truncated file.
     await disk.syncDirectory(directory);
     if (isLinked) return;
     for (let left = (await file.size()) - RELEASE_BYTES; left > 0; left -= RELEASE_BYTES) {
@@ -117,7 +125,10 @@ export async function removeSegment(disk: Disk, directory: string, name: string)
   }
 }
 
-/** Returns the path of the copy. Nothing depends on it, and a full disk tears logs: without room for it the member starts all the same. */
+/**
+ * Copies the segment, and returns the copy's path. A full disk is a common cause of torn writes, so the
+ * member starts even if there is no space for the copy.
+ */
 async function keepCopy(
   disk: Disk,
   file: AsyncFile,
@@ -130,9 +141,9 @@ async function keepCopy(
     return path;
   } catch (error) {
     if (!(error instanceof DiskError && error.isFull)) throw error;
-    // Half a copy would hold on to the last free space.
+    // A partial copy would occupy the last free space.
     await disk.remove(path);
-    logger.warn("no room for a copy of the broken file; repairing without one", { path: file.path, error });
+    logger.warn("no space for a copy of the broken file; repairing without one", { path: file.path, error });
     return undefined;
   }
 }

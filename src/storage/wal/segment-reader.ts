@@ -1,16 +1,19 @@
-// Walks the records of one segment. Reading goes through a window of the file that `fill` moves forward, so that memory
-// is bounded by the window and by the one record at hand, whose length is checked against the file before anything is
-// allocated. `next` is synchronous: a promise is paid per window, not per record.
+// Reads the records of one WAL segment, and tells a torn write from corruption. The file is read through a
+// window that `fill` advances, so memory is bounded by that window and the current record, whose length is
+// checked against the file size first. `next` is synchronous, so there is one promise per window rather than
+// per record.
 //
-// Torn or corrupt? The last batch before a crash may be on disk in part, in units of 512-byte sectors: a sector that was
-// never written reads as zeros, one that was written reads whole. So in the last segment, and only there:
-// - a zero length field, with zeros up to the end of its sector, is the end of the log;
-// - a record that fails its check and has a sector of zeros in it, or that ends beyond the end of the file, is torn;
-// - everything else that fails a check is damage, and refused.
-// Damage can look torn too. So the log is cut only if what stands behind belongs to one write (unsynced-write.ts).
+// The last write before a crash may be on disk only in part, in units of 512-byte sectors. A sector is either
+// complete or still zero. So in the last segment, and only there:
+// - A zero length field, followed by zeros up to the end of its sector, is the end of the WAL.
+// - An invalid record is torn if it contains a sector of zeros, or extends beyond the end of the file.
+// - Any other invalid record is corrupt, and is reported as an error.
 //
-// A length field lies within one sector, so it is never torn itself; when it contradicts the head of its own record, one
-// of the two was damaged later. (etcd cuts the log in that case.)
+// Corruption can look like a torn write too, so the WAL is truncated only if everything after that point
+// belongs to one write (unsynced-write.ts).
+//
+// A length field lies within one sector, so it cannot be torn. If it contradicts its record's header, one of
+// the two was corrupted later. etcd truncates the WAL in that case.
 
 import { type AsyncFile, crc32c } from "#base";
 import {
@@ -34,28 +37,30 @@ export type Step = (typeof Step)[keyof typeof Step];
 export interface ReadMode {
   /** The last segment may end in a torn batch; the others may not. */
   readonly isLast: boolean;
-  /** Check every sum. Without, only those of state and snapshot records, which is half the work. */
+  /**
+   * Verify every checksum. Otherwise only state and snapshot records are verified, which is half the work.
+   */
   readonly checkAll: boolean;
 }
 
 export class SegmentReader {
   readonly path: string;
-  /** Type, sum and bounds of the current record; the bounds are offsets into `window`. */
+  /** The type, checksum and bounds of the current record. The bounds are offsets into `window`. */
   readonly head = new RecordHead();
   /** Bytes of the file around the current record. Never overwritten: entries may keep views into it. */
   window: Uint8Array = new Uint8Array(0);
   /** Offset in the file of the current record, once `next` has returned `Record`. */
   recordOffset = 0;
-  /** Offset in the file just behind the last good record. */
+  /** The offset in the file just after the last valid record. */
   offset = 0;
   private windowOffset = 0;
   private wantBytes = 0;
 
-  /** @param crc running sum at the end of the segment before */
+  /** @param crc the running checksum at the end of the previous segment */
   constructor(
     private readonly file: AsyncFile,
     private readonly fileBytes: number,
-    /** Running sum behind the last good record. */
+    /** The running checksum after the last valid record. */
     public crc: number,
     private readonly mode: ReadMode,
   ) {
@@ -84,7 +89,7 @@ export class SegmentReader {
     if (low === 0 && high === 0) return this.endOfRecords(at, left);
     const padding = -low & 7;
     if (high !== (padding === 0 ? 0 : ((0x80 | padding) << 24) >>> 0) || low > RECORD_BYTES_MAX) {
-      throw this.corrupt(`the length field ${hex(high)}${hex(low)} is none that a log has`);
+      throw this.corrupt(`the length field ${hex(high)}${hex(low)} is invalid`);
     }
     if (low < RECORD_BYTES_MIN)
       throw this.corrupt(`the length field says ${low} bytes, less than any record has`);
@@ -94,7 +99,7 @@ export class SegmentReader {
     return this.record(at, low, frameBytes);
   }
 
-  /** The error for damage at the current offset. */
+  /** Creates the error for corruption at the current offset. */
   corrupt(cause: string, what = "wal: corrupt record", offset = this.offset): WalError {
     return new WalError("corrupt", what, { file: this.path, offset, cause });
   }
@@ -104,21 +109,14 @@ export class SegmentReader {
     const end = start + recordBytes;
     const head = this.head;
     if (!parseRecordHead(this.window, start, end, head)) {
-      return this.tornOr(
-        start,
-        Math.min(end, start + RECORD_HEAD_BYTES_MAX),
-        "this is not the head of a record",
-      );
+      return this.tornOr(start, Math.min(end, start + RECORD_HEAD_BYTES_MAX), "the record header is invalid");
     }
-    // Only a hole in the head itself excuses a wrong length; the zeros behind the log, if it reads too long, do not.
+    // Only a hole in the header itself explains a wrong length. Zeros after the WAL's end, into which a
+    // length that is too large reaches, do not.
     if (head.dataEnd !== end) {
-      // Where no data follows the crc, the byte that would announce it counts as part of the head.
+      // If no data follows the crc, the byte where the data's tag would be counts as part of the header.
       const headEnd = head.dataStart + (head.dataStart === head.dataEnd ? 1 : 0);
-      return this.tornOr(
-        start,
-        Math.min(end, headEnd),
-        "the length field and the head of the record do not agree",
-      );
+      return this.tornOr(start, Math.min(end, headEnd), "the length field contradicts the record header");
     }
     for (let i = end; i < at + frameBytes; i++) {
       if (this.window[i] !== 0) throw this.corrupt("the padding is not zero");
@@ -128,7 +126,7 @@ export class SegmentReader {
         this.mode.checkAll || head.type === RecordType.Snapshot || head.type === RecordType.State;
       const crc = isChecked ? crc32c(this.crc, this.window, head.dataStart, end) : head.crc;
       if (crc !== head.crc) {
-        const cause = `the sum is ${hex(crc)}, the record says ${hex(head.crc)}`;
+        const cause = `the checksum is ${hex(crc)}, the record says ${hex(head.crc)}`;
         return this.tornOr(start, end, cause, "wal: crc mismatch");
       }
       this.crc = crc;
@@ -138,7 +136,7 @@ export class SegmentReader {
     return Step.Record;
   }
 
-  /** Fewer bytes than a length field: the file was cut off, or simply ends. */
+  /** Fewer bytes remain than a length field has, so the file either was truncated or simply ends here. */
   private brokenHeader(at: number, left: number): Step {
     if (isZero(this.window, at, at + left)) return Step.End;
     if (this.mode.isLast) return Step.Torn;
@@ -151,7 +149,7 @@ export class SegmentReader {
     throw this.corrupt("the length field is zero but the bytes after it are not");
   }
 
-  /** The record ends beyond the file. Cut off, unless its own head says another length. */
+  /** The record extends beyond the file. It is torn, unless its own header states another length. */
   private beyondFile(at: number, left: number, recordBytes: number): Step {
     const start = at + FRAME_HEADER_BYTES;
     const available = Math.min(left - FRAME_HEADER_BYTES, RECORD_HEAD_BYTES_MAX);
@@ -166,7 +164,9 @@ export class SegmentReader {
     return this.tornOr(start, start + available, cause);
   }
 
-  /** Bad bytes at `window[start, end)`: torn if one of the sectors was never written, otherwise damaged. */
+  /**
+   * Classifies invalid bytes at `window[start, end)`: torn if a sector was never written, otherwise corrupt.
+   */
   private tornOr(start: number, end: number, cause: string, what?: string): Step {
     if (this.mode.isLast) {
       for (let from = start; from < end; ) {

@@ -1,4 +1,4 @@
-// Shared by the tests of the log: a small log, and comparisons.
+// Helpers for the WAL's tests: they write a small sample WAL, and compare the entries that are read back.
 
 import { copyBytes, type Disk, equalBytes, utf8 } from "#base";
 import { ConfState, Entry, EntryType, HardState } from "#proto";

@@ -1,22 +1,23 @@
-// Decides whether what stands behind the last good record of a log may be cut off.
+// Decides whether the bytes after the last valid record of a WAL may be truncated.
 //
-// A write with entries is synced before the next one begins. So only the last write can be torn: the disk kept some of its
-// sectors and the others are still zeros. It was never acknowledged, and cutting it off is right. A damaged record in an
-// earlier write can look the same, when its value has a sector of zeros by nature or when the disk lost a page. Cutting
-// there would lose every acknowledged write behind it.
+// A write with entries is fsynced before the next one begins, so only the last write can be torn: some of its
+// sectors reached the disk, and the others are still zero. It was never acknowledged, so truncating it is
+// correct. But a corrupt record in an earlier write can look the same, if its value happens to contain a
+// sector of zeros or the disk has lost a page. Truncating there would lose every acknowledged write after it.
 //
-// What tells the two apart is the order of records. One write, by this log as by etcd's, has the form
+// The order of the records tells the two apart. One write, both here and in etcd, has this form:
 //
 //   states, a snapshot, entries, a state     (each part may be missing)
 //
-// Sectors that were lost remove records but change no order. If the records that can still be read do not fit this form,
-// at least two writes stand there; the first of them was synced, and the log is refused.
+// Lost sectors remove records, but do not reorder them. If the readable records do not fit this form, they
+// come from at least two writes. The first of those was fsynced, so the WAL is rejected as corrupt.
 //
-// Where the head of a record is lost, what follows may be the middle of a client's value, and that may hold a piece of a log. A log never
-// takes back what it knows to be committed. So records whose sums follow each other are no writes of this log if one of them does that.
+// After a lost record header, the following bytes may be part of a client's value, which could itself contain
+// WAL records. A real WAL never goes back behind its commit index. So a run of records with matching
+// checksums is ignored if any of them does that.
 //
-// What remains in doubt is damage in the very last write, and in an entry of the write before it whose head is lost too.
-// Both are cut off, with a copy of the file kept, as etcd does.
+// Two cases stay ambiguous: corruption in the very last write, and in an entry of the previous write whose
+// header is lost too. As in etcd, both are truncated, and a copy of the file is kept.
 
 import { crc32c, WireError } from "#base";
 import { decodeEntry, type HardState } from "#proto";
@@ -29,15 +30,15 @@ import {
   RecordType,
 } from "./record.js";
 
-/** How far the records seen so far have come in the form of one write. */
+/** Which part of a write the records seen so far have reached. */
 const Part = { States: 0, Entries: 1, LastState: 2, NextWrite: 3 } as const;
 type Part = (typeof Part)[keyof typeof Part];
 
 /**
- * Reads what is left of the records behind the last good one.
- * @param tail the bytes from there to the last one that is not zero, or more
- * @param known the last good state
- * @returns the offset in `tail` of a record that belongs to a later write than the first one; -1 if there is none
+ * Searches the bytes after the last valid record for a record of a later write.
+ * @param tail those bytes, at least up to the last one that is not zero
+ * @param known the last valid hard state
+ * @returns the offset of such a record in `tail`, or -1 if there is none
  */
 export function findLaterWrite(tail: Uint8Array, known: HardState): number {
   let part: Part = Part.States;
@@ -64,7 +65,7 @@ function partAfter(part: Part, type: number): Part {
   return part === Part.Entries ? Part.LastState : Part.NextWrite;
 }
 
-/** Where the frame at `at` ends, or -1 when there is none or it is incomplete. Its data may be damaged. */
+/** Returns the end of the frame at `at`, or -1 if there is no complete frame. Its data is not verified. */
 function frameEnd(buf: Uint8Array, at: number, head: RecordHead): number {
   if (at + FRAME_HEADER_BYTES + RECORD_BYTES_MIN > buf.length) return -1;
   const recordBytes = (buf[at] | (buf[at + 1] << 8) | (buf[at + 2] << 16) | (buf[at + 3] << 24)) >>> 0;
@@ -77,8 +78,8 @@ function frameEnd(buf: Uint8Array, at: number, head: RecordHead): number {
 }
 
 /**
- * Finds the next record when the length of the one before is lost. Frames begin at multiples of 8. Bytes in a value may look
- * like a frame; so a frame counts only with one behind it whose sum continues its own.
+ * Finds the next record after one whose length is lost. Frames begin at multiples of 8. Bytes in a value may
+ * look like a frame, so a frame counts only if the next one continues its checksum.
  */
 function nextRecord(buf: Uint8Array, from: number, known: HardState): number {
   const head = new RecordHead();
@@ -101,7 +102,7 @@ function nextRecord(buf: Uint8Array, from: number, known: HardState): number {
   return buf.length;
 }
 
-/** Whether a log that knows this state may go on with this record, whose sum is right. In doubt it may. */
+/** Whether this record, whose checksum is valid, can follow the known hard state. In doubt it can. */
 function mayFollow(buf: Uint8Array, { type, dataStart, dataEnd }: RecordHead, known: HardState): boolean {
   try {
     if (type === RecordType.Entry) return decodeEntry(buf, dataStart, dataEnd).index > known.commit;

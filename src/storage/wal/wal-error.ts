@@ -1,5 +1,6 @@
-// Why a log was refused. Starting on a damaged log would let a member forget votes and acknowledged entries, so there is
-// no way around a refusal but the remedies in its text. The messages start with etcd's words where etcd has any.
+// The error for a WAL that is missing or corrupt. Starting anyway would let a member forget votes and
+// acknowledged entries, so there is no override, only the remedies in the message. Messages begin with etcd's
+// wording where etcd has one.
 
 export type WalErrorKind =
   | "not-found"
@@ -11,7 +12,7 @@ export type WalErrorKind =
 
 export interface WalErrorPlace {
   readonly file: string;
-  /** Byte offset of the record in the file, where one record is to blame. */
+  /** The byte offset in the file, if one record is at fault. */
   readonly offset?: number;
   readonly cause: string;
 }

@@ -1,5 +1,5 @@
-// What a log needs before the first record can be appended: a new first segment, or the segments of an existing log read
-// through and the last one mended.
+// Prepares a WAL for appending. For a new WAL, it creates the first segment atomically. For an existing one,
+// it replays the segments and repairs a torn tail.
 
 import {
   type AsyncFile,
@@ -18,24 +18,27 @@ import { removePrepared } from "./next-segment.js";
 import { RecordEncoder, WalSnapshot } from "./record.js";
 import { Replay } from "./replay.js";
 import { noSegments, scanSegments, snapshotNotFound } from "./scan.js";
-import { createFilled, mendTail, openSegment } from "./segment-file.js";
+import { createFilled, openSegment, repairTail } from "./segment-file.js";
 import { WalError } from "./wal-error.js";
 
 /** etcd's size of a segment. A segment exceeds it by at most one batch. */
 export const SEGMENT_BYTES = 64_000_000;
-/** The first segment is smaller: a new member fills it with zeros, and every start reads what is left of them. */
+/**
+ * The first segment is smaller, because a new member fills it with zeros and every start scans the unused
+ * rest.
+ */
 const FIRST_SEGMENT_BYTES = 8_000_000;
 
 export interface WalOptions {
   readonly segmentBytes?: number;
-  /** Writes but never syncs: a power failure may lose or tear the log. */
+  /** Skips every fsync, so that a power loss may lose or corrupt the WAL. */
   readonly unsafeNoFsync?: boolean;
   readonly logger?: Logger;
   readonly clock?: Pick<Clock, "now">;
-  /** Get the seconds of each sync of a segment, and of each write without its sync. */
+  /** Receive the duration in seconds of each fsync, and of each write without its fsync. */
   readonly syncTimes?: Histogram;
   readonly writeTimes?: Histogram;
-  /** Called once when the log is poisoned, also by work in the background. */
+  /** Called once when the WAL fails permanently, including in background work. */
   readonly onFailure?: (failure: Panic) => void;
 }
 
@@ -44,7 +47,7 @@ export interface WalContents {
   readonly metadata: Uint8Array;
   /** The last state; all zero when there is none. */
   readonly hardState: HardState;
-  /** One for each index behind the snapshot that the log was opened at. Some may not be committed. */
+  /** One entry for each index after the snapshot at which the WAL was opened. Some may be uncommitted. */
   readonly entries: Entry[];
 }
 
@@ -58,13 +61,16 @@ export interface WalStart {
   readonly offset: number;
   /** How long the last segment may get. */
   readonly fullAt: number;
-  /** Sum behind the last record. */
+  /** The running checksum after the last record. */
   readonly crc: number;
   readonly state: HardState;
   readonly lastIndex: number;
 }
 
-/** The order: fill, write, sync, rename, sync the directory. Before the rename there is no log, after it a whole one. */
+/**
+ * Creates a WAL in a temporary directory, and renames it into place once it is durable. A crash therefore
+ * leaves either no WAL or a complete one.
+ */
 export async function buildFirstSegment(
   disk: Disk,
   directory: string,
@@ -97,7 +103,7 @@ export async function buildFirstSegment(
     const segments = [{ name, sequence: 0, firstIndex: 0 }];
     const { crc, out } = encoder;
     const state = new HardState();
-    // Opened once more by its name: errors carry the path that the file was opened with.
+    // Reopen it under its final name, because errors report the path that a file was opened with.
     const file = await openSegment(disk, `${directory}/${name}`, sync);
     return { metadata, segments, file, offset: out.length, fullAt, crc, state, lastIndex: 0 };
   } finally {
@@ -105,7 +111,7 @@ export async function buildFirstSegment(
   }
 }
 
-export async function readAndMend(
+export async function readAndRepair(
   disk: Disk,
   directory: string,
   snapshot: WalSnapshot,
@@ -120,19 +126,19 @@ export async function readAndMend(
   const { metadata, hardState, lastIndex, entries } = replay;
   if (metadata === undefined) panic("a log without metadata passed the scan", { directory });
   const path = `${directory}/${segments[segments.length - 1].name}`;
-  const mended = await disk.open(path, "r+");
+  const repaired = await disk.open(path, "r+");
   const fullAt = Math.min(
     Math.max(end.fileBytes, FIRST_SEGMENT_BYTES),
     options.segmentBytes ?? SEGMENT_BYTES,
   );
   try {
     await removePrepared(disk, directory);
-    await mendTail(disk, mended, end, hardState, fullAt, options.logger ?? SILENT);
-    // Names too may be visible without being durable, if a sync of the directory failed in an earlier life.
+    await repairTail(disk, repaired, end, hardState, fullAt, options.logger ?? SILENT);
+    // Directory entries can also be visible without being durable, if an fsync failed in an earlier run.
     await disk.syncDirectory(directory);
     await disk.syncDirectory(parentOf(directory));
   } finally {
-    await mended.close();
+    await repaired.close();
   }
   const file = await openSegment(disk, path, options.unsafeNoFsync !== true);
   const { offset, crc } = end;

@@ -3,14 +3,15 @@
 //
 // Invariants:
 // - A `save` that must be durable resolves only after its bytes were fsynced.
-// - Bytes reach the file in the order of the calls, and the checksum of each record continues the previous one.
-// - After a failed write or fsync the content of the disk is unknown, so the WAL is poisoned: every later call
-//   fails, and the member has to stop and read back what is really there. An fsync is never retried.
+// - Bytes reach the file in the order of the calls, and the checksum of each record continues the previous
+//   one.
+// - After a failed write or fsync the content of the disk is unknown, so the WAL is poisoned: every later
+//   call fails, and the member has to stop and read back what is really there. An fsync is never retried.
 // - After any crash the WAL has either the old set of segments, or that set plus one whole new segment.
 //
-// Saves are queued. One writer takes all that wait, encodes them into one buffer, writes once and fsyncs once.
-// The hard state follows the entries of the whole write, even if it has not changed: unsynced-write.ts relies on
-// that. The switch to the next segment happens before the save that would not fit the current one.
+// Saves are queued. One writer takes all that wait, encodes them into one buffer, writes once and fsyncs
+// once. The hard state follows the entries of the whole write, even if it has not changed: unsynced-write.ts
+// relies on that. The switch to the next segment happens before the save that would not fit the current one.
 //
 // A hard state that differs only in its commit index needs no fsync, because Raft learns the commit index
 // again. It is not even written by itself, but with the next record or by `close`.
@@ -37,21 +38,25 @@ import { RecordEncoder, WalSnapshot } from "./record.js";
 import { openSegment, REWRITE_BYTES, removeSegment } from "./segment-file.js";
 import {
   buildFirstSegment,
-  readAndMend,
+  readAndRepair,
   SEGMENT_BYTES,
   type WalContents,
   type WalOptions,
   type WalStart,
 } from "./wal-start.js";
 
-/** A sync that takes longer is logged. */
+/** An fsync that takes longer is logged. */
 const SLOW_SYNC_MS = 1000;
 
-/** How full a segment is when the next one is prepared. That starts a program or writes 64 MB of zeros, so a member that has just started, whose
- *  first writes are waited for, does not do it. */
+/**
+ * How full a segment is when the next one is preallocated. That spawns a process or writes 64 MB of zeros,
+ * which should not delay the first writes after a start.
+ */
 const PREPARE_NEXT_AT = 1 / 4;
 
-/** Frame, sum, numbers and padding: all that a record of an entry or a state has beside the entry's data. */
+/**
+ * The most that an entry or state record needs besides the entry's data: frame, checksum, numbers, padding.
+ */
 const RECORD_OVERHEAD_MAX = 64;
 /** Enough for the record of a snapshot with 40 members. */
 const SNAPSHOT_RECORD_BYTES = 512;
@@ -130,8 +135,8 @@ export class Wal {
   }
 
   /**
-   * Makes a new log. It is built beside its place and renamed, so that a crash leaves the whole first segment or no log.
-   * @param metadata opaque; comes back from every later `open`
+   * Creates a new WAL. A crash leaves either the whole first segment or no WAL.
+   * @param metadata opaque bytes that every later `open` returns
    */
   static async create(
     disk: Disk,
@@ -143,8 +148,8 @@ export class Wal {
   }
 
   /**
-   * Opens the log for writing, from `snapshot` on, and reads all of it. A torn last batch is cut off (a copy is kept);
-   * other damage throws WalError and changes nothing.
+   * Reads the WAL from `snapshot` on, and opens it for writing. A torn last write is truncated, and a copy is
+   * kept. Any other corruption throws WalError and changes nothing.
    * @param snapshot one that `validSnapshots` returned, or the empty one
    */
   static async open(
@@ -153,24 +158,30 @@ export class Wal {
     snapshot: WalSnapshot = new WalSnapshot(),
     options: WalOptions = {},
   ): Promise<{ wal: Wal; contents: WalContents }> {
-    const { start, contents } = await readAndMend(disk, directory, snapshot, options);
+    const { start, contents } = await readAndRepair(disk, directory, snapshot, options);
     return { wal: new Wal(disk, directory, start, options), contents };
   }
 
-  /** Why no next segment could be prepared (a full disk, most likely): time to stop taking writes. */
+  /**
+   * Why the next segment could not be preallocated, usually a full disk. The member should stop taking
+   * writes.
+   */
   get spaceProblem(): unknown {
     return this.next.problem;
   }
 
-  /** Tries again after `spaceProblem`. @param needsReserve only if the disk has room for two segments */
+  /**
+   * Retries after `spaceProblem`.
+   * @param needsReserve only if the disk has space for two segments
+   */
   retrySpace(needsReserve: boolean): void {
     if (!this.isClosed) this.next.retry(needsReserve);
   }
 
   /**
-   * Appends the entries and the state. Fulfilled when they are durable, as far as they must be. Neither the array nor the
-   * entries may change before that.
-   * @param snapshot as in `saveSnapshot`
+   * Appends the entries and the hard state, and resolves when whatever must be durable is. Neither the array
+   * nor the entries may change before that.
+   * @param snapshot see `saveSnapshot`
    */
   save(state: HardState | undefined, entries: readonly Entry[], snapshot?: WalSnapshot): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -181,16 +192,17 @@ export class Wal {
   }
 
   /**
-   * Marks a snapshot, durably. The snapshot file must be durable before.
-   * @param state the state that goes with a snapshot beyond the end of the log: without it the record would not count
+   * Durably records a Raft snapshot, whose file must already be durable.
+   * @param state the hard state for a snapshot beyond the end of the log, without which the record is not
+   *   valid
    */
   saveSnapshot(snapshot: WalSnapshot, state?: HardState): Promise<void> {
     return this.save(state, NO_ENTRIES, snapshot);
   }
 
   /**
-   * Entries before `index` are no longer needed: lets `purge` remove the segments that end before it.
-   * The segment that `index` may lie in and the one before its first entry stay.
+   * Declares the entries before `index` obsolete, so that `purge` may remove the segments that end before it.
+   * The last segment that starts below `index` is kept.
    */
   releaseTo(index: number): void {
     let keep = 0;
@@ -210,7 +222,7 @@ export class Wal {
     return work;
   }
 
-  /** Writes what is left, syncs and closes. A poisoned log is closed too, without a word about what it holds. */
+  /** Writes what is left, fsyncs and closes. A poisoned WAL is only closed. */
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -274,7 +286,10 @@ export class Wal {
     this.isWorking = false;
   }
 
-  /** A write past the end of a segment needs new space, which a full disk does not have. Only one that is longer than any segment goes there. */
+  /**
+   * A write past the end of a segment needs new space, which a full disk does not have. So only a write that
+   * is longer than a whole segment may do that.
+   */
   private needsNextSegment(): boolean {
     const room = this.fullAt - this.offset;
     const job = this.jobs.peek();
@@ -282,8 +297,11 @@ export class Wal {
     return room <= 0 || (bytes > room && bytes <= this.segmentBytes);
   }
 
-  /** The record counts only up to a commit index that the log itself tells, so what is known goes first. A commit index that only the snapshot
-   *  can reach goes behind it: a crash in between leaves a record that does not count yet. */
+  /**
+   * A snapshot record is valid only up to a commit index in the WAL, so the known hard state is written
+   * first. A commit index that only the snapshot reaches is written after it. A crash in between then leaves
+   * a record that is not valid yet.
+   */
   private encodeSnapshot(snapshot: WalSnapshot): void {
     this.encodeState();
     this.encoder.snapshot(snapshot);
@@ -291,13 +309,13 @@ export class Wal {
   }
 
   /**
-   * Adds the entries to the output and notes the state, which `encodeState` puts behind the entries of the whole write.
-   * False when nothing of it must be durable now.
+   * Encodes the entries, and remembers the hard state, which `encodeState` writes after all entries of the
+   * write. Returns whether any of it must be durable now.
    */
   private encode(state: HardState | undefined, entries: readonly Entry[]): boolean {
     let mustSync = entries.length > 0;
     const { lastIndex } = this;
-    // Before anything is encoded: the sum cannot be taken back.
+    // Check this before encoding anything, because the running checksum cannot be rolled back.
     for (let i = 0; i < entries.length; i++) {
       const { index } = entries[i];
       if (i === 0 ? index > lastIndex + 1 : index !== entries[i - 1].index + 1)
@@ -306,7 +324,7 @@ export class Wal {
     for (let i = 0; i < entries.length; i++) this.encoder.entry(entries[i]);
     if (mustSync) {
       this.lastIndex = entries[entries.length - 1].index;
-      // Also an unchanged state is written behind entries: it shows where a write ended.
+      // Even an unchanged hard state is written after entries, because it marks the end of a write.
       this.stateIsUnwritten = !isEmpty(this.state);
     }
     if (state !== undefined && !isEmpty(state)) {
@@ -326,7 +344,10 @@ export class Wal {
     this.stateIsUnwritten = false;
   }
 
-  /** Writes and fsyncs what is encoded. With O_DIRECT a slow disk delays the write, so the fsync time includes it. */
+  /**
+   * Writes and fsyncs what is encoded. With O_DIRECT a slow disk delays the write, so the fsync time includes
+   * it.
+   */
   private async flush(): Promise<void> {
     const start = this.clock.now();
     const bytes = this.encoder.out.view();
@@ -373,8 +394,8 @@ export class Wal {
   }
 
   /**
-   * Changes over to the next segment. The order is what makes it safe: the old segment is whole before the new one can
-   * be seen, and the new one has its head before it gets its name.
+   * Switches to the next segment. The order makes this safe: the old segment is complete before the new one
+   * becomes visible, and the new one has its first records before it gets its name.
    */
   private async cut(): Promise<void> {
     const start = this.clock.now();
@@ -402,7 +423,7 @@ export class Wal {
     const path = `${this.directory}/${name}`;
     await this.disk.rename(file.path, path);
     if (!this.unsafeNoFsync) await this.disk.syncDirectory(this.directory);
-    // Opened once more by its name: errors carry the path that the file was opened with.
+    // Reopen it under its final name, because errors report the path that a file was opened with.
     this.file = await openSegment(this.disk, path, !this.unsafeNoFsync);
     await file.close();
     this.held.push({ name, sequence, firstIndex });
@@ -426,7 +447,10 @@ export class Wal {
   }
 }
 
-/** Of a write with these entries. It leaves room for the states around a snapshot, and for the one that `close` writes. */
+/**
+ * An upper bound on the size of a write with these entries. It includes the hard states around a snapshot,
+ * and the one that `close` writes.
+ */
 function bytesAtMost(entries: readonly Entry[], snapshot?: WalSnapshot): number {
   let bytes = 3 * RECORD_OVERHEAD_MAX + (snapshot === undefined ? 0 : SNAPSHOT_RECORD_BYTES);
   for (let i = 0; i < entries.length; i++) bytes += RECORD_OVERHEAD_MAX + entries[i].data.length;
@@ -435,8 +459,8 @@ function bytesAtMost(entries: readonly Entry[], snapshot?: WalSnapshot): number 
 
 function remedyFor(cause: unknown): string {
   return cause instanceof DiskError && cause.isFull
-    ? "make room on this disk and start the member again; what was acknowledged is there"
-    : "look for the disk's trouble in the system log before starting again; what was acknowledged is there if the disk keeps what it synced";
+    ? "free space on this disk and start the member again; no acknowledged write is lost"
+    : "check the system log for disk errors before starting again; no acknowledged write is lost unless the disk has lost fsynced data";
 }
 
 function isEmpty(state: HardState): boolean {

@@ -1,5 +1,5 @@
-// Shows a log record by record, without asking whether the records make sense together: for the dump tool, and for
-// tests that compare bytes.
+// Iterates over the raw records of a WAL. Checksums are verified, but not whether the records are consistent
+// with each other. This is for the dump tool, and for tests that compare bytes.
 
 import type { Disk } from "#base";
 import { listSegments } from "./names.js";
@@ -9,7 +9,7 @@ import type { SegmentReader } from "./segment-reader.js";
 
 export interface WalkedRecord {
   readonly file: string;
-  /** Of the length field, in the file. */
+  /** The offset of the record's length field in the file. */
   readonly offset: number;
   /** Length field, record and padding. */
   readonly frameBytes: number;
@@ -19,14 +19,14 @@ export interface WalkedRecord {
   readonly data: Uint8Array;
 }
 
-/** Where a walk ended: the last segment, the offset behind its last good record, and whether a torn one follows. */
+/** Where a walk ended: the last segment, the offset after its last valid record, and whether that is torn. */
 export interface WalkEnd {
   readonly file: string;
   readonly offset: number;
   readonly torn: boolean;
 }
 
-/** Visits every record of every segment in `directory`. Throws WalError at the first damage. */
+/** Visits every record of every segment in `directory`. Throws WalError at the first corrupt one. */
 export async function walkWal(
   disk: Disk,
   directory: string,
