@@ -1,4 +1,4 @@
-// A client that nothing refers to any more, and that was not closed.
+// Tests the cleanup of a client that is garbage-collected without having been closed.
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

@@ -1,4 +1,4 @@
-// Wrong arguments from JavaScript: refused before anything is sent, in plain words.
+// Tests that invalid arguments from JavaScript are rejected with a clear message before anything is sent.
 
 import { describe, expect, test } from "vitest";
 import { Client, compare, json, op } from "#client";

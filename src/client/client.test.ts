@@ -1,4 +1,4 @@
-// Retries, watches and leases over a connector on which every failure can be arranged.
+// Tests retries, watches and leases over a fake transport (testkit.ts) that can inject any failure.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { afterEach, describe, expect, test, vi } from "vitest";
@@ -667,7 +667,8 @@ describe("watch", () => {
     let revision = 2n;
     while (!stream.paused)
       stream.answer({ watchId: 0n, header: { revision }, events: [event("k", revision++)] });
-    // This was on its way when the stream was paused; the rest of the response comes after the watch has ended.
+    // This was on its way when the stream was paused; the rest of the response comes after the watch has
+    // ended.
     stream.answer({ watchId: 0n, fragment: true, events: [event("a", revision)] });
     client.watch.create("other");
     const responses = watcher[Symbol.asyncIterator]();

@@ -1,4 +1,4 @@
-// Credentials that a function gives, which may fail like a call.
+// Tests the option `credentials`, including a callback that fails.
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";

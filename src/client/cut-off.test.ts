@@ -1,4 +1,4 @@
-// A member that is cut off from the others answers, and cannot serve.
+// Tests how the client avoids a partitioned member, which responds but cannot serve.
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ErrNoLeader, ErrTimeout, ErrUserEmpty, type RpcError } from "#proto";

@@ -1,4 +1,4 @@
-// A member that has frozen keeps its connections and answers nothing. What can move to another member moves.
+// Tests the failover from a frozen member, whose connections stay open although it never responds.
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { StatusCode } from "#proto";

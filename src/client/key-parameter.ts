@@ -1,9 +1,9 @@
 // Recognizes codecs that want the key but do not set `usesKey`.
 //
 // Release fafbd25b called codecs with one argument, so applications pass library functions whose second
-// parameter means something else, such as protobufjs's `decode(input, length)`. Release 8d5462df passed the key
-// to every codec, so others rely on `decode(bytes, key)`. Both must keep working, and the name of the second
-// parameter is the only thing that tells them apart.
+// parameter means something else, such as protobufjs's `decode(input, length)`. Release 8d5462df passed the
+// key to every codec, so others rely on `decode(bytes, key)`. Both must keep working, and the name of the
+// second parameter is the only thing that tells them apart.
 
 /** Matches a function's source up to its second parameter. The first one may be a destructuring pattern. */
 const SECOND_PARAMETER = /^[^(=]*\(\s*(?:\{[^}]*\}|\[[^\]]*\]|[^,()]*)\s*,\s*([\w$]+)/;

@@ -1,4 +1,5 @@
-// When a lease counts as lost. The server counts from the moment at which it has read a request, so the client counts from sending.
+// Tests when a lease counts as lost. The server counts the TTL from when it receives a renewal, so the client
+// must count from when it sent it.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";

@@ -1,4 +1,4 @@
-// What subscribers of the channels see of calls, and what they can add.
+// Tests what subscribers of the diagnostics channels see of a call, and the metadata that they can add.
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { afterEach, beforeEach, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// Watches of a cluster that has older data than before: it was restored from a backup, or started with an empty database.
+// Tests watches on a cluster that went back to older data, after a restore or a start with an empty database.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
@@ -8,7 +8,10 @@ import { FakeCluster, type FakeStream } from "./testkit.js";
 import { CallFailure } from "./transport.js";
 import type { Watcher } from "./watcher.js";
 
-/** A watch whose stream breaks at revision 50, and is resumed at a member that is at 20. @param latest revision of the cluster */
+/**
+ * A watch whose stream breaks at revision 50, and resumes on a member that is at revision 20.
+ * @param latest the cluster's revision
+ */
 async function resumed(latest: bigint): Promise<{ watcher: Watcher; stream: FakeStream }> {
   const cluster = new FakeCluster();
   cluster.handler = (_endpoint, _path, _settings, request) => {

@@ -1,4 +1,4 @@
-// What the client makes of connections of the rpc module.
+// Tests the client over real connections of the rpc module.
 
 import { createServer, type Socket } from "node:net";
 import { expect, test } from "vitest";

@@ -1,4 +1,5 @@
-// What a client says that cannot reach its cluster: at once what waiting does not mend, and otherwise while it waits.
+// Tests the errors of a client that cannot reach its cluster. A misconfiguration is reported immediately, and
+// an outage is reported while the client waits.
 
 import { expect, test } from "vitest";
 import { StatusCode } from "#proto";

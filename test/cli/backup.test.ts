@@ -67,7 +67,7 @@ test("a backup is copied when it is whole", async () => {
   expect(readFileSync(name).equals(backup)).toBe(true);
   expect(await get(name, folder)).toMatchObject({
     code: 6,
-    stderr: `Error: ${name} exists in this folder\n`,
+    stderr: `Error: ${name} already exists in the current directory\n`,
   });
 
   rmSync(name);
@@ -88,7 +88,9 @@ test("says what is wrong with the folder or the format", async () => {
   const missing = await list(join(folder, "none"));
   expect([missing.code, missing.stderr]).toEqual([
     6,
-    expect.stringContaining(`folder of the backups: open ${join(folder, "none")}: no such file or directory`),
+    expect.stringContaining(
+      `cannot list the backups: open ${join(folder, "none")}: no such file or directory`,
+    ),
   ]);
   expect(await list(folder, "-w", "fields")).toMatchObject({ code: 4, stdout: "" });
 });
@@ -151,7 +153,7 @@ test("a snapshot that changes on its way gets no name", async () => {
   expect(await saving).toMatchObject({
     code: 5,
     stdout: "",
-    stderr: expect.stringContaining("damaged on its way: expected sha256 ["),
+    stderr: expect.stringContaining("corrupted in transit: expected sha256 ["),
   });
   expect(readdirSync(folder).filter((name) => name.startsWith("on-its-way"))).toEqual([]);
 });

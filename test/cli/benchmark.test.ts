@@ -75,7 +75,10 @@ test("the report is a page of its own, and shows an earlier run beside this one"
 
   writeFileSync(first, "<html>");
   const refused = await run("put", "--compare-with", first);
-  expect(refused).toMatchObject({ code: 128, stderr: `Error: ${first} is no report of etcdctl benchmark\n` });
+  expect(refused).toMatchObject({
+    code: 128,
+    stderr: `Error: ${first} is not a report of etcdctl benchmark\n`,
+  });
 });
 
 test("a report that cannot be written is refused before the run", async () => {

@@ -122,7 +122,7 @@ test.each([
   ["throttle user bob", "give --requests, --bytes or both"],
   ["throttle user bob --requests 1 --lift", "--lift alone"],
   ["throttle user bob --bytes lots", "such as 500KB"],
-  ["throttle user bob --requests 1 --for 0s", "--for must be more than 0"],
+  ["throttle user bob --requests 1 --for 0s", "--for must be greater than 0"],
   ["throttle user bob --requests 1 --for 9999h", "--client-limits sets permanent limits"],
   ["throttle address 10.0.0.1:2379 --requests 1", "without a port"],
 ])("%s is rejected", async (line, reason) => {

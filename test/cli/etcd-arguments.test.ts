@@ -266,7 +266,7 @@ describe("etcd's arguments make the configuration", () => {
   test("takes the journal for an output where standard error leads to it", () => {
     const args = ["--log-outputs=systemd/journal"];
     expect(ours(args, { JOURNAL_STREAM: "8:12345" }).code).toBe(0);
-    expect(ours(args).error).toContain("standard error does not lead to the journal");
+    expect(ours(args).error).toContain("standard error is not connected to the journal");
   });
 
   test("prints help and version", () => {

@@ -107,7 +107,7 @@ test("import garbles no text that is not UTF-8", async () => {
 
 test("import names the line that it cannot read", async () => {
   const outcome = await run(1, ["import"], '{"key":"z","value":"1"}\n{"key":"y"}\n');
-  const reason = 'it needs "value" with a text, or "value_base64"';
+  const reason = 'it needs "value" with a string, or "value_base64"';
   expect(outcome).toMatchObject({
     code: 3,
     stderr: `Error: line 2: ${reason}; the lines before it are imported\n`,

@@ -1,4 +1,4 @@
-// The files of a command's certificates while they are renewed.
+// Tests how a command reloads its certificate files while they are being renewed.
 
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,19 +1,21 @@
-// The files by which a command shows who it is, and knows whom it talks to. They may be renewed meanwhile, so each connection reads them.
+// Loads the CA bundle, client certificate and key that a command was given as flags. The files are read again
+// for every connection, so that long-running commands such as `watch` or the gRPC proxy survive a certificate
+// renewal.
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { errorText, neededPem, type PemKind } from "#base";
 import type { TlsOptions } from "#client";
 
-/** Paths; "" for a file that is not given. */
+/** The path of each file, or "" if it was not given. */
 type CertificatePaths = Readonly<Record<"ca" | "cert" | "key", string>>;
 type CertificateFiles = Readonly<Record<"ca" | "cert" | "key", Buffer | undefined>>;
 
 /**
- * For `tls.certificates` of a client. A renewal writes several files one after the other: until they belong together, the ones that were
- * read last stay in use. The first call throws if there are none.
- * @param warn gets the reason, once for each
- * @param check throws for files that the command does not take
+ * Returns a callback for a client's `tls.certificates`. A renewal replaces the files one at a time, so while
+ * they do not match, the last valid set stays in use. The callback throws only if there has never been one.
+ * @param warn called with the reason, once per distinct failure
+ * @param check throws for files that the command does not accept
  */
 export function renewedCertificates(
   paths: CertificatePaths,
@@ -26,7 +28,7 @@ export function renewedCertificates(
     try {
       const files = readFiles(paths);
       check(files);
-      // Of the first ones the client says what is wrong.
+      // For the first set, the client itself reports an invalid CA file.
       if (current !== undefined) checkAuthorities(files.ca, paths.ca);
       current = files;
       failure = "";
@@ -57,7 +59,10 @@ function checkAuthorities(ca: Buffer | undefined, path: string): void {
   }
 }
 
-/** Undefined for the path "". @throws Error in Go's words for a file that cannot be read */
+/**
+ * Returns undefined if `path` is empty.
+ * @throws Error with Go's message if the file cannot be read
+ */
 export function readPem(path: string, kind: PemKind = "CERTIFICATE"): Buffer | undefined {
   if (path === "") return undefined;
   try {

@@ -1,8 +1,9 @@
-// A command of a command-line tool: a row of a tree with its texts, its flags and a function. The function returns the answer, or
-// prints answers one by one when there is no end to them. It fails by throwing an ExitError.
+// The types that describe the commands of etcdctl, etcdutl and the proxies, and their exit codes. A command
+// is a node in a tree, with help texts, flags and a `run` function. That function returns its result for a
+// printer, or prints results itself if they are a stream. It fails by throwing an ExitError.
 //
-// The rows of a tool's first level are always in memory, because the help lists them. What a command does is in a file of
-// its own, which `load` imports when the command is called: a tool starts in the time of the one command that it runs.
+// The top-level commands are always in memory, because the help lists them. Each implementation is in its own
+// file, which `load` imports on demand, so that a tool loads only the command that it runs.
 
 import { errorText } from "#base";
 import type { Flag, FlagValues } from "../flags/index.js";
@@ -19,7 +20,7 @@ export const ExitCode = {
   BadArgs: 128,
 } as const;
 
-/** Ends the tool with an exit code. The message, if there is one, goes to stderr behind `Error: `. */
+/** Exits the tool with an exit code. A message, if there is one, is printed to stderr after `Error: `. */
 export class ExitError extends Error {
   override readonly name = "ExitError";
 
@@ -32,29 +33,32 @@ export class ExitError extends Error {
   }
 }
 
-/** The arguments do not make sense: exit code 128. */
+/** Creates the error for invalid arguments, which exits with code 128. */
 export function badArgs(message: string): ExitError {
   return new ExitError(ExitCode.BadArgs, message);
 }
 
-/** What `work` resolves with. Its failure ends the tool with `code`. @param before begins the message */
+/**
+ * Returns the result of `work`, and turns its failure into an exit with `code`.
+ * @param before a prefix for the error message
+ */
 export function orExit<T>(code: number, work: () => Promise<T>, before = ""): Promise<T> {
   return work().catch((error: unknown) => {
     throw new ExitError(code, before + errorText(error));
   });
 }
 
-/** What a command does. `C` is what the tool hands to its commands. */
+/** The implementation of a command. `C` is the context that the tool passes to its commands. */
 export interface CommandBody<C> {
   /** What follows the name in the usage line. */
   readonly args?: string;
   readonly long?: string;
   readonly example?: string;
   readonly flags?: readonly Flag[];
-  /** Flags that the children take as well. */
+  /** Flags that the subcommands inherit. */
   readonly sharedFlags?: readonly Flag[];
   readonly children?: readonly Command<C>[];
-  /** Leaves flags among the arguments, unread. */
+  /** Skips flag parsing, and passes all words as arguments. */
   readonly rawArgs?: boolean;
   readonly run?: (context: C) => Promise<Output | undefined>;
 }
@@ -63,11 +67,11 @@ export interface Command<C> extends CommandBody<C> {
   readonly name: string;
   /** One line for the list of commands. */
   readonly short: string;
-  /** Heading of the list under which the command stands. */
+  /** The heading under which the help lists the command. */
   readonly group?: string;
-  /** Works, but is not listed. */
+  /** Omits the command from the help. */
   readonly hidden?: boolean;
-  /** Imports the rest of the command. */
+  /** Imports the command's implementation. */
   readonly load?: () => Promise<CommandBody<C>>;
 }
 

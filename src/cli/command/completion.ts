@@ -1,5 +1,6 @@
-// Completion of command lines. The shells' scripts are short: they ask the tool itself, by the hidden command `__complete`, what
-// may follow the words typed so far. So they know every command and flag of the release that is installed.
+// Shell completion for etcdctl and etcdutl. The generated scripts are short, because they call the tool's
+// hidden command `__complete` to get the candidates for the words typed so far. They therefore always match
+// the installed version.
 
 import type { Streams } from "../print/output.js";
 import { type Command, type CommandBody, ExitCode, ExitError } from "./command.js";
@@ -21,7 +22,7 @@ zsh:         source <(${name} completion zsh)
 fish:        ${name} completion fish | source
 PowerShell:  ${name} completion powershell | Out-String | Invoke-Expression
 
-Put the line into the start-up file of the shell to load it for every session.`,
+To load it in every session, add that line to your shell's startup file.`,
     run: async ({ args, streams }): Promise<undefined> => {
       if (args.length !== 1) {
         throw new ExitError(ExitCode.Error, `accepts 1 arg(s), received ${args.length}`);
@@ -36,7 +37,10 @@ Put the line into the start-up file of the shell to load it for every session.`,
   };
 }
 
-/** What may replace the last, unfinished one of `words`: lines of a word, a tab and a description. "" if any text is valid there. */
+/**
+ * Returns the completions of the last of `words`, one per line, each followed by a tab and a description. The
+ * result is empty where arbitrary input is expected.
+ */
 export async function candidates<C>(root: Command<C>, words: readonly string[]): Promise<string> {
   const before = words.slice(0, -1);
   const begun = words[words.length - 1] ?? "";
@@ -64,7 +68,7 @@ export async function candidates<C>(root: Command<C>, words: readonly string[]):
   );
 }
 
-/** @param begun what the candidates have to begin with */
+/** @param begun the prefix that the candidates must have */
 function lines(begun: string, rows: readonly (readonly [candidate: string, about: string])[]): string {
   const matching = rows.filter(([candidate]) => candidate.startsWith(begun));
   return matching.map(([candidate, about]) => `${candidate}\t${about}\n`).join("");

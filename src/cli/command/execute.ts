@@ -1,4 +1,5 @@
-// One run of a command-line tool: from a command line to an exit code, without the process, so that a test can make many runs.
+// Runs one command line of a tool: it finds the command, runs it or prints its help, reports errors, and
+// returns the exit code. It does not touch `process`, so tests can run many command lines in one process.
 
 import { EtcdError } from "#client";
 import type { Streams } from "../print/output.js";
@@ -8,15 +9,15 @@ import { helpText, usageText } from "./help.js";
 
 export interface Tool<C> {
   readonly root: Command<C>;
-  /** Ends every help text. */
+  /** Appended to every help text. */
   readonly helpNote?: string;
-  /** Leaves the description out of help texts. */
+  /** Omits the command's description from help texts. */
   readonly hasShortHelp?: boolean;
   /** Runs the command at the end of `found.path`. */
   readonly run: (found: Found<C>) => Promise<void>;
 }
 
-/** Runs the command that `args` call, or prints its help. Returns the exit code. */
+/** Runs the command that `args` select, or prints its help. Returns the exit code. */
 export async function execute<C>(tool: Tool<C>, args: readonly string[], streams: Streams): Promise<number> {
   try {
     if (args[0] === "__complete") {

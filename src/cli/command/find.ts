@@ -1,26 +1,27 @@
-// From a command line to one invocation: which command, with which arguments and flags. The rules are those of Go's cobra.
-// The first word that is neither a flag nor the value of one names the command, so flags may stand before it. A flag that is
-// unknown where the search stands takes the next word for its value. A prefix of a name is enough if it fits one name only.
+// Resolves a command line to a command with its arguments and flags, by the rules of Go's cobra library,
+// which etcd's tools use. The first word that is neither a flag nor a flag's value names the command, so
+// flags may precede it. A flag that is unknown at that level is assumed to take the next word as its value. A
+// command name may be abbreviated to any unambiguous prefix.
 
 import { editDistance } from "#base";
 import { type Flag, FlagError, FlagValues, flag } from "../flags/index.js";
 import type { Command, Invocation } from "./command.js";
 import { parseFlags, takesNext } from "./pflag.js";
 
-/** From the root to a command, each of them loaded. */
+/** The loaded commands from the root down to a subcommand. */
 export type Path<C> = readonly Command<C>[];
 
 export interface Found<C> extends Invocation {
   readonly path: Path<C>;
 }
 
-/** The command line could not be read. */
+/** The command line could not be parsed. */
 export class CommandLineError<C> extends Error {
   override readonly name = "CommandLineError";
 
   constructor(
     message: string,
-    /** The command whose usage helps; undefined when the command itself is unknown. */
+    /** The command whose usage should be shown. Undefined if the command itself is unknown. */
     readonly path: Path<C> | undefined,
   ) {
     super(message);
@@ -31,7 +32,7 @@ export class CommandLineError<C> extends Error {
 export const HELP_FLAG: Flag = flag("help", false, "help", { short: "h" });
 
 /**
- * Finds the command that `args` call, and reads its flags.
+ * Finds the command that `args` select, and parses its flags.
  * @throws CommandLineError
  */
 export async function findInvocation<C>(root: Command<C>, args: readonly string[]): Promise<Found<C>> {
@@ -50,8 +51,11 @@ export async function findInvocation<C>(root: Command<C>, args: readonly string[
   }
 }
 
-/** The command that the words of `args` lead to, and the arguments without these words. */
-export async function search<C>(root: Command<C>, args: readonly string[]) {
+/** Follows the command names in `args` down the tree. Returns the path and the remaining arguments. */
+export async function search<C>(
+  root: Command<C>,
+  args: readonly string[],
+): Promise<{ path: Path<C>; rest: readonly string[] }> {
   const path = [await loaded(root)];
   let rest = args;
   for (;;) {
@@ -67,12 +71,12 @@ async function loaded<C>(command: Command<C>): Promise<Command<C>> {
   return command.load === undefined ? command : { ...command, ...(await command.load()) };
 }
 
-/** The flags that the last command of `path` takes. */
+/** Returns the flags that the last command of `path` accepts, including inherited ones. */
 export function flagsOf<C>(path: Path<C>): Flag[] {
   return [...path.flatMap((command) => command.sharedFlags ?? []), ...(path[path.length - 1].flags ?? [])];
 }
 
-/** Index of the first argument that is neither a flag nor the value of one, or -1. */
+/** Returns the index of the first argument that is neither a flag nor a flag's value, or -1. */
 function firstWord(flags: readonly Flag[], args: readonly string[]): number {
   for (let at = 0; at < args.length && args[at] !== "--"; at++) {
     if (takesNext(flags, args[at])) at++;

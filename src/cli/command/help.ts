@@ -1,4 +1,5 @@
-// Help and usage texts in the layout of Go's cobra, which the tools of etcd 3.7 have.
+// Renders the help and usage texts of a command from the command tree. The layout is that of Go's cobra
+// library, so the output looks like that of etcd 3.7's tools.
 
 import { type Flag, type FlagType, formatValue, isZero } from "../flags/index.js";
 import type { Command } from "./command.js";
@@ -21,7 +22,7 @@ export function helpText<C>(path: Path<C>): string {
   return `${(command.long ?? command.short).trim()}\n\n${usageText(path)}`;
 }
 
-/** What follows the message about a flag that was not understood. */
+/** The usage text, which is also printed after an error about a flag. */
 export function usageText<C>(path: Path<C>): string {
   const command = path[path.length - 1];
   const commandPath = path.map(({ name }) => name).join(" ");
@@ -56,7 +57,7 @@ function listed<C>(command: Command<C>): Command<C>[] {
 
 const NO_GROUP = "Available Commands:";
 
-/** The commands under the headings of their groups. The groups are in the order of the tree, the commands in alphabetical order. */
+/** Lists the subcommands by group. Groups are in the order of the tree, and commands are sorted by name. */
 function commandLists<C>(parent: Command<C>): string[] {
   const children = listed(parent);
   const width = Math.max(11, ...children.map(({ name }) => name.length));
@@ -67,7 +68,7 @@ function commandLists<C>(parent: Command<C>): string[] {
   });
 }
 
-/** One line per flag: its names and type, what it does, and its default unless that is empty. */
+/** Renders one line per flag, with its names, type, description, and any nonzero default. */
 export function flagsText(flags: readonly Flag[]): string {
   const sorted = [...flags].sort((a, b) => (a.name < b.name ? -1 : 1));
   const names = sorted.map((flag) => {

@@ -1,5 +1,6 @@
-// The flag syntax of etcdctl and etcdutl, which is that of Go's pflag: flags may stand anywhere before `--`, a bool takes a
-// value only behind `=`, short flags may be joined (`-iw json`). The refusals have pflag's texts.
+// Parses the flags of etcdctl and etcdutl with the syntax and error messages of Go's pflag library. Flags may
+// appear anywhere before `--`, a boolean takes a value only after `=`, and short flags may be combined, as in
+// `-iw json`.
 
 import { assign, type Flag, FlagError, type FlagSyntax, type FlagValues, readNamed } from "../flags/index.js";
 
@@ -14,8 +15,8 @@ const SYNTAX: FlagSyntax = {
 };
 
 /**
- * Sets the flags that `args` give in `values`.
- * @returns the arguments that are no flags
+ * Parses the flags in `args` into `values`.
+ * @returns the positional arguments
  * @throws FlagError
  */
 export function parseFlags(values: FlagValues, args: readonly string[]): string[] {
@@ -30,14 +31,17 @@ export function parseFlags(values: FlagValues, args: readonly string[]): string[
   return operands;
 }
 
-/** Whether the flag that `arg` names takes the next argument for its value. A flag that is not in `flags` does. */
+/** Whether the flag in `arg` takes the next argument as its value. An unknown flag is assumed to. */
 export function takesNext(flags: readonly Flag[], arg: string): boolean {
   if (arg.includes("=")) return false;
   if (arg.startsWith("--")) return flags.find(({ name }) => name === arg.slice(2))?.type !== "bool";
   return arg.length === 2 && arg[0] === "-" && flags.find(({ short }) => short === arg[1])?.type !== "bool";
 }
 
-/** Reads joined short flags, of which the last may have a value: `i`, `w`, `wjson`, `w=json`. Returns as `readNamed`. */
+/**
+ * Parses combined short flags, the last of which may have a value: `i`, `w`, `wjson` or `w=json`. Returns 1
+ * if it consumed `next`, and 0 otherwise.
+ */
 function readShorts(values: FlagValues, letters: string, next: string | undefined): 0 | 1 {
   for (let at = 0; at < letters.length; at++) {
     const flag = values.flags.find((row) => row.short === letters[at]);

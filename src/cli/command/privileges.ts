@@ -23,7 +23,7 @@ export function isProtected(path: string): boolean {
   if (stats.uid !== 0 && stats.uid !== process.geteuid?.()) return false;
   const parent = dirname(path);
   if (stats.isSymbolicLink()) {
-    statSync(path); // throws for a loop
+    statSync(path); // Throws if the link is a loop.
     if (!isProtected(resolve(realpathSync(parent), readlinkSync(path)))) return false;
   } else if ((stats.mode & WRITABLE_BY_OTHERS) !== 0 && !(stats.isDirectory() && (stats.mode & STICKY) !== 0))
     return false;
@@ -58,7 +58,8 @@ export async function asOwnerOf(dataDir: string, work: (path: string) => Promise
   if (!existsSync(member))
     throw new Error(`stat ${join(dataDir, "member/snap/db")}: no such file or directory`);
   if (isProtected(member)) return work(dataDir);
-  // The working directory stays the same if the path is replaced, and the owner needs no access to its parents.
+  // The working directory stays the same if the path is replaced, and the owner needs no access to its
+  // parents.
   const previous = process.cwd();
   process.chdir(dataDir);
   try {

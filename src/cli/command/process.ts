@@ -1,6 +1,9 @@
-// The process around a program: its arguments, its output, and its end. A pipe takes some 64 KB at once and the rest as it is read, so a program ends
-// only once everything has left, however slow the reader is. When the reader is gone (`etcdctl get … | head`) the program ends
-// without a word and with the exit code of SIGPIPE.
+// Connects a command-line tool to its process: the arguments and environment with their original bytes,
+// standard output and error, and the exit.
+//
+// A pipe buffers only about 64 KB, so the process exits only after all output has been written, however slow
+// the reader is. If the reader has gone, as in `etcdctl get ... | head`, it exits silently with the exit code
+// of SIGPIPE.
 
 import { fstatSync, readFileSync, write, writeSync } from "node:fs";
 import { isatty } from "node:tty";
@@ -12,8 +15,8 @@ import { ExitCode } from "./command.js";
 export const SIGPIPE_CODE = 141;
 
 /**
- * The arguments behind the program's name, with the bytes that they had (raw-text.ts). Node puts U+FFFD in the place of a byte that is not
- * UTF-8, and with it a key or a folder would silently get another name.
+ * Returns the command-line arguments with their original bytes (raw-text.ts). Node replaces invalid UTF-8
+ * with U+FFFD, which would silently change a key or a path.
  */
 export function rawArguments(): string[] {
   const args = process.argv.slice(2);
@@ -22,7 +25,7 @@ export function rawArguments(): string[] {
   return words.slice(-args.length).map((word) => rawText(Buffer.from(word, "latin1")));
 }
 
-/** The environment, in which variables keep their bytes for the same reason. */
+/** Returns the environment with its original bytes, for the same reason. */
 export function rawEnvironment(): NodeJS.ProcessEnv {
   const env = { ...process.env };
   const isGarbled = (name: string): boolean => env[name]?.includes("\ufffd") === true;
@@ -35,12 +38,15 @@ export function rawEnvironment(): NodeJS.ProcessEnv {
   return env;
 }
 
-/** What is on its way into pipes and terminals: one write after the other, so that lines of both outputs keep their order. */
-let leaving: Promise<void> = Promise.resolve();
+/**
+ * The pending writes to pipes and terminals. They are serialized, so that stdout and stderr stay in order.
+ */
+let pendingWrites: Promise<void> = Promise.resolve();
 
 /**
- * One of the process's two outputs. Node's own streams would make a pipe non-blocking, also for all other programs that write to it: they fail
- * when it is full. So what may block is written by a thread.
+ * Standard output or standard error. Node's own streams would make a pipe non-blocking for every process that
+ * shares it, and their writes would then fail when it is full. So writes that may block go through the thread
+ * pool instead.
  */
 class Output {
   private isStream: boolean | undefined;
@@ -50,7 +56,7 @@ class Output {
   write(data: string | Uint8Array): void {
     const bytes = typeof data === "string" ? utf8(data) : data;
     this.isStream ??= isStream(this.fd);
-    if (this.isStream) leaving = leaving.then(() => this.toStream(bytes));
+    if (this.isStream) pendingWrites = pendingWrites.then(() => this.toStream(bytes));
     else this.toFile(bytes);
   }
 
@@ -58,7 +64,7 @@ class Output {
     for (let at = 0; at < bytes.length; ) at += await this.writeSome(bytes, at);
   }
 
-  /** Resolves with the number of bytes that have left. */
+  /** Resolves with the number of bytes written. */
   private writeSome(bytes: Uint8Array, from: number): Promise<number> {
     return new Promise((resolve) => {
       write(this.fd, bytes, from, (error, count) => {
@@ -69,7 +75,7 @@ class Output {
     });
   }
 
-  /** Node takes a write for complete of which a full disk has stored a part. */
+  /** Handles short writes on a full disk, which Node's own streams would treat as complete. */
   private toFile(bytes: Uint8Array): void {
     try {
       for (let at = 0; at < bytes.length; ) at += writeSync(this.fd, bytes, at);
@@ -85,7 +91,7 @@ class Output {
   }
 }
 
-/** Pause before the next attempt, where another program has made the pipe non-blocking. */
+/** The backoff after EAGAIN, which occurs if another process has made the pipe non-blocking. */
 const RETRY_MS = 5;
 
 function isStream(fd: number): boolean {
@@ -99,29 +105,34 @@ const stderr = new Output(2);
 export const PROCESS_STREAMS: Streams = {
   out: (data) => stdout.write(data),
   err: (text) => stderr.write(text),
-  drained: () => leaving,
+  drained: () => pendingWrites,
 };
 
-/** Ends the process once its output has left. */
+/** Exits once all output has been written. */
 export async function exit(code: number): Promise<never> {
-  await leaving;
+  await pendingWrites;
   process.exit(code);
 }
 
-/** Stops a server whose log has lost its reader: like SIGTERM, but quietly. */
+/**
+ * Stops a server whose log pipe has lost its reader. It shuts down as on SIGTERM, and exits as on SIGPIPE.
+ */
 export function stopWithoutReader(): void {
   if (!process.emit("SIGTERM", "SIGPIPE")) process.exit(SIGPIPE_CODE);
 }
 
-/** Lets the process outlive the terminal that it was started from, if it uses none. Node undoes what `nohup` does for that. */
+/**
+ * Ignores SIGHUP unless the process uses a terminal. This is needed because Node undoes the effect of
+ * `nohup`.
+ */
 export function outliveTerminal(): void {
   if (![0, 1, 2].some((fd) => isatty(fd))) process.on("SIGHUP", () => {});
 }
 
-/** Runs a program to its end. `run` returns the exit code. */
+/** Runs a tool, and exits with the code that `run` returns. */
 export async function runToExit(run: (streams: Streams) => Promise<number>): Promise<never> {
   outliveTerminal();
-  // Node prints warnings for developers, some of them about variables that mean nothing to these programs.
+  // Node's warnings are meant for developers, and some concern variables that these tools do not use.
   process.removeAllListeners("warning");
   try {
     return await exit(await run(PROCESS_STREAMS));

@@ -1,5 +1,7 @@
-// Makes the configuration from the command line, the environment and the configuration file, or returns why it cannot. If there
-// is a file, flags and environment have no effect. Otherwise a flag wins over the environment, and both win over the default.
+// Builds a member's configuration from the command line, the environment and the configuration file. It has
+// no side effects: the result tells main.ts what to log or print, and whether to start. If a file is given,
+// flags and environment variables are ignored. Otherwise both override the defaults, and it is an error if
+// they conflict.
 
 import type { LogLevel } from "#base";
 import { withoutPassword } from "#config";
@@ -39,11 +41,11 @@ export interface Notice {
 
 export type ParsedArguments =
   | { readonly kind: "config"; readonly config: EtcdConfig; readonly notices: readonly Notice[] }
-  /** Print and end. */
+  /** Print the output and exit. */
   | { readonly kind: "print"; readonly stdout: string; readonly stderr: string; readonly code: number }
-  /** Log the notices, then `failed to verify flags` with the reason, and end with code 1. */
+  /** Log the notices, then `failed to verify flags` with the reason, and exit with code 1. */
   | { readonly kind: "invalid"; readonly reason: string; readonly notices: readonly Notice[] }
-  /** Log the notices, the last of which says why, and end with code 1. */
+  /** Log the notices, the last of which gives the reason, and exit with code 1. */
   | { readonly kind: "fatal"; readonly notices: readonly Notice[] };
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -104,19 +106,20 @@ function configure(given: FlagValues, env: Environment, readFile: ReadFile | und
 function applyFile(file: ConfigFile, values: FlagValues, notices: Notice[]): void {
   for (const { key, line } of file.applyTo(values)) {
     const fields = { path: file.path, line, key, remedy: adviceFor(key.toLowerCase()) };
-    notices.push(warning("unknown key in the configuration file, without effect", fields));
+    notices.push(warning("unknown key in the configuration file is ignored", fields));
   }
-  // A file that was not written to its end would start a new cluster in another directory without a word.
+  // A truncated file would otherwise silently start a new cluster in a different directory.
   if (!values.flags.some(({ name }) => name !== "config-file" && values.has(name)))
-    notices.push(warning("the configuration file sets nothing: all defaults count", { path: file.path }));
+    notices.push(warning("the configuration file sets nothing: all defaults apply", { path: file.path }));
 }
 
-/** Returns false when a flag and a variable give one setting different values. */
+/** Returns false if a flag and an environment variable give the same setting different values. */
 function applyVariables(values: FlagValues, env: Environment, notices: Notice[]): boolean {
   const { ETCD_VERSION: version, ...rest }: Record<string, string | undefined> = env;
   if (version !== undefined && version !== "")
     notices.push(warning("cannot set special environment variable", { key: "ETCD_VERSION", value: version }));
-  // Red Hat's units pass variables on as flags, such as --data-dir="${ETCD_DATA_DIR}".
+  // Equal values are not a conflict, because Red Hat's units pass variables as flags:
+  // --data-dir="${ETCD_DATA_DIR}".
   for (const flag of values.flags) {
     const name = envName("ETCD", flag);
     if (values.has(flag.name) && rest[name] === String(values.value(flag.name))) delete rest[name];
@@ -152,13 +155,13 @@ function configOf(values: FlagValues, fromFile: boolean): EtcdConfig {
     if (values.has(flag.name)) applyFlag(config, flag, values.value(flag.name));
   }
   applyAutoCompaction(config, values.text("auto-compaction-mode"), values.text("auto-compaction-retention"));
-  // On the command line --listen-client-urls needs --advertise-client-urls. In a file it does not.
+  // On the command line, --listen-client-urls requires --advertise-client-urls. In a file it does not.
   if (!fromFile && values.has("listen-client-urls") && !values.has("advertise-client-urls")) {
     config.advertiseClientUrls = [];
   }
   const isDetected = advertiseHost(config, values);
-  // A name alone is enough to start a cluster of one. The empty name, which an unset variable leaves, is in no cluster: with it, the member
-  // would stay "unstarted" in every list, and its data would be in `.etcd`.
+  // A name alone is enough to start a single-member cluster. An empty name, as from an unset variable, must
+  // not match that cluster: the member would be listed as "unstarted" forever, with its data in `.etcd`.
   if (!values.has("initial-cluster") && (config.name !== "default" || isDetected)) {
     const name = config.name || "default";
     config.initialCluster = config.initialAdvertisePeerUrls.map((url) => `${name}=${url}`).join(",");
@@ -166,10 +169,13 @@ function configOf(values: FlagValues, fromFile: boolean): EtcdConfig {
   return config;
 }
 
-/** A member that listens on every address tells others the host's, unless it is told what to advertise. Returns whether peers get it. */
+/**
+ * Makes a member that listens on all addresses advertise the host's address, unless the URLs to advertise are
+ * given. Returns whether the peer URLs were replaced.
+ */
 function advertiseHost(config: EtcdConfig, values: FlagValues): boolean {
-  // etcd cannot tell the default URL from the same one given explicitly. Setups rely on its replacement, because
-  // remote clients that take their endpoints from the member list would otherwise dial localhost.
+  // etcd cannot tell the default URL from the same one given explicitly. Setups rely on its replacement,
+  // because remote clients that take their endpoints from the member list would otherwise dial localhost.
   const isDefault = values.has("advertise-client-urls")
     ? config.advertiseClientUrls.join() === defaultConfig().advertiseClientUrls.join() &&
       config.listenClientUrls[0]?.startsWith("http://0.0.0.0:") === true
@@ -190,15 +196,15 @@ function checkLogger(values: FlagValues): void {
   if (logger !== "zap") throw new ConfigError(`unknown logger option ${JSON.stringify(logger)}`);
 }
 
-/** The journal takes what a unit writes to standard error. */
+/** Logging to the journal works through standard error, so that must be connected to it. */
 function checkJournal({ logOutputs }: EtcdConfig, env: Environment): void {
   if (!logOutputs.includes(JOURNAL) || env["JOURNAL_STREAM"] !== undefined) return;
   throw new ConfigError(
-    `--log-outputs=${JOURNAL}: standard error does not lead to the journal. Under systemd it does, unless the unit has StandardError=`,
+    `--log-outputs=${JOURNAL}: standard error is not connected to the journal. Under systemd it is, unless the unit sets StandardError=`,
   );
 }
 
-/** Flags that a later etcd will refuse, with its words, which tools look for. */
+/** Flags that a later etcd will reject. The messages are etcd's, because tools search for them. */
 const DEPRECATED: Readonly<Record<string, string>> = {
   "max-snapshots": "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.",
   "v2-deprecation":

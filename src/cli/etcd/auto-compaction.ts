@@ -1,5 +1,6 @@
-// The two flags of automatic compaction. The mode gives the retention its meaning: a plain number is hours in mode `periodic` and
-// revisions in mode `revision`. For a duration in mode `revision`, etcd uses the number of its nanoseconds as revisions.
+// Interprets --auto-compaction-retention, whose unit depends on --auto-compaction-mode. A plain number means
+// hours in the mode `periodic`, and revisions in the mode `revision`. As in etcd, a duration in the mode
+// `revision` is converted to nanoseconds, which are then used as a number of revisions.
 
 import { type AutoCompactionMode, ConfigError, type EtcdConfig } from "#embed";
 import { parseDuration, parsed } from "../flags/index.js";

@@ -1,12 +1,16 @@
-// The scripts of Bitnami's etcd image keep the data in /bitnami/etcd/data, and turn ETCD_ROOT_PASSWORD into a
-// root user with authentication enabled. A deployment that only swaps the image has neither, and would get
-// an empty store without a password. A member that already has its data is never affected.
+// Stops a member from starting empty and unprotected when it replaces Bitnami's etcd image. That image's
+// scripts keep the data in /bitnami/etcd/data, and turn ETCD_ROOT_PASSWORD into a root user with
+// authentication enabled. A deployment that only swaps the image gets neither, and would serve an empty store
+// without a password. A member that already has its data is never affected.
 
 import { dataDirOf, type EtcdConfig, walDirOf } from "#embed";
 
 const VOLUME = "/bitnami/etcd";
 
-/** Returns why the member must not start, or undefined if it may. @param exists tests a path */
+/**
+ * Returns why the member must not start, or undefined if it may.
+ * @param exists tests whether a path exists
+ */
 export function bitnamiProblem(
   config: EtcdConfig,
   env: Readonly<Record<string, string | undefined>>,

@@ -55,7 +55,7 @@ initial-cluster: ${style}
 
   test.each(["", "# name: a\n", "nam: a\n"])("that sets nothing is reported: %j", (text) => {
     const messages = (file: string): string[] => read(file).notices.map(({ message }) => message);
-    const report = "the configuration file sets nothing: all defaults count";
+    const report = "the configuration file sets nothing: all defaults apply";
     expect(messages(text)).toContain(report);
     expect(messages("name: default\n")).not.toContain(report);
   });
@@ -211,7 +211,7 @@ tls-max-version: 'TLS1.3'
 const REFUSALS: readonly (readonly [text: string, reason: string])[] = [
   [
     "name: a\nsnapshot-count: many\n",
-    'FILE:2: snapshot-count must be a whole number from 0 to 18446744073709551615, not the text "many": write it without quotes',
+    'FILE:2: snapshot-count must be a whole number from 0 to 18446744073709551615, not the string "many": write it without quotes',
   ],
   [
     "max-concurrent-streams: 4294967296\n",
@@ -219,27 +219,27 @@ const REFUSALS: readonly (readonly [text: string, reason: string])[] = [
   ],
   [
     "backend-batch-interval: 100ms\n",
-    'FILE:1: backend-batch-interval must be a whole number of nanoseconds, not the text "100ms": for example 100000000',
+    'FILE:1: backend-batch-interval must be a whole number of nanoseconds, not the string "100ms": for example 100000000',
   ],
   [
     "backend-batch-interval: soon\n",
-    'FILE:1: backend-batch-interval must be a whole number of nanoseconds, not the text "soon": for example 1000000000',
+    'FILE:1: backend-batch-interval must be a whole number of nanoseconds, not the string "soon": for example 1000000000',
   ],
   [
     'pre-vote: "true"\n',
-    'FILE:1: pre-vote must be true or false, not the text "true": write one of them, without quotes',
+    'FILE:1: pre-vote must be true or false, not the string "true": write one of them, without quotes',
   ],
   [
     "auto-compaction-retention: 1\n",
-    "FILE:1: auto-compaction-retention must be text, not 1: put it in quotes",
+    "FILE:1: auto-compaction-retention must be a string, not 1: put it in quotes",
   ],
   [
     "listen-peer-urls:\n  - http://127.0.0.1:1\n",
-    "FILE:1: listen-peer-urls must be text, not a list: write its parts with commas between them",
+    "FILE:1: listen-peer-urls must be a string, not a list: write it as one comma-separated string",
   ],
   [
     "log-outputs: stdout\n",
-    'FILE:1: log-outputs must be a list of texts, not the text "stdout": write [first, second]',
+    'FILE:1: log-outputs must be a list of strings, not the string "stdout": write [first, second]',
   ],
   [
     "\n\nlisten-client-urls: nonsense\n",
@@ -247,7 +247,7 @@ const REFUSALS: readonly (readonly [text: string, reason: string])[] = [
   ],
   [
     "socket-options: all\n",
-    'FILE:1: socket-options must be a mapping, not the text "all": write its settings under it, indented',
+    'FILE:1: socket-options must be a mapping, not the string "all": write its settings under it, indented',
   ],
   [
     "socket-options:\n  reuse-port: 1\n",
@@ -255,10 +255,13 @@ const REFUSALS: readonly (readonly [text: string, reason: string])[] = [
   ],
   [
     "discovery-config: {client: {secure: none}}\n",
-    'FILE:1: secure must be a mapping, not the text "none": write its settings under it, indented',
+    'FILE:1: secure must be a mapping, not the string "none": write its settings under it, indented',
   ],
-  ["name: a\nNAME: b\n", "FILE:2: this key is in the file before: remove one of the two"],
-  ["name: a\n---\nname: b\n", "FILE:2: a second document begins: a configuration has only one"],
+  ["name: a\nNAME: b\n", "FILE:2: duplicate key: remove one of the two"],
+  [
+    "name: a\n---\nname: b\n",
+    "FILE:2: a second YAML document starts here: the configuration must be a single document",
+  ],
   ["- name\n", 'FILE:1: not a mapping: write one "name: value" per setting'],
   ["name: *nobody\n", "FILE: Unresolved alias (the anchor must be set before the alias): nobody"],
 ];
@@ -301,7 +304,7 @@ describe("a refusal says where, why and what to do:", () => {
   test.each(["name: a: b\n", "\tname: a\n", 'name: "a\n', '{"name": "a"', "name: !ours a\n"])(
     "%j",
     (text) => {
-      expect(refusal(text)).toMatch(/^FILE:\d: no valid YAML or JSON: \w/);
+      expect(refusal(text)).toMatch(/^FILE:\d: invalid YAML or JSON: \w/);
     },
   );
 

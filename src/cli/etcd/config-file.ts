@@ -1,7 +1,9 @@
-// A configuration file: a mapping in YAML or JSON whose keys are the flags' names, in any case. The types are etcd's: durations are
-// whole nanoseconds, URLs are text with commas, log outputs are a list, text that looks like a number needs quotes. A wrong type
-// is refused with file, line, cause and remedy. Unknown keys have no effect, as in etcd, but they are reported: one may be a
-// setting with a misspelt name.
+// Applies the file given with --config-file: a YAML or JSON mapping whose keys are flag names, in any letter
+// case. The value types are etcd's. Durations are integer nanoseconds, URL lists are comma-separated strings,
+// log outputs are a list, and a string that looks like a number needs quotes.
+//
+// A value of the wrong type is rejected with the file, line, cause and remedy. Unknown keys are ignored as in
+// etcd, but reported, because they may be misspelt settings.
 
 import { ConfigError } from "#embed";
 import {
@@ -18,7 +20,7 @@ import { ETCD_FLAGS } from "./flags.js";
 import { ACCEPTED_FLAGS } from "./old-flags.js";
 import { type ReadFile, readYamlFile, type YamlEntry } from "./yaml-file.js";
 
-/** Smallest and largest value of the types that are whole numbers. */
+/** The minimum and maximum of each integer type. */
 const BOUNDS: Readonly<Partial<Record<EtcdFlag["type"], readonly [min: bigint, max: bigint]>>> = {
   int: [-(1n << 63n), (1n << 63n) - 1n],
   duration: [-(1n << 63n), (1n << 63n) - 1n],
@@ -26,12 +28,14 @@ const BOUNDS: Readonly<Partial<Record<EtcdFlag["type"], readonly [min: bigint, m
   uint32: [0n, (1n << 32n) - 1n],
 };
 
-/** The key of a flag's setting: `a.b` for key `b` in the mapping `a`; "" if the file cannot have it. */
+/**
+ * Returns a flag's key in the file, where `a.b` means `b` in the mapping `a`. It is empty if there is none.
+ */
 export function fileKeyOf(flag: EtcdFlag): string {
   return flag.inFile ?? flag.name;
 }
 
-/** Every mapping that holds settings. */
+/** The keys of the nested mappings that contain settings. */
 const SECTIONS = new Set(ETCD_FLAGS.flatMap((flag) => parentsOf(fileKeyOf(flag))));
 
 function parentsOf(key: string): string[] {
@@ -40,7 +44,9 @@ function parentsOf(key: string): string[] {
 }
 
 export class ConfigFile {
-  /** Settings that have not been asked for yet, by key in lower case. Those of a section have a key like `a.b`. */
+  /**
+   * The entries that have not been consumed yet, by lowercase key. Nested entries have keys such as `a.b`.
+   */
   private readonly entries = new Map<string, YamlEntry>();
 
   /** @throws ConfigError */
@@ -66,23 +72,23 @@ export class ConfigFile {
   }
 
   /**
-   * Sets what the file says.
-   * @returns the keys that mean nothing
+   * Copies the file's settings into `values`.
+   * @returns the entries with unknown keys
    * @throws ConfigError
    */
   applyTo(values: FlagValues): YamlEntry[] {
     for (const flag of ACCEPTED_FLAGS) {
-      const entry = this.take(fileKeyOf(flag));
+      const entry = this.consume(fileKeyOf(flag));
       if (entry === undefined) continue;
       const value = this.convert(flag, entry);
-      // A list with nothing in it is as good as none.
+      // An empty list leaves the default in place.
       if (!Array.isArray(value) || value.length > 0) values.set(flag.name, value);
     }
     return [...this.entries.values()].filter(({ key }) => !SECTIONS.has(key.toLowerCase()));
   }
 
-  /** Undefined for a key that is not there, or there without a value. */
-  private take(key: string): YamlEntry | undefined {
+  /** Removes and returns an entry. Returns undefined if the key is absent or has no value. */
+  private consume(key: string): YamlEntry | undefined {
     const entry = this.entries.get(key);
     this.entries.delete(key);
     return entry?.value === null ? undefined : entry;
@@ -95,8 +101,8 @@ export class ConfigFile {
     if (flag.isFileList === true) return this.texts(entry);
     const { key, value, line } = entry;
     if (typeof value !== "string") {
-      const remedy = Array.isArray(value) ? "write its parts with commas between them" : "put it in quotes";
-      throw this.mismatch(entry, "text", remedy);
+      const remedy = Array.isArray(value) ? "write it as one comma-separated string" : "put it in quotes";
+      throw this.mismatch(entry, "a string", remedy);
     }
     try {
       return parseValue(flag, value);
@@ -126,7 +132,7 @@ export class ConfigFile {
   private texts(entry: YamlEntry): string[] {
     const { value } = entry;
     if (Array.isArray(value) && value.every((part) => typeof part === "string")) return tidyList(value);
-    throw this.mismatch(entry, "a list of texts", "write [first, second]");
+    throw this.mismatch(entry, "a list of strings", "write [first, second]");
   }
 
   private mismatch({ key, value, line }: YamlEntry, wanted: string, remedy: string): ConfigError {
@@ -134,7 +140,10 @@ export class ConfigFile {
   }
 }
 
-/** The nanoseconds of a duration that is written as on the command line; one second for any other value. */
+/**
+ * Converts a duration such as "5s" to nanoseconds, for the example in an error. Anything else gives one
+ * second.
+ */
 function nanoseconds(value: unknown): number {
   try {
     return parseDuration(String(value));
@@ -145,7 +154,7 @@ function nanoseconds(value: unknown): number {
 }
 
 function kindOf(value: unknown): string {
-  if (typeof value === "string") return `the text ${JSON.stringify(value)}`;
+  if (typeof value === "string") return `the string ${JSON.stringify(value)}`;
   if (Array.isArray(value)) return "a list";
   return typeof value === "object" ? "a mapping" : String(value);
 }

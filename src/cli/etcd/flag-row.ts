@@ -1,5 +1,6 @@
-// The flags of the `etcd` command, made from the rows of settings: how a value of each type is written, and what it means for the
-// configuration. The flags drive the parser, the environment, the configuration file, the help and docs/configuration.md.
+// Derives the flags of the `etcd` command from the settings table in #config. For each kind of setting it
+// defines the command-line syntax, and the conversion to the configuration field. The resulting flags drive
+// the parser, the environment variables, the configuration file, the help and docs/configuration.md.
 
 import { type EtcdConfig, type Extras, isRow, type Kind, type Row, type Rows } from "#config";
 import type { Flag, FlagType, FlagValue } from "../flags/index.js";
@@ -7,23 +8,28 @@ import * as values from "./flag-values.js";
 
 export interface EtcdFlag extends Flag, Pick<Extras, "inFile" | "isFileList"> {
   readonly group: string;
-  /** The field that the flag sets: `name`, or `clientTls.certFile` in a section. Absent: the value has no effect, or is read by its name. */
+  /**
+   * The configuration field that the flag sets, such as `name` or `clientTls.certFile`. It is absent if the
+   * flag has no effect, or is handled by name elsewhere.
+   */
   readonly setting?: string | undefined;
   /** Computes the field from the flag's value. */
   readonly read: (value: FlagValue) => unknown;
 }
 
-/** How the command line has the values of a type. */
+/** How one kind of setting is written on the command line. */
 interface Syntax {
   readonly type: FlagType;
   readonly parse?: (text: string) => FlagValue;
   readonly emptyIsDefault?: boolean;
-  /** Turns the value of the flag into that of the field, and back. Absent: they are the same. */
+  /**
+   * `read` converts the flag's value to the field's, and `write` converts it back. By default they are equal.
+   */
   readonly read?: (value: FlagValue) => unknown;
   readonly write?: (value: unknown) => FlagValue;
 }
 
-/** Units of a flag in one of its field. */
+/** A number whose field has another unit. `units` is how many of the flag's units make one of the field's. */
 const scaled = (type: FlagType, units: number): Syntax => ({
   type,
   read: (value) => Number(value) / units,
@@ -49,7 +55,10 @@ const SYNTAX: Readonly<Record<Kind, Syntax>> = {
   word: { type: "string" },
 };
 
-/** The flags of a table. @param section the field that has these rows, if they are not those of the configuration itself */
+/**
+ * Returns the flags of a table of settings.
+ * @param section the prefix of the fields, for the rows of a nested table
+ */
 export function flagsOf(group: string, rows: Rows, section = ""): EtcdFlag[] {
   return Object.entries(rows).flatMap(([name, row]) => {
     if (!isRow(row)) return flagsOf(group, row, `${name}.`);

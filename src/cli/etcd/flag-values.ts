@@ -1,4 +1,5 @@
-// Parsers of flag values that have their own syntax.
+// Parsers for the `etcd` flags whose values have a syntax of their own: URL lists, CORS origins, log outputs,
+// log levels and feature gates. flag-row.ts assigns them to the kinds of settings.
 
 import type { LogLevel } from "#base";
 import { ConfigError, FEATURE_GATES, parseMemberUrls } from "#config";
@@ -14,24 +15,26 @@ export function parseUrls(text: string): FlagValue {
   }
 }
 
-/** `*`, or a list of URLs. */
+/** Parses `*` or a list of URLs. */
 export function parseOrigins(text: string): FlagValue {
   return text === "" || text === "*" ? ["*"] : parseUrls(text);
 }
 
-/** A list in which repetitions count once. */
+/** Parses a list and removes duplicates. */
 export function parseUnique(text: string): FlagValue {
   return [...new Set(tidyList(splitList(text)))];
 }
 
-/** Reads one of `words` in any case. Another text stays as it is: what is wrong with it is said later. */
+/**
+ * Returns a parser that normalizes the case of `words`. Other input is left unchanged, for later validation.
+ */
 export function anyCase(...words: readonly string[]): (text: string) => string {
   return (text) => words.find((word) => word.toLowerCase() === text.toLowerCase()) ?? text;
 }
 
 const outputOf = anyCase("default", "stdout", "stderr", JOURNAL);
 
-/** Outputs of the process have names; every other name is a file. */
+/** Normalizes the names of the standard outputs. Every other name is a file path. */
 export function outputsOf(value: FlagValue): string[] {
   return (value as readonly string[]).map(outputOf);
 }
@@ -57,7 +60,10 @@ export function levelOf(value: FlagValue): LogLevel {
   return LEVELS[String(value)];
 }
 
-/** Gates as `A=true,B=false`; kept as text, so that the value prints as it was given. */
+/**
+ * Validates feature gates such as `A=true,B=false`. The value stays a string, so that it prints as it was
+ * given.
+ */
 export function parseGates(text: string): FlagValue {
   readGates(text);
   return text;

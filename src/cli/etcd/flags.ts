@@ -1,4 +1,5 @@
-// Every flag of the `etcd` command: those of the settings, and those that only the command has.
+// The complete list of the `etcd` command's flags: one for each setting in #config, plus --config-file,
+// --version, and the obsolete flags that etcd accepts and ignores.
 
 import { type Rows, SETTINGS } from "#config";
 import { type EtcdFlag, flagsOf } from "./flag-row.js";
@@ -8,17 +9,29 @@ const META: Rows = {
     "config-file",
     "string",
     "",
-    "Takes the configuration from this file only.",
+    "Reads the configuration from this file, ignoring other flags and environment variables.",
     { inFile: "" },
   ],
-  "--version": ["version", "bool", false, "Prints the version and ends.", { inFile: "" }],
+  "--version": ["version", "bool", false, "Prints the version and exits.", { inFile: "" }],
 };
 
 /** Flags of old releases that etcd still accepts with any value. */
 const IGNORED = [
-  ...["cluster-active-size", "cluster-remove-delay", "cluster-sync-interval", "config", "force"],
-  ...["max-result-buffer", "max-retry-attempts", "peer-heartbeat-interval", "peer-election-timeout"],
-  ...["retry-interval", "snapshot", "v", "vv", "test.coverprofile", "test.outputdir"],
+  "cluster-active-size",
+  "cluster-remove-delay",
+  "cluster-sync-interval",
+  "config",
+  "force",
+  "max-result-buffer",
+  "max-retry-attempts",
+  "peer-heartbeat-interval",
+  "peer-election-timeout",
+  "retry-interval",
+  "snapshot",
+  "v",
+  "vv",
+  "test.coverprofile",
+  "test.outputdir",
 ].map((name) => [`--${name}`, [name, "bool", false, "", { inFile: "" }]] as const);
 
 export const ETCD_FLAGS: readonly EtcdFlag[] = [

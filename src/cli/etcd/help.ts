@@ -1,4 +1,5 @@
-// What `etcd -h` and `etcd --version` print.
+// Renders the output of `etcd --help` and `etcd --version`. The flag descriptions come from the settings
+// table in #config. The version output starts with etcd's four lines, because tools parse them.
 
 import { SETTINGS } from "#config";
 import { GO_ARCH, GO_OS } from "#embed";
@@ -19,7 +20,7 @@ export const USAGE = `Usage:
 
   etcd --config-file
     Path to a configuration file. With a file, other flags and environment variables have no effect.
-    Durations in the file are whole nanoseconds.
+    Durations in the file are integers, in nanoseconds.
 
   etcd gateway start [flags]
     Forward TCP connections to the members of a cluster.
@@ -28,7 +29,7 @@ export const USAGE = `Usage:
     Serve many clients over few connections to a cluster.
 `;
 
-/** The flags by group, with their defaults. */
+/** Lists the flags by group, with their defaults. */
 export function flagsText(): string {
   return Object.keys(SETTINGS)
     .map((group) => {
@@ -40,12 +41,15 @@ export function flagsText(): string {
 
 function flagText(flag: Flag): string {
   const text = Array.isArray(flag.default) ? flag.default.join(",") : formatValue(flag, flag.default);
-  // `2h0m0s` is Go's form of `2h`.
+  // Go formats `2h` as `2h0m0s`, so the zero units are removed.
   const fallback = flag.type === "duration" ? text.replace(/(?<=[hm])0[ms]/g, "") : text;
   return `  --${flag.name} '${fallback}'\n    ${flag.help}\n`;
 }
 
-/** The four lines that tools expect, and a fifth with this package's version. That of a release ends with its commit: 1.2.3+0123abc. */
+/**
+ * Returns the four lines that tools expect, and a fifth with this package's version. The version of a release
+ * ends with its commit, as in 1.2.3+0123abc.
+ */
 export function versionText(packageVersion: string): string {
   const [, commit] = packageVersion.split("+");
   return (

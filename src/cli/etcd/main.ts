@@ -1,4 +1,5 @@
-// The `etcd` command: runs a proxy if the first argument names one, else a member.
+// The entry point of the `etcd` command. If the first argument is `gateway` or `grpc-proxy`, it runs that
+// proxy. Otherwise it parses the configuration (arguments.ts), opens the log, and runs a member (run.ts).
 
 import { existsSync } from "node:fs";
 import { withoutPasswords } from "#config";

@@ -1,5 +1,5 @@
-// Everything in the `cli` module that relies on behavior which Node does not guarantee. A member works without
-// any of it. ARCHITECTURE.md lists these uses under "Node's internals".
+// Everything in the `cli` module that relies on behavior which Node does not guarantee. A member works
+// without any of it. ARCHITECTURE.md lists these uses under "Node's internals".
 
 import { runInNewContext } from "node:vm";
 import { errorText, type Logger } from "#base";
@@ -8,8 +8,8 @@ import { errorText, type Logger } from "#base";
 export type Collect = (options?: { type: "minor" }) => void;
 
 /**
- * Returns V8's `gc` function after a trial call, or logs why it is not available. bin/launch.js exposes it with
- * the flag `--expose-gc`, which affects only contexts that are created afterwards.
+ * Returns V8's `gc` function after a trial call, or logs why it is not available. bin/launch.js exposes it
+ * with the flag `--expose-gc`, which affects only contexts that are created afterwards.
  */
 export function findCollector(logger: Logger): Collect | undefined {
   try {

@@ -1,7 +1,7 @@
-// Tells systemd that the process serves, for units with Type=notify.
+// Notifies systemd that the process is ready, for units with Type=notify.
 //
-// Node cannot open the kind of socket that systemd listens on, so systemd's own tool sends the message. systemd accepts it for a
-// process of root. For any other user the unit needs `NotifyAccess=all`.
+// Node cannot open the Unix datagram socket that systemd listens on, so `systemd-notify` sends the message.
+// systemd accepts that from root. For any other user, the unit needs `NotifyAccess=all`.
 
 import { execFile } from "node:child_process";
 import type { Logger } from "#base";
@@ -13,7 +13,7 @@ export function notifyReady(env: NodeJS.ProcessEnv, logger: Logger): void {
   if (env["NOTIFY_SOCKET"] === undefined) return;
   execFile(TOOL, ["--ready"], { env }, (error) => {
     if (error === null) {
-      // systemd-notify cannot find out whether systemd took the message.
+      // systemd-notify cannot tell whether systemd accepted the message, so log what the unit needs.
       if (process.getuid?.() !== 0) logger.info("told systemd that etcd is ready", { needs: ACCESS });
       return;
     }

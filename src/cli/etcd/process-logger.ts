@@ -1,9 +1,13 @@
-// The log of a process that is all etcd's.
+// Creates the logger of a standalone member or proxy. Unlike an embedded member, it owns the whole process,
+// so it also takes over Node's warnings, and stops the process when the log's pipe is closed.
 
 import { createLogger, type ZapShapedLogger } from "#observability";
 import { stopWithoutReader } from "../command/process.js";
 
-/** Also logs the warnings of Node and of libraries, as lines like the others. They stay on standard error: one may be about a log file. */
+/**
+ * Warnings from Node and from libraries are logged in the same format. They always go to standard error,
+ * because a warning may be about a log file.
+ */
 export function createProcessLogger(config: Parameters<typeof createLogger>[0]): ZapShapedLogger {
   const logger = createLogger(config, stopWithoutReader);
   const { logLevel, logFormat } = config;

@@ -1,5 +1,6 @@
-// Runs a member as a process until a signal or a fatal error. Exit codes are etcd's. After a graceful stop the process sends the
-// signal to itself again, so that its parent sees that the signal ended it.
+// Runs a member as a standalone process until a signal or a fatal error stops it. The exit codes are etcd's.
+// After a graceful shutdown the process raises the signal again, so that its parent sees that it was
+// terminated by that signal.
 
 import { setTimeout as pause } from "node:timers/promises";
 import { errorStack } from "#base";
@@ -10,9 +11,9 @@ import { collectWhenIdle } from "./memory.js";
 import { findCollector } from "./node-internals.js";
 import { notifyReady } from "./notify.js";
 
-/** Time for the rest of a start that a signal has ended. */
+/** How long to wait for a startup that a signal has aborted. */
 const START_MS_MAX = 2000;
-/** Time for a graceful stop. After it the process kills itself. */
+/** The limit for a graceful shutdown, after which the process kills itself. */
 const STOP_MS_MAX = 30_000;
 
 export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Promise<void> {
@@ -27,7 +28,8 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
     logger.info("received signal; shutting down", { signal: GO_SIGNAL_NAMES[signal] ?? signal });
     setTimeout(() => process.kill(process.pid, "SIGKILL"), STOP_MS_MAX).unref();
     start.abort();
-    // A start that still looks up names or opens files has acknowledged nothing and need not be waited for.
+    // A member that is still starting has acknowledged nothing, so a slow DNS lookup or disk need not be
+    // awaited.
     const ended = starting.then((etcd) => etcd?.stop());
     const stopped = isStarted ? ended : Promise.race([ended, pause(START_MS_MAX)]);
     stopped.then(
@@ -49,18 +51,18 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
   if (collect !== undefined) collectWhenIdle(collect);
 
   function raise(signal: NodeJS.Signals): void {
-    // Node ignores it.
+    // Node ignores SIGPIPE, so use its exit code instead.
     if (signal === "SIGPIPE") process.exit(SIGPIPE_CODE);
     process.removeListener("SIGTERM", stopBy);
     process.removeListener("SIGINT", stopBy);
-    process.once("exit", () => process.kill(process.pid, signal)); // after the other handlers of the exit
+    process.once("exit", () => process.kill(process.pid, signal)); // This runs after the other exit handlers.
     process.exit();
   }
 }
 
 const GO_SIGNAL_NAMES: Readonly<Record<string, string>> = { SIGTERM: "terminated", SIGINT: "interrupt" };
 
-/** After an unexpected error the state of the member is unknown, so the process logs the error and ends. */
+/** After an unexpected error the member's state is unknown, so the process logs the error and exits. */
 function endOnDefects(logger: ZapShapedLogger): void {
   const end = (error: unknown): void => {
     logger.fatal("unexpected error", { error, stack: errorStack(error) });
@@ -70,14 +72,15 @@ function endOnDefects(logger: ZapShapedLogger): void {
   process.on("unhandledRejection", end);
 }
 
-/** @returns undefined if `signal` ended the start */
+/** @returns undefined if `signal` aborted the startup */
 async function startOrExit(config: EtcdConfig, logger: ZapShapedLogger, signal: AbortSignal) {
   try {
     return await Etcd.start(config, {
       logger,
       signal,
-      // The member no longer acknowledges writes, and everything it has acknowledged is on disk. There is nothing to clean up.
-      // A removed member has ended in an orderly way: a supervisor must not start it again.
+      // The member no longer acknowledges writes, and everything that it has acknowledged is on disk, so
+      // there is nothing to clean up. A removed member exits with 0, so that its supervisor does not restart
+      // it.
       onFatal: (error) => process.exit(error instanceof RemovedError ? 0 : 1),
     });
   } catch (error) {

@@ -1,4 +1,5 @@
-// Values as people type them, beside the one that they mean. etcd 3.7 takes them as well, or refuses them.
+// Tests that flag values are accepted in the spellings that people type, by comparing each with its canonical
+// form. etcd 3.7 either accepts these spellings too, or rejects them.
 
 import { describe, expect, test } from "vitest";
 import { advertisedUrls, type EtcdConfig } from "#embed";

@@ -1,6 +1,7 @@
-// Reads a YAML file that holds one mapping, with the line of each entry. YAML is taken as etcd takes it (version 1.1: `yes` is
-// true, `0100` is octal, `<<` merges), without its dates and sexagesimal numbers, which stay text. JSON is a subset. More
-// strictly than etcd: a key that is there twice is refused, and so is anything behind a first document.
+// Reads a YAML or JSON file that contains one mapping, and records each entry's line for error messages.
+//
+// Like etcd, it uses YAML 1.1, where `yes` is true, `0100` is octal and `<<` merges. Dates and sexagesimal
+// numbers stay strings. Unlike etcd, it rejects duplicate keys and any document after the first.
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -10,11 +11,11 @@ import { ConfigError, orConfigError } from "#config";
 import { isRaw, rawText } from "../flags/index.js";
 
 export interface YamlEntry {
-  /** As it is written. */
+  /** The key as written in the file. */
   readonly key: string;
-  /** Numbers without a fraction are bigints. */
+  /** Integers are bigints. */
   readonly value: unknown;
-  /** Counted from 1. */
+  /** The line number, starting at 1. */
   readonly line: number;
 }
 
@@ -23,8 +24,8 @@ export type ReadFile = (path: string) => Buffer;
 type Yaml = typeof import("yaml");
 
 /**
- * The entries by their keys in lower case: as in etcd, the case of a key does not matter.
- * @throws ConfigError with path, line and reason
+ * Returns the entries by lowercase key, because keys are case-insensitive, as in etcd.
+ * @throws ConfigError with the path, line and reason
  */
 export function readYamlFile(path: string, read: ReadFile = readFileSync): Map<string, YamlEntry> {
   const text = readText(path, read);
@@ -45,7 +46,7 @@ export function readYamlFile(path: string, read: ReadFile = readFileSync): Map<s
   return entriesOf(plainOf(path, document), new Map(places));
 }
 
-/** The text of the file, whatever editor has saved it: UTF-8 or UTF-16, with the line ends of any system. */
+/** Decodes the file as UTF-8 or UTF-16, removes a byte order mark, and normalizes the line endings. */
 function readText(path: string, read: ReadFile): string {
   const bytes = orConfigError(
     () => read(path),
@@ -84,37 +85,41 @@ function isTime({ tag, format }: { tag: string; format?: string }): boolean {
   return tag === "tag:yaml.org,2002:timestamp" || format === "TIME";
 }
 
-/** For the yaml package `e1` and `.` are numbers. People mean the name of a member and a folder, and so does YAML. */
+/**
+ * The yaml package parses `e1` and `.` as floats. In YAML they are strings, such as a member name or a path.
+ */
 function withDigits<T extends object>(tag: T): T {
   const { tag: kind, test } = tag as { tag?: string; test?: RegExp };
   if (kind !== "tag:yaml.org,2002:float" || test === undefined) return tag;
-  // The letters are those of .inf and .nan.
+  // The letters allow .inf and .nan.
   return { ...tag, test: new RegExp(`^(?=[-+]?\\.?[0-9inIN])${test.source.slice(1)}`, test.flags) };
 }
 
 function syntaxError(path: string, line: number, problem: { code: string; message: string }): ConfigError {
   switch (problem.code) {
     case "DUPLICATE_KEY":
-      return new ConfigError(`${path}:${line}: this key is in the file before: remove one of the two`);
+      return new ConfigError(`${path}:${line}: duplicate key: remove one of the two`);
     case "MULTIPLE_DOCS":
-      return new ConfigError(`${path}:${line}: a second document begins: a configuration has only one`);
+      return new ConfigError(
+        `${path}:${line}: a second YAML document starts here: the configuration must be a single document`,
+      );
     default:
-      return new ConfigError(`${path}:${line}: no valid YAML or JSON: ${problem.message}`);
+      return new ConfigError(`${path}:${line}: invalid YAML or JSON: ${problem.message}`);
   }
 }
 
-/** The mapping as plain objects. Aliases are resolved up to the limit of the yaml package. */
+/** Converts the mapping to plain objects. Aliases are expanded up to the yaml package's limit. */
 function plainOf(path: string, document: { toJS(): unknown }): Record<string, unknown> {
   try {
     return document.toJS() as Record<string, unknown>;
   } catch (error) {
-    // An alias without its anchor, or aliases of aliases that would grow beyond measure.
+    // An alias has no anchor, or nested aliases would expand to an excessive size.
     if (!(error instanceof ReferenceError)) throw error;
     throw new ConfigError(`${path}: ${error.message}`);
   }
 }
 
-/** The entries with the lines of their keys. A key that was merged in has the line of the merging. */
+/** Pairs each entry with the line of its key. A merged key gets the line of `<<`. */
 function entriesOf(plain: Record<string, unknown>, lines: ReadonlyMap<string, number>) {
   const entries = Object.entries(plain).map(([key, value]): [string, YamlEntry] => {
     return [key.toLowerCase(), { key, value, line: lines.get(key) ?? lines.get("<<") ?? 1 }];

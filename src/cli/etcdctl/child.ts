@@ -1,4 +1,5 @@
-// A command that `lock` and `watch` run. It writes where etcdctl writes.
+// Runs the external command that `etcdctl lock` and `etcdctl watch` can be given. The child shares etcdctl's
+// standard output and error, and its failures are described in Go's words, for scripts that compare them.
 
 import { type ChildProcess, type StdioOptions, spawn } from "node:child_process";
 import { errorCode, errorText, systemReason } from "#base";
@@ -6,14 +7,17 @@ import { bytesOf, isRaw } from "../flags/index.js";
 import { quoteText } from "../print/index.js";
 import type { Host } from "./host.js";
 
-/** How a command ended. `reason` is in Go's words; "" after exit code 0. */
+/** How a child process ended. `reason` is Go's message, or "" after exit code 0. */
 export interface ChildEnd {
-  /** 255 for a command that a signal ended, 1 for one that could not be started. */
+  /** The exit code. It is 255 if a signal killed the child, and 1 if it could not be started. */
   readonly code: number;
   readonly reason: string;
 }
 
-/** Runs `command` to its end. Ends it with SIGTERM when `signal` was aborted for SIGTERM; a terminal sends SIGINT to both. */
+/**
+ * Runs `command` until it exits. SIGTERM is forwarded to it. SIGINT is not, because a terminal sends that to
+ * both processes.
+ */
 export function runChild(
   { env, streams, inheritsOutput }: Host,
   command: readonly string[],
@@ -28,7 +32,7 @@ export function runChild(
       const [program, ...args] = spawnable(command, { ...env, ...variables });
       child = spawn(program, args, { env: { ...env, ...variables }, stdio });
     } catch (error) {
-      // Node throws some reasons, and reports the others with an event.
+      // Node throws some spawn errors, and emits the others as events.
       resolve({ code: 1, reason: reasonOf(command[0], error) });
       return;
     }
@@ -50,7 +54,10 @@ export function runChild(
   });
 }
 
-/** Node passes on only what is UTF-8. Words and variables with other bytes are made by a shell, which becomes the command. */
+/**
+ * Node can pass only valid UTF-8 to a child. Arguments and variables with other bytes are therefore built by
+ * a shell, which then executes the command.
+ */
 function spawnable(command: readonly string[], env: Host["env"]): readonly string[] {
   const variables = Object.entries(env).flatMap(([name, value = ""]) =>
     isRaw(value) ? [`${name}=${value}`] : [],
@@ -77,7 +84,7 @@ const GO_SIGNALS: Readonly<Record<string, string>> = {
 function reasonOf(program: string, error: unknown): string {
   if (program === "") return "exec: no command";
   const code = errorCode(error);
-  // Go looks only for bare names in the path.
+  // Go searches $PATH only for names without a slash.
   if (code === "ENOENT" && !program.includes("/"))
     return `exec: ${quoteText(program)}: executable file not found in $PATH`;
   return code === undefined ? errorText(error) : `fork/exec ${program}: ${systemReason(code)}`;

@@ -1,4 +1,6 @@
-// How the global flags say to connect. The order of the checks is etcd's, because scripts see which of two mistakes is named.
+// Turns etcdctl's global flags into a client configuration: endpoints, DNS discovery, TLS, credentials and
+// timeouts. The flags are checked in the same order as in etcd, so that a command line with two mistakes
+// reports the same one.
 
 import { errorText } from "#base";
 import {
@@ -15,8 +17,8 @@ import type { Host } from "./host.js";
 import { reportingRefusals } from "./refused-certificates.js";
 
 /**
- * Looks the endpoints up, reads the certificates and asks for a missing password.
- * @throws ExitError when the flags contradict each other, or a file cannot be read
+ * Resolves the endpoints, reads the certificates, and prompts for a missing password.
+ * @throws ExitError if the flags contradict each other, or a file cannot be read
  */
 export async function connectionOf(flags: FlagValues, host: Host): Promise<ClientConfig> {
   const endpoints = await endpointsOf(flags, host);
@@ -36,7 +38,7 @@ export async function connectionOf(flags: FlagValues, host: Host): Promise<Clien
     maxReceiveBytes: positive("max-recv-bytes"),
     connector: reportingRefusals(host.connector ?? rpcConnector(), (endpoint, { detail }) => {
       const fields = { peer: endpoint, error: detail };
-      host.streams.err(logLine("warn", "certificates do not fit; trying again", fields));
+      host.streams.err(logLine("warn", "TLS certificate was rejected; retrying", fields));
     }),
     onAttemptFailed: ({ endpoint, method, attempt, status }) => {
       const fields = { target: endpoints.join(","), peer: endpoint, method, attempt, error: status };
@@ -45,7 +47,7 @@ export async function connectionOf(flags: FlagValues, host: Host): Promise<Clien
   };
 }
 
-/** The endpoints that the DNS has for `--discovery-srv`. Without any, those of `--endpoints`. */
+/** Returns the endpoints that `--discovery-srv` finds in DNS, or else those of `--endpoints`. */
 async function endpointsOf(flags: FlagValues, host: Host): Promise<readonly string[]> {
   const domain = flags.text("discovery-srv");
   if (domain !== "") {
@@ -60,7 +62,7 @@ async function endpointsOf(flags: FlagValues, host: Host): Promise<readonly stri
   return flags.list("endpoints");
 }
 
-/** URLs of the endpoints, the preferred ones first. */
+/** Returns the discovered URLs in order of preference. */
 async function discoveredUrls(domain: string, serviceName: string): Promise<string[]> {
   const found = await orExit(ExitCode.Error, () => discoverEndpoints(domain, { serviceName }));
   found.sort((a, b) => a.priority - b.priority || b.weight - a.weight);
@@ -78,23 +80,23 @@ function globalTls(flags: FlagValues, host: Host): ClientConfig["tls"] {
     ca: flags.text("cacert"),
     isInsecure: flags.bool("insecure-transport"),
     insecureSkipVerify: flags.bool("insecure-skip-tls-verify"),
-    // A name that was found in the DNS without protection proves nothing.
+    // SRV records are not authenticated, so secure discovery requires a certificate for the domain itself.
     serverName: flags.bool("insecure-discovery") ? "" : flags.text("discovery-srv"),
   });
 }
 
-/** Files and rules for TLS; "" for a file that is not given. */
+/** The values of the TLS flags. A file that was not given is "". */
 interface TlsFlags {
   readonly cert: string;
   readonly key: string;
   readonly ca: string;
-  /** No TLS, unless another flag asks for it. */
+  /** Disables TLS, unless another flag requires it. */
   readonly isInsecure: boolean;
   readonly insecureSkipVerify?: boolean;
   readonly serverName?: string;
 }
 
-/** Undefined: connections are not encrypted unless the endpoint is an https URL. */
+/** Returns undefined if TLS is not configured, in which case only https endpoints are encrypted. */
 export function tlsOf(host: Host, wanted: TlsFlags): ClientConfig["tls"] {
   const { cert, key, ca, isInsecure, insecureSkipVerify = false, serverName = "" } = wanted;
   const isWanted = [cert, key, ca, serverName].some((text) => text !== "");
@@ -115,8 +117,13 @@ export function tlsOf(host: Host, wanted: TlsFlags): ClientConfig["tls"] {
   return { certificates, serverName: serverName || undefined, insecureSkipVerify };
 }
 
-/** Asks for the password, with `prompt`, if there is a user without one. */
-export async function credentialsOf(host: Host, user: string, password: string, prompt: string) {
+/** Splits `user:password`, and prompts for the password if a user is given without one. */
+export async function credentialsOf(
+  host: Host,
+  user: string,
+  password: string,
+  prompt: string,
+): Promise<Pick<ClientConfig, "username" | "password">> {
   if (user === "") return {};
   const colon = password === "" ? user.indexOf(":") : -1;
   const username = colon < 0 ? user : user.slice(0, colon);
@@ -125,12 +132,17 @@ export async function credentialsOf(host: Host, user: string, password: string, 
     const { askPassword } = await import("./password.js");
     secret = await askPassword(host, prompt);
   }
-  // etcd's clients do not log in without a password: a user may be known by a certificate.
+  // Like etcd's client, do not log in without a password. The user may be identified by a certificate
+  // instead.
   return username === "" || secret === "" ? {} : { username, password: secret };
 }
 
-/** A log line in the shape of etcd's, for standard error. */
-export function logLine(level: "warn" | "fatal", message: string, fields: Readonly<Record<string, unknown>>) {
+/** Formats a line for standard error like those of etcd's client logger. */
+export function logLine(
+  level: "warn" | "fatal",
+  message: string,
+  fields: Readonly<Record<string, unknown>>,
+): string {
   const entry = { level, ts: new Date().toISOString(), logger: "etcd-client", msg: message, ...fields };
   return `${JSON.stringify(entry)}\n`;
 }

@@ -1,5 +1,7 @@
-// What etcdctl hands to a command: arguments and flags, the streams, a printer and clients. The environment and the output format
-// are checked when a command first needs a client or a printer. So errors in the arguments come first, as in etcd.
+// The context that every etcdctl command receives: its arguments and flags, the output streams, a printer,
+// and clients that are closed when the command ends. The environment and the output format are checked only
+// when a command first needs a client or a printer, so errors in the arguments are reported first, as in
+// etcd.
 
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import {
@@ -27,11 +29,11 @@ import { GLOBAL_FLAGS } from "./global-flags.js";
 import type { Host } from "./host.js";
 
 const ENV_PREFIX = "ETCDCTL";
-/** Read by `watch` itself. */
+/** These variables belong to no flag. `watch` reads them itself. */
 export const WATCH_KEY = "ETCDCTL_WATCH_KEY";
 export const WATCH_RANGE_END = "ETCDCTL_WATCH_RANGE_END";
 
-/** A command of etcdctl, without what its list of commands says. */
+/** The implementation of an etcdctl command. Its name and summary are in commands/index.ts. */
 export type CtlCommand = CommandBody<Context>;
 
 export class Context {
@@ -54,13 +56,16 @@ export class Context {
     return this.host.streams;
   }
 
-  /** The arguments of a command that takes so many. @param refusal what is said when there are more, or fewer */
+  /**
+   * Returns the arguments, of which there must be exactly `count`.
+   * @param refusal the error message otherwise
+   */
   exactly(count: number, refusal: string): readonly string[] {
     if (this.args.length !== count) throw badArgs(refusal);
     return this.args;
   }
 
-  /** The argument of a command that takes one. */
+  /** Returns the only argument, or fails with the message `refusal`. */
   only(refusal: string): string {
     return this.exactly(1, refusal)[0];
   }
@@ -70,38 +75,48 @@ export class Context {
     return this.printing;
   }
 
-  /** Whether answers are printed for people. True or false only once there is a client or a printer. */
+  /**
+   * Whether the output format is "simple". This is reliable only after a client or a printer has been
+   * created.
+   */
   get isSimple(): boolean {
     return this.flags.text("write-out") === "simple";
   }
 
-  /** Whether to write JSON in place of text, for answers without other forms. @throws ExitError when another one is wanted */
+  /**
+   * Whether to print JSON, for commands that support only the formats "simple" and "json".
+   * @throws ExitError if another format was requested
+   */
   async wantsJson(): Promise<boolean> {
-    await this.printer(); // the environment may name the format
+    await this.printer(); // The environment may set the format.
     const format = this.flags.text("write-out");
     if (format !== "simple" && format !== "json") throw unsupported(format);
     return format === "json";
   }
 
-  /** Prints an answer now, for commands that give more than one. A slow reader slows the command down. */
+  /**
+   * Prints a result now, for commands that have several. A slow reader applies backpressure to the command.
+   */
   async print(output: Output): Promise<void> {
     (await this.printer())(output, this.streams);
     await this.streams.drained?.();
   }
 
-  /** How the global flags say to connect. */
+  /** Returns the client configuration that the global flags describe. */
   connection(): Promise<ClientConfig> {
     this.connecting ??= this.prepare();
     return this.connecting;
   }
 
-  /** The endpoints that the flags, the environment or the DNS name. */
+  /** Returns the endpoints from the flags, the environment or DNS. */
   async endpoints(): Promise<readonly string[]> {
     return (await this.connection()).endpoints;
   }
 
-  /** A client of all endpoints, or of `endpoints`. It is closed when the command ends.
-   *  @param overrides of what the global flags say */
+  /**
+   * Opens a client of `endpoints`, by default all of them. It is closed when the command ends.
+   * @param overrides options that replace those of the global flags
+   */
   async client(endpoints?: readonly string[], overrides: Partial<ClientConfig> = {}): Promise<Client> {
     const connection = { ...(await this.connection()), ...overrides };
     const { openClient } = await import("./open-client.js");
@@ -110,7 +125,10 @@ export class Context {
     return client;
   }
 
-  /** A caller of all endpoints, which makes calls in bytes. It is closed when the command ends. */
+  /**
+   * Opens a `Caller`, which loads faster than a client but uses encoded messages. It is closed when the
+   * command ends.
+   */
   async caller(): Promise<Caller> {
     const connection = await this.connection();
     const caller = await opened(() => createCaller(connection), connection);
@@ -118,7 +136,7 @@ export class Context {
     return caller;
   }
 
-  /** A call under the command timeout. */
+  /** Makes a call with --command-timeout as its deadline. */
   call<I extends DescMessage, O extends DescMessage>(
     client: Client,
     method: UnaryMethod<I, O>,
@@ -138,7 +156,7 @@ export class Context {
   private async prepare(): Promise<ClientConfig> {
     this.readEnvironment();
     const connection = await connectionOf(this.flags, this.host);
-    await this.printer(); // a format that does not exist ends the command before its first call
+    await this.printer(); // An unknown output format must fail the command before its first call.
     return connection;
   }
 
@@ -151,7 +169,8 @@ export class Context {
   private readEnvironment(): void {
     if (this.isEnvironmentRead) return;
     this.isEnvironmentRead = true;
-    // A flag of one command has no variable: ETCDCTL_PREFIX may be a variable of the script that calls `get --prefix`.
+    // Only global flags are read from the environment. ETCDCTL_PREFIX, for example, may belong to the calling
+    // script.
     const options = { flags: GLOBAL_FLAGS, known: [WATCH_KEY, WATCH_RANGE_END] };
     const report = applyEnvironment(this.flags, ENV_PREFIX, this.host.env, options);
     for (const variable of report.unrecognized) {

@@ -1,5 +1,6 @@
-// The lines of `etcdctl export`, which `import` reads: one JSON object for each key. Text stays text; what is not UTF-8 is base64, under another
-// name. A lease is not carried over: it belongs to the cluster that granted it.
+// The file format of `etcdctl export` and `etcdctl import`: one JSON object per line and key. A key or value
+// that is not valid UTF-8 is written in base64, in a field with the suffix `_base64`. Leases are exported for
+// information only, because they belong to the cluster that granted them.
 
 import type { KeyValue } from "#client";
 import { ValueError } from "../flags/index.js";
@@ -9,7 +10,7 @@ export interface Entry {
   readonly value: Uint8Array;
 }
 
-/** Bytes as a field of JSON. */
+/** Returns the JSON field for these bytes: `name` for valid UTF-8, and `name_base64` otherwise. */
 export function fieldOf(name: string, bytes: Uint8Array): Readonly<Record<string, string>> {
   const text = Buffer.from(bytes).toString("utf8");
   if (Buffer.from(text).equals(bytes)) return { [name]: text };
@@ -26,13 +27,13 @@ export function lineOf({ key, value, modRevision, lease }: KeyValue): string {
   return `${JSON.stringify(line)}\n`;
 }
 
-/** @throws ValueError that says what is wrong with the line */
+/** @throws ValueError that describes what is wrong with the line */
 export function entryOf(line: string): Entry {
   let fields: Record<string, unknown>;
   try {
     fields = Object(JSON.parse(line));
   } catch {
-    throw new ValueError("this is no JSON");
+    throw new ValueError("this is not valid JSON");
   }
   return { key: bytesIn(fields, "key"), value: bytesIn(fields, "value") };
 }
@@ -47,5 +48,5 @@ function bytesIn(fields: Record<string, unknown>, name: "key" | "value"): Uint8A
   if (text === undefined && typeof base64 === "string" && /^[A-Za-z0-9+/]*={0,2}$/.test(base64)) {
     return Buffer.from(base64, "base64");
   }
-  throw new ValueError(`it needs "${name}" with a text, or "${name}_base64"`);
+  throw new ValueError(`it needs "${name}" with a string, or "${name}_base64"`);
 }

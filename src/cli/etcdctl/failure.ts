@@ -1,9 +1,10 @@
-// Failed calls as exits of the command.
+// Maps client errors to etcdctl's exit codes. Scripts depend on those codes, and etcd uses different ones for
+// a failed connection or login than for a failed call.
 
 import { type ClientConfig, EtcdError } from "#client";
 import { ExitCode, ExitError, orExit } from "../command/command.js";
 
-/** Turns a failed call into an exit with `code`. `text` makes the message. */
+/** Turns a failed call into an exit with `code`. `text` builds the message from the error's. */
 export async function exitOnFailure<T>(
   code: number,
   call: Promise<T>,
@@ -18,7 +19,8 @@ export async function exitOnFailure<T>(
 }
 
 /**
- * Makes a client or a caller and logs in, if there is a user: a wrong password is a connection that failed, not a call.
+ * Creates a client or a caller, and logs in if there is a user. A wrong password therefore exits as a failed
+ * connection, not as a failed call.
  * @throws ExitError
  */
 export async function opened<

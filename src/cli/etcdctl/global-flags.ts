@@ -1,4 +1,6 @@
-// The flags that every command takes. `etcdctl options` lists them; the help of the single commands does not.
+// The flags that every etcdctl command accepts, for endpoints, timeouts, TLS, credentials and the output
+// format. Their names and descriptions are etcd's. `etcdctl options` lists them, and the help of individual
+// commands omits them.
 
 import { type Flag, flag, parseEndpoints, SECOND } from "../flags/index.js";
 import { FORMATS } from "../print/index.js";

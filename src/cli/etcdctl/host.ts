@@ -1,20 +1,26 @@
+// Everything that etcdctl needs from its process: the command line, the environment, the standard streams and
+// signals. main.ts supplies the real ones, and tests supply fakes so that they can run commands in-process.
+
 import type { Connector } from "#client";
 import type { Streams } from "../print/index.js";
 import type { LineReader } from "./line-reader.js";
 
-/** The process around a command. */
+/** The process in which a command runs. */
 export interface Host {
   readonly streams: Streams;
   readonly stdin: LineReader;
   /** Standard input, if it is a terminal. */
   readonly terminal?: NodeJS.ReadStream;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** The whole command line, without node and the program. */
+  /** The command-line arguments, without node and the script. */
   readonly argv: readonly string[];
-  /** A signal that SIGINT and SIGTERM abort, with their names for the reason. From this call on the command must end by itself. */
+  /**
+   * Returns a signal that is aborted on SIGINT or SIGTERM, with that name as its reason. After this call
+   * these signals no longer kill the process, so the command must exit by itself.
+   */
   interrupted(): AbortSignal;
-  /** Commands that are run write to the process's own outputs, not through `streams`. */
+  /** Whether child processes write directly to this process's outputs, instead of through `streams`. */
   readonly inheritsOutput?: boolean;
-  /** For tests: another way to open connections. */
+  /** Replaces the transport, for tests. */
   readonly connector?: Connector;
 }

@@ -1,12 +1,12 @@
-// Standard input, whole or line by line. Nothing is read before it is asked for. The bytes of a line stay as they are (raw-text.ts),
-// but lines in UTF-16, as Windows saves them, are read as text.
+// Reads standard input or a file on demand, either line by line or to its end. A line keeps its original
+// bytes (raw-text.ts), so it can contain binary keys. Lines in UTF-16, as Windows saves them, are decoded.
 
 import { utf16Text } from "#base";
 import { rawText } from "../flags/index.js";
 
 const LF = 0x0a;
 const CR = 0x0d;
-/** The mark of UTF-16 begins with this byte or the next. */
+/** A UTF-16 byte order mark starts with 0xfe or 0xff. */
 const MARK_MIN = 0xfe;
 
 export class LineReader {
@@ -15,7 +15,10 @@ export class LineReader {
   private isAtStart = true;
   private ended = false;
 
-  /** @param readByte reads the next byte of the same input, or nothing at its end. Undefined when the byte has to come from `input`. */
+  /**
+   * @param readByte reads one byte of the same input without reading ahead. It returns an empty array at the
+   *   end, and undefined if the byte has to come from `input` instead.
+   */
   constructor(
     input: AsyncIterable<Uint8Array>,
     private readByte?: () => Uint8Array | undefined,
@@ -23,18 +26,24 @@ export class LineReader {
     this.input = input[Symbol.asyncIterator]();
   }
 
-  /** The next line without its end; undefined at the end of the input, where an unfinished line is dropped. */
+  /**
+   * Returns the next line without its terminator, or undefined at the end. An unterminated last line is left
+   * for `rest`.
+   */
   async line(): Promise<string | undefined> {
     if (this.isAtStart) await this.decodeUtf16();
     for (;;) {
-      const line = this.take(LF);
+      const line = this.cutLine(LF);
       if (line !== undefined) return line;
-      // Input without any line feed may have the line ends of old Macs.
-      if (!(await this.more())) return this.take(CR);
+      // Input without any line feed may use carriage returns, as classic Mac OS did.
+      if (!(await this.more())) return this.cutLine(CR);
     }
   }
 
-  /** The next line, or what is left at the end of the input. What follows stays there, for the next command of a script. */
+  /**
+   * Returns the next line, even if it is unterminated. It avoids reading ahead, so that the remaining input
+   * is left for the next command of a script.
+   */
   async lineOrRest(): Promise<string> {
     while (!this.ended && !this.buffered.includes(LF)) {
       const byte = this.readByte?.();
@@ -54,7 +63,7 @@ export class LineReader {
     return Buffer.concat(parts);
   }
 
-  private take(end: number): string | undefined {
+  private cutLine(end: number): string | undefined {
     const at = this.buffered.indexOf(end);
     if (at < 0) return undefined;
     const line = rawText(this.buffered.subarray(0, at));
@@ -65,7 +74,8 @@ export class LineReader {
   private async decodeUtf16(): Promise<void> {
     this.isAtStart = false;
     if (this.buffered.length === 0) await this.more();
-    // Only the first byte of a mark needs another one: an empty line is a single byte, behind which people wait for an answer.
+    // Wait for a second byte only after the start of a byte order mark. An interactive user may have typed an
+    // empty line, which is a single byte, and be waiting for a response.
     if (this.buffered.length === 1 && this.buffered[0] >= MARK_MIN) await this.more();
     if (utf16Text(this.buffered) === undefined) return;
     this.buffered = Buffer.from(utf16Text(await this.rest()) ?? "");
@@ -73,7 +83,7 @@ export class LineReader {
 
   private async more(): Promise<boolean> {
     if (this.ended) return false;
-    this.readByte = undefined; // the input reads ahead
+    this.readByte = undefined; // `input` reads ahead, so single bytes can no longer be read.
     const { done, value } = await this.input.next();
     if (done === true) {
       this.ended = true;

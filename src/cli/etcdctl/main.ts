@@ -1,4 +1,5 @@
-// The process around etcdctl.
+// The entry point of `etcdctl`. It builds a `Host` from the real process, with its standard input, signals,
+// arguments and environment, runs the command (run.ts), and exits with the command's exit code.
 
 import { readSync } from "node:fs";
 import { isatty } from "node:tty";
@@ -12,7 +13,10 @@ function interrupted(): AbortSignal {
   return controller.signal;
 }
 
-/** Most commands read no input, and a stream for it costs a tenth of their time. */
+/**
+ * Created lazily, because most commands read no input, and opening the stream would add a tenth to their
+ * time.
+ */
 let stdin: LineReader | undefined;
 
 async function* input(): AsyncGenerator<Uint8Array> {
@@ -24,11 +28,11 @@ function readByte(): Uint8Array | undefined {
   try {
     return byte.subarray(0, readSync(0, byte));
   } catch {
-    return undefined; // another program has made it non-blocking
+    return undefined; // Another process may have made it non-blocking.
   }
 }
 
-// Standard input may still be open at the end.
+// The exit is explicit, because an open standard input would keep the process alive.
 void runToExit((streams) =>
   runEtcdctl({
     streams,

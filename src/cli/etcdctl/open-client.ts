@@ -1,4 +1,5 @@
-// A client with all services of etcd: a file of its own, so that commands about keys and values start without the schemas of all services.
+// Opens a full `Client` and logs in. This is a separate file so that it can be imported lazily: get, put, del
+// and txn do not need it, and start faster without loading the schemas of all services.
 
 import { Client, type ClientConfig } from "#client";
 import { opened } from "./failure.js";

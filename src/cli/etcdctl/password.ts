@@ -1,4 +1,5 @@
-// Passwords that are typed in. A terminal does not show them; from a pipe they are lines like any other.
+// Prompts for passwords, for `--user` and for the `user` commands. On a terminal the input is not echoed.
+// From a pipe or a file, the password is read as an ordinary line.
 
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
@@ -6,7 +7,7 @@ import { badArgs } from "../command/command.js";
 import { isRaw } from "../flags/index.js";
 import type { Host } from "./host.js";
 
-/** Returns the line without surrounding space; "" at the end of the input. */
+/** Returns the line without surrounding whitespace, or "" at the end of the input. */
 export async function askPassword(host: Host, prompt: string): Promise<string> {
   host.streams.out(prompt);
   await host.streams.drained?.();
@@ -15,14 +16,17 @@ export async function askPassword(host: Host, prompt: string): Promise<string> {
   return passwordIn(line);
 }
 
-/** The password in a line that was typed or saved. @throws ExitError if clients could not send the same */
+/**
+ * Trims a line that contains a password.
+ * @throws ExitError if it is not valid UTF-8, because clients could not send such a password
+ */
 export function passwordIn(line: string): string {
   if (isRaw(line)) throw badArgs("the password has bytes that are not UTF-8");
   return line.trim();
 }
 
 async function readHidden(terminal: NodeJS.ReadStream): Promise<string> {
-  // The line editor echoes what is typed to its output, so it gets one that shows nothing.
+  // The line editor echoes input to its output, so it gets an output that discards everything.
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
   const editor = createInterface({ input: terminal, output, terminal: true });
   try {

@@ -1,12 +1,13 @@
-// Says at once when a server and the command do not accept each other's certificates. The call goes on trying until its time is over, because
-// certificates and lists of revoked ones are replaced while clusters run.
+// Prints a warning as soon as a TLS handshake fails because of a certificate. The call itself keeps retrying
+// until its deadline, because certificates and revocation lists can be replaced while a cluster runs. Without
+// the warning, the user would not learn the cause until then.
 
 import { CallFailure, type Connector, describeTarget } from "#client";
 
-/** The words of gRPC. A server that closes the connection (EOF) may only be starting. */
+/** gRPC's message for a failed handshake. EOF is excluded, because that server may only be starting. */
 const REFUSED = /authentication handshake failed: (?!EOF)/;
 
-/** Connects like `inner`. `report` gets each endpoint's failures for certificates, once. */
+/** Wraps a connector so that `report` is called with the first certificate failure of each endpoint. */
 export function reportingRefusals(
   inner: Connector,
   report: (endpoint: string, failure: CallFailure) => void,
@@ -18,9 +19,9 @@ export function reportingRefusals(
         return await inner.connect(target, settings);
       } catch (error) {
         const endpoint = describeTarget(target);
-        // The call ends at once with a failure that lasts, and says it then.
-        const isPassing = error instanceof CallFailure && !error.isLasting && REFUSED.test(error.detail);
-        if (isPassing && !reported.has(endpoint)) {
+        // A permanent failure needs no warning, because it fails the call immediately.
+        const isTransient = error instanceof CallFailure && !error.isLasting && REFUSED.test(error.detail);
+        if (isTransient && !reported.has(endpoint)) {
           reported.add(endpoint);
           report(endpoint, error);
         }

@@ -1,4 +1,5 @@
-// etcdctl as a tool: its commands, and what each of them is given.
+// Runs one etcdctl command line on a `Host`. It rejects invalid UTF-8 in arguments that are not keys or
+// values, creates the command's context, prints its result, and closes its clients.
 
 import { systemErrorText, utf8Text } from "#base";
 import { badArgs, ExitCode, ExitError } from "../command/command.js";
@@ -12,13 +13,22 @@ import type { Host } from "./host.js";
 const HELP_NOTE =
   'Use "etcdctl options" for a list of global command-line options (applies to all commands).\n';
 
-/** Commands whose arguments are keys and values. Every other argument is a name or a number. */
+/** Commands whose arguments are keys and values, which may be binary. All other arguments must be UTF-8. */
 const TAKE_BYTES: ReadonlySet<string> = new Set([
-  ...["get", "put", "del", "watch", "diff", "du", "export", "lock", "elect"],
-  ...["role grant-permission", "role revoke-permission"],
+  "get",
+  "put",
+  "del",
+  "watch",
+  "diff",
+  "du",
+  "export",
+  "lock",
+  "elect",
+  "role grant-permission",
+  "role revoke-permission",
 ]);
 
-/** Runs the command that `host.argv` calls; returns the exit code. */
+/** Runs the command in `host.argv`, and returns its exit code. */
 export function runEtcdctl(host: Host): Promise<number> {
   const tool = { root: ROOT, helpNote: HELP_NOTE, run };
   return execute(tool, host.argv, host.streams);

@@ -1,18 +1,19 @@
-// How much each part of the key space takes: a tree of prefixes, built from the keys one by one. A part of a key ends behind a separator, as
-// in the path of a file. Only prefixes down to the wanted depth are kept, so that memory does not grow with the number of keys.
+// Adds up the keys, bytes and revisions under each prefix, for `etcdctl du`. Keys are split at a separator
+// like file paths, and added one at a time to a tree of prefixes. Only prefixes down to the requested depth
+// are stored, so memory grows with the number of prefixes and not with the number of keys.
 
 import { rawText } from "../flags/index.js";
 
 export interface Sizes {
   keys: number;
-  /** Of keys and values, without what the database adds. */
+  /** The size of the keys and values, without the database's overhead. */
   bytes: number;
-  /** Writes since each key was created. */
+  /** The number of writes to the keys since they were created. */
   revisions: number;
 }
 
 export interface SizeTree extends Sizes {
-  /** May have any bytes: see raw-text.ts. */
+  /** It may contain arbitrary bytes; see raw-text.ts. */
   readonly prefix: string;
   readonly children: SizeTree[];
 }
@@ -22,7 +23,7 @@ interface Node extends Sizes {
   readonly children: Map<string, Node>;
 }
 
-/** What is counted of a key. */
+/** The fields of a key that are counted. */
 interface Counted {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -33,7 +34,10 @@ export class KeySizes {
   private readonly root: Node;
   private readonly separator: number;
 
-  /** @param depth levels of prefixes below `prefix` @param separator one character of ASCII */
+  /**
+   * @param depth the number of levels below `prefix`
+   * @param separator one ASCII character
+   */
   constructor(
     prefix: Uint8Array,
     private readonly depth: number,
@@ -48,7 +52,7 @@ export class KeySizes {
     count(node, kv);
     let start = node.prefix.length;
     for (let level = 0; level < this.depth; level++) {
-      // A separator at the start of a part belongs to it: `/app/` is one part.
+      // A leading separator belongs to the segment, so `/app/` is one segment.
       const end = kv.key.indexOf(this.separator, start + 1);
       if (end < 0) return;
       const part = Buffer.from(kv.key.subarray(start, end + 1)).toString("latin1");
@@ -63,7 +67,7 @@ export class KeySizes {
     }
   }
 
-  /** The tree with the largest parts first. */
+  /** Returns the tree, with the largest children first. */
   tree(): SizeTree {
     return treeOf(this.root);
   }

@@ -1,4 +1,6 @@
-// The keys in a snapshot file, or in a copy of a member's database, as they were at one revision.
+// Reads the keys of a snapshot file, or of a copy of a member's database, as they were at one revision. It
+// replays the stored history up to that revision, so that `etcdctl diff` can compare a backup without
+// restoring it.
 
 import { createHash } from "node:crypto";
 import { errorCode, errorText, readUint64BE } from "#base";
@@ -7,7 +9,7 @@ import { decodeKeyValue, ErrCompacted, ErrFutureRev, isTombstoneKey } from "#pro
 import { type DatabaseFile, openDatabaseFile } from "#storage";
 import { ExitCode, ExitError } from "../command/command.js";
 
-/** A key without its prefix. The value is represented by its sum, so that any number of keys fits into memory. */
+/** A key without its prefix, and the SHA-256 of its value, which keeps large values out of memory. */
 export interface KeySum {
   readonly key: Uint8Array;
   readonly sum: Uint8Array;
@@ -18,9 +20,9 @@ export function sumOf(value: Uint8Array): Uint8Array {
 }
 
 /**
- * @param revision 0: the latest one
- * @returns the keys in order
- * Throws ExitError when the file is damaged, or does not have that revision any more, or not yet.
+ * Returns the keys under `prefix`, sorted.
+ * @param revision 0 for the latest one
+ * @throws ExitError if the file is corrupt, or the revision is compacted or in the future
  */
 export function keysInSnapshot(path: string, prefix: Uint8Array, revision: number): KeySum[] {
   const file = opened(path);
@@ -39,7 +41,7 @@ export function keysInSnapshot(path: string, prefix: Uint8Array, revision: numbe
       else sums.set(key.toString("latin1"), sumOf(record.value));
     }
     if (revision > latest) throw refused(path, ErrFutureRev.message);
-    // Strings of one-byte characters are in the order of their bytes.
+    // Latin-1 strings sort in the order of their bytes.
     return [...sums.keys()].sort().map((key) => ({
       key: Buffer.from(key, "latin1").subarray(prefix.length),
       sum: sums.get(key)!,
@@ -54,7 +56,7 @@ function opened(path: string): DatabaseFile {
     checkSnapshotHash(path);
     return openDatabaseFile(path);
   } catch (error) {
-    if (errorCode(error) !== undefined) throw error; // of the system, which names the file
+    if (errorCode(error) !== undefined) throw error; // A system error already names the file.
     throw refused(path, errorText(error));
   }
 }
@@ -63,7 +65,7 @@ function refused(path: string, reason: string): ExitError {
   return new ExitError(ExitCode.IO, `${path}: ${reason.replace(/^etcdserver: /, "")}`);
 }
 
-/** Reads below this revision would miss what a compaction has deleted. */
+/** Returns the compaction revision. Reads below it would miss what the compaction has deleted. */
 function compactedIn(file: DatabaseFile): number {
   let compacted = 0;
   file.scan("meta", (name, value) => {

@@ -1,17 +1,18 @@
-// Splits a line into words like a shell, with Go's quoted strings. Both may hold any bytes: see raw-text.ts.
+// Splits the input lines of `etcdctl txn` and `etcdctl watch -i` into words, as etcd does. Single quotes are
+// literal, and double quotes support Go's escapes. Words may contain arbitrary bytes; see raw-text.ts.
 
 import { SHORT_ESCAPES, utf8 } from "#base";
 import { ExitCode, ExitError } from "../command/command.js";
 import { bytesOf, rawText } from "../flags/index.js";
 
-/** Other spaces than those of ASCII are part of a word. */
+/** Only ASCII whitespace separates words. */
 const WORD = /"(?:\\.|[^"\\])*"|'[^']*'|[^\t\n\f\r '"][^\t\n\f\r ]*/g;
-/** By the letter behind the backslash. */
+/** The single-letter escapes, keyed by the letter after the backslash. */
 const SIMPLE = new Map(Object.entries(SHORT_ESCAPES).map(([character, written]) => [written[1], character]));
 
 /**
- * Cuts a line into words; 'raw' and "escaped" quotes keep spaces.
- * @throws ExitError when an escape is wrong
+ * Splits a line into words. Spaces inside 'raw' or "escaped" quotes are preserved.
+ * @throws ExitError for an invalid escape
  */
 export function splitWords(line: string): string[] {
   return (line.match(WORD) ?? []).map((word) => {
@@ -22,7 +23,7 @@ export function splitWords(line: string): string[] {
   });
 }
 
-/** The content of a Go string in double quotes, or in backquotes, which has no escapes. Undefined when an escape is wrong. */
+/** Decodes a Go string literal in double quotes or backquotes. Returns undefined for an invalid escape. */
 export function unquote(quoted: string): string | undefined {
   if (quoted[0] === "`") return quoted.slice(1, -1);
   const bytes: number[] = [];

@@ -1,4 +1,5 @@
-// What etcdutl hands to a command: arguments and flags, the streams, a logger and a printer.
+// The context that every etcdutl command receives: its arguments and flags, the output streams, a logger, and
+// a method that prints a one-row result in the selected output format.
 
 import { statSync } from "node:fs";
 import type { Logger } from "#base";
@@ -7,7 +8,7 @@ import { CommandLineError, type Path } from "../command/find.js";
 import type { FlagValues } from "../flags/index.js";
 import { FORMATS, field, printerFor, type Streams } from "../print/index.js";
 
-/** One value of an answer, under the name that each format has for it. */
+/** One value of a result, with its name in each output format. */
 interface Column {
   readonly value: string | number;
   /** The value in the simple and table formats, if it differs. */
@@ -25,7 +26,7 @@ export class Context {
     readonly streams: Streams,
   ) {}
 
-  /** The one argument of the command, the name of a file. */
+  /** Returns the command's only argument, which is a file name. */
   file(): string {
     if (this.args.length === 1) return this.args[0];
     throw new CommandLineError(`accepts 1 arg(s), received ${this.args.length}`, this.path);
@@ -41,7 +42,7 @@ export class Context {
     return this.flags.ms("timeout");
   }
 
-  /** Prints an answer of one row. */
+  /** Prints a result that has one row. */
   async print(...columns: readonly Column[]): Promise<undefined> {
     const printer = await printerFor(this.flags.text("write-out"), false);
     const cells = columns.map(({ value, text }) => text ?? String(value));
@@ -54,7 +55,7 @@ export class Context {
     printer?.(answer, this.streams);
   }
 
-  /** Refuses a file that is not there, or an unknown output format, before any work is done. */
+  /** Rejects a missing file or an unknown output format before any work is done. */
   check(path: string): void {
     if (!path.startsWith("s3://")) statSync(path);
     if (FORMATS.includes(this.flags.text("write-out"))) return;

@@ -1,5 +1,5 @@
-// etcdutl as a tool: its commands, and what each is given. The work is done by the offline
-// and backup modules, which are loaded with the command that needs them.
+// Runs one etcdutl command line: it checks the required flags, gives the command its context, and turns
+// errors into exit codes. The commands are defined in tree.ts.
 
 import { systemErrorText } from "#base";
 import { ExitCode, ExitError } from "../command/command.js";
@@ -9,7 +9,7 @@ import type { Streams } from "../print/output.js";
 import { Context } from "./context.js";
 import { ROOT } from "./tree.js";
 
-/** Runs the command that `args` call; returns the exit code. */
+/** Runs the command that `args` select, and returns its exit code. */
 export function runEtcdutl(args: readonly string[], streams: Streams): Promise<number> {
   return execute({ root: ROOT, hasShortHelp: true, run: (found) => run(found, streams) }, args, streams);
 }
@@ -32,7 +32,7 @@ async function run({ path, args, flags }: Found<Context>, streams: Streams): Pro
   }
 }
 
-/** Flags without which a command does not run. */
+/** The flags that each command requires. */
 const REQUIRED: Readonly<Record<string, readonly string[]>> = {
   defrag: ["data-dir"],
   migrate: ["data-dir", "target-version"],

@@ -1,3 +1,7 @@
+// `etcdutl snapshot restore`, `status` and `verify`, which create a data directory from a snapshot file,
+// print its hash and size, or test that it can be restored. This file has their flags and output; the work is
+// done in #backup and #offline.
+
 import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -30,7 +34,7 @@ const RESTORE_FLAGS: readonly Flag[] = [
   flag("mark-compacted", false, "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)"),
 ];
 
-const IN_A_BUCKET = "The file may be a backup in a bucket: s3://BUCKET/PREFIX/NAME.\n";
+const IN_A_BUCKET = "The file may also be a backup in an S3 bucket: s3://BUCKET/PREFIX/NAME.\n";
 
 export const SNAPSHOT: CommandBody<Context> = {
   children: [
@@ -50,12 +54,14 @@ export const SNAPSHOT: CommandBody<Context> = {
     },
     {
       name: "verify",
-      short: "Proves that a snapshot can be restored",
+      short: "Verifies that a snapshot can be restored",
       args: "<filename>",
-      long: `Restores the snapshot into a temporary folder, reads every key as a member does when it starts, and deletes the folder again. Prints the
-revision, and how many keys, users and members there are. The exit code is 1 for a file that cannot be restored.
+      long: `Restores the snapshot into a temporary directory, reads every key as a starting member does, and deletes the
+directory again. It prints the revision and the number of keys, users and members. The exit code is 1 if the
+snapshot cannot be restored.
 
-The folder is in $TMPDIR, or else in /tmp, and needs room for the whole database. ${IN_A_BUCKET}`,
+The directory is created in $TMPDIR, or else in /tmp, which needs free space for the whole database.
+${IN_A_BUCKET}`,
       flags: [SKIP_HASH_CHECK],
       run: verify,
     },

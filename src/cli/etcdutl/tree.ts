@@ -1,4 +1,6 @@
-// The tree of commands. The offline and backup modules do their work, and are loaded on demand.
+// The commands of etcdutl, which work on files without a running member: defrag, hashkv, migrate and
+// snapshot. This file has their flags and output. The work is done in #offline and #backup, which are loaded
+// on demand.
 
 import { systemErrorText } from "#base";
 import { API_VERSION, ETCD_VERSION } from "#proto";

@@ -1,5 +1,5 @@
-// Reads flags from environment variables: PREFIX_NAME for every flag. A flag that is both on the command line and in the environment
-// is an error, because it is unclear which of the two is meant.
+// Sets flags from environment variables, such as ETCD_DATA_DIR for --data-dir. A flag that is both on the
+// command line and in the environment is reported as a conflict, because it is unclear which one is meant.
 
 import { envName, type Flag, type FlagValues, parseValue } from "./flag.js";
 import { ValueError } from "./go-values.js";
@@ -9,26 +9,26 @@ export const CONFLICT_TEXT =
 export const UNRECOGNIZED_TEXT = "unrecognized environment variable";
 
 export interface EnvironmentReport {
-  /** Variables that set a flag, with their values. */
+  /** The variables that set a flag, with their values. */
   readonly used: { name: string; value: string }[];
-  /** `NAME=value` of variables with the prefix that belong to no flag. */
+  /** The variables that have the prefix but match no flag, as `NAME=value`. */
   readonly unrecognized: string[];
   /** The first variable whose flag was also given on the command line. */
   readonly conflict: string | undefined;
-  /** Error message for the last value that cannot be parsed. */
+  /** The error message for the last value that could not be parsed. */
   readonly invalid: string | undefined;
 }
 
 export interface EnvironmentOptions {
-  /** The flags that have variables. Default: all. */
+  /** The flags that can be set from the environment. Default: all. */
   readonly flags?: readonly Flag[];
-  /** Names of variables that have the prefix but belong to no flag; they cause no warning. */
+  /** Variables that have the prefix and match no flag, but should not be reported. */
   readonly known?: readonly string[];
-  /** How a refused value is explained. */
+  /** Formats the reason for an invalid value. */
   readonly reason?: (flag: Flag, error: ValueError) => string;
 }
 
-/** Sets what the environment says and the command line does not. */
+/** Sets each flag that is in the environment and not on the command line. */
 export function applyEnvironment(
   values: FlagValues,
   prefix: string,
@@ -41,7 +41,7 @@ export function applyEnvironment(
   const seen = new Set(known);
   for (const flag of flags) {
     const name = envName(prefix, flag);
-    // Files with variables may have the line ends of Windows.
+    // An environment file may have Windows line endings.
     const text = env[name]?.replace(/\r$/, "");
     if (text === undefined) continue;
     if (values.has(flag.name)) {

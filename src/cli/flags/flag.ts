@@ -1,36 +1,41 @@
-// A flag is one row: name, type, default, help. Parser, environment, help text and documentation all read this row.
+// The definition of a command-line flag, and the container for parsed values. Each flag is declared once,
+// with its name, type, default and description. The parser, the environment variables, the help and the
+// documentation are all derived from that declaration.
 
 import { splitAddresses } from "#base";
 import * as go from "./go-values.js";
 import { isRaw } from "./raw-text.js";
 
-/** What a flag holds. `int` and `uint` are clamped to ±(2^53 - 1); durations are nanoseconds. */
+/** The type of a flag. `int` and `uint` are clamped to ±(2^53 - 1), and durations are in nanoseconds. */
 export type FlagType = "string" | "bool" | "int" | "uint" | "uint32" | "duration" | "list" | "enum";
 export type FlagValue = string | boolean | number | readonly string[];
 
-/** Of a duration. */
+/** One second as the value of a duration flag. */
 export const SECOND = 1e9;
 
 export interface Flag {
   readonly name: string;
-  /** One letter, for the tools that have short forms. */
+  /** The one-letter form, in the tools that have short flags. */
   readonly short?: string;
   readonly type: FlagType;
   readonly default: FlagValue;
-  /** Values of an enum, in lower case. For other types, values to suggest. */
+  /** The values of an enum, in lowercase. For other types, the values that shell completion suggests. */
   readonly values?: readonly string[];
   readonly help: string;
-  /** Heading under which the help lists it. */
+  /** The heading under which the help lists the flag. */
   readonly group?: string;
-  /** Accepted by every command, but listed only where the tool lists its global flags. */
+  /** Omits the flag from the help of individual commands. */
   readonly hidden?: boolean;
-  /** An empty text means the default, as it does for every enum. */
+  /** Whether an empty string means the default, as it does for every enum. */
   readonly emptyIsDefault?: boolean;
-  /** Reads the value, when the type alone does not say how. Throws a ValueError. */
+  /** Replaces the type's parser. It throws a ValueError for an invalid value. */
   readonly parse?: (text: string) => FlagValue;
 }
 
-/** A row. The type is that of the default: a text is a string, true or false a bool, a number an int, an array a list. */
+/**
+ * Declares a flag. Its type is inferred from the default: string, bool, int for a number, or list for an
+ * array.
+ */
 export function flag(name: string, fallback: FlagValue, help: string, more: Partial<Flag> = {}): Flag {
   return { name, type: typeOf(fallback), default: fallback, help, ...more };
 }
@@ -42,11 +47,11 @@ function typeOf(value: FlagValue): FlagType {
 }
 
 /**
- * Reads a flag's value.
+ * Parses a flag's value.
  * @throws ValueError
  */
 export function parseValue(flag: Flag, text: string): FlagValue {
-  // Node puts U+FFFD in the place of other bytes in variables.
+  // Node replaces invalid UTF-8 in environment variables with U+FFFD.
   if (isRaw(text) || text.includes("\ufffd"))
     throw new go.ValueError("the value has bytes that are not UTF-8");
   if (text === "" && (flag.type === "enum" || flag.emptyIsDefault === true)) return flag.default;
@@ -72,23 +77,23 @@ export function parseValue(flag: Flag, text: string): FlagValue {
   }
 }
 
-/** `parse` for a list of endpoints. */
+/** The `parse` function for a list of endpoints. */
 export function parseEndpoints(text: string): FlagValue {
   return go.splitList(text).flatMap(splitAddresses);
 }
 
-/** A list as people mean it: without the spaces around its parts, and without what a comma too many leaves. */
+/** Trims the items of a list, and drops the empty ones that an extra comma leaves. */
 export function tidyList(parts: readonly string[]): string[] {
   return parts.map((part) => part.trim()).filter((part) => part !== "");
 }
 
-/** The value as the help and the logs print it. */
+/** Formats a value for the help and the logs. */
 export function formatValue(flag: Flag, value: FlagValue): string {
   if (flag.type === "duration") return go.formatDuration(value as number);
   return Array.isArray(value) ? `[${value.join(",")}]` : String(value);
 }
 
-/** Whether the value is the type's zero value. Help texts leave such a default out. */
+/** Whether the value is its type's zero value. The help omits such a default. */
 export function isZero(value: FlagValue): boolean {
   return value === "" || value === false || value === 0 || (Array.isArray(value) && value.length === 0);
 }
@@ -97,7 +102,10 @@ export function envName(prefix: string, flag: Flag): string {
   return `${prefix}_${flag.name.toUpperCase().replaceAll("-", "_")}`;
 }
 
-/** Values by flag name. Reading an unknown flag, or a flag as another type, is a bug and throws. */
+/**
+ * The parsed values, by flag name. Reading an unknown flag, or reading a flag as the wrong type, is a bug and
+ * throws.
+ */
 export class FlagValues {
   private readonly rows = new Map<string, Flag>();
   private readonly values = new Map<string, FlagValue>();
@@ -143,20 +151,20 @@ export class FlagValues {
     return this.typed(name, "number");
   }
 
-  /** A duration in milliseconds, with fractions. */
+  /** Returns a duration in milliseconds, which may be fractional. */
   ms(name: string): number {
     return this.number(name) / 1e6;
   }
 
   list(name: string): readonly string[] {
     const value = this.value(name);
-    if (!Array.isArray(value)) throw new Error(`flag ${name} is no list`);
+    if (!Array.isArray(value)) throw new Error(`flag ${name} is not a list`);
     return value;
   }
 
   private typed<T extends FlagValue>(name: string, type: string): T {
     const value = this.value(name);
-    if (typeof value !== type) throw new Error(`flag ${name} is no ${type}`);
+    if (typeof value !== type) throw new Error(`flag ${name} is not a ${type}`);
     return value as T;
   }
 }

@@ -1,5 +1,6 @@
-// Go's flag syntax, which the `etcd` command speaks: `-name v`, `--name v`, `-name=v`; a bool stands alone or takes `=v`;
-// the first argument that is no flag, or `--`, ends the flags.
+// Parses the flags of the `etcd` command with the syntax and error messages of Go's flag package. It accepts
+// `-name v`, `--name v` and `-name=v`. A boolean stands alone or takes `=v`. Parsing stops at `--` or at the
+// first argument that is not a flag.
 
 import { type Flag, FlagValues } from "./flag.js";
 import type { ValueError } from "./go-values.js";
@@ -7,7 +8,7 @@ import { type FlagSyntax, readNamed } from "./named-flag.js";
 
 export interface ParsedFlags {
   readonly values: FlagValues;
-  /** Arguments behind the flags. */
+  /** The arguments after the flags. */
   readonly rest: string[];
 }
 
@@ -23,8 +24,8 @@ const SYNTAX: FlagSyntax = {
 };
 
 /**
- * Reads `args` (without the program's name).
- * @throws FlagError; for -h and --help its `unknownFlag` is that
+ * Parses `args`, which do not include the program name.
+ * @throws FlagError, also for -h and --help, in which case `unknownFlag` is "h" or "help"
  */
 export function parseGoFlags(flags: readonly Flag[], args: readonly string[]): ParsedFlags {
   const values = new FlagValues(flags);
@@ -39,7 +40,7 @@ export function parseGoFlags(flags: readonly Flag[], args: readonly string[]): P
   return { values, rest: args.slice(at) };
 }
 
-/** The reason for a refused value in the words of Go's flag package, which gives no details for numbers and durations. */
+/** Describes an invalid value as Go's flag package does, which gives no details for numbers and durations. */
 export function goFlagReason(flag: Flag, error: ValueError): string {
   const plain = flag.parse !== undefined || ["enum", "string", "list", "uint32"].includes(flag.type);
   if (plain) return error.message;

@@ -1,4 +1,5 @@
-// Values of etcd's command lines, as Go's strconv and time packages read and print them. Errors have Go's texts, which scripts compare.
+// Parses the booleans, integers and lists on etcd's command lines as Go's standard library does, so that the
+// same input is accepted. The error messages are Go's too, because scripts compare them.
 
 import { formatDuration, parseDuration, ValueError } from "#base";
 
@@ -13,7 +14,7 @@ export function parseBool(text: string): boolean {
   throw new ValueError(`strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
 }
 
-/** @param refusal makes the error from the reason why the text is no such value */
+/** Calls `parse`, and converts its ValueError to the error that `refusal` builds from the reason. */
 export function parsed<T>(text: string, parse: (text: string) => T, refusal: (reason: string) => Error): T {
   try {
     return parse(text);
@@ -26,8 +27,8 @@ const INT64_MIN = -(1n << 63n);
 const INT64_MAX = (1n << 63n) - 1n;
 
 /**
- * A signed integer.
- * @param base 0: by the prefix of the text (0x, 0o, 0b, 0), as flags are read; 10 or 16: digits only
+ * Parses a signed 64-bit integer.
+ * @param base 0 infers the base from a prefix (0x, 0o, 0b or 0), as for flags; 10 and 16 allow only digits
  */
 export function parseInt64(text: string, base: 0 | 10 | 16 = 10): bigint {
   const value = integer(text, base, "ParseInt", true);
@@ -35,7 +36,7 @@ export function parseInt64(text: string, base: 0 | 10 | 16 = 10): bigint {
   return value;
 }
 
-/** An unsigned integer of `bits` bits; `base` as above. */
+/** Parses an unsigned integer of `bits` bits. `base` is as in `parseInt64`. */
 export function parseUint(text: string, base: 0 | 10 | 16 = 10, bits: 32 | 64 = 64): bigint {
   const value = integer(text, base, "ParseUint", false);
   if (value >= 1n << BigInt(bits)) throw rangeError("ParseUint", text);
@@ -57,13 +58,13 @@ function integer(text: string, base: 0 | 10 | 16, reader: string, signed: boolea
 }
 
 function numeral(written: string, base: 0 | 10): string {
-  // Go allows 1_000 and 0x_ff where the text says the base.
+  // Go allows underscores, as in 1_000 and 0x_ff, only when the base is inferred.
   const body =
     base === 0 && /^(0[xob]?_?)?[0-9a-f]+(_[0-9a-f]+)*$/i.test(written)
       ? written.replaceAll("_", "")
       : written;
   if (/^[0-9]+$/.test(body)) {
-    // With a zero in front the number is octal, so 08 is none.
+    // A leading zero means octal, so 08 is invalid.
     if (base === 10 || !/^0./.test(body)) return body;
     return /^[0-7]+$/.test(body) ? `0o${body.slice(1)}` : "";
   }
@@ -71,13 +72,19 @@ function numeral(written: string, base: 0 | 10): string {
   return "";
 }
 
-/** A 64-bit integer as a number; beyond ±(2^53 - 1) it is clamped, which keeps every comparison true. */
+/**
+ * Converts a 64-bit integer to a number, clamped to ±(2^53 - 1). Comparisons with realistic values are
+ * unaffected.
+ */
 export function clampToNumber(value: bigint): number {
   const limit = BigInt(Number.MAX_SAFE_INTEGER);
   return Number(value > limit ? limit : value < -limit ? -limit : value);
 }
 
-/** The parts of a list, with commas or one a line; an empty text is an empty list. Quoted parts may hold commas, as in CSV. */
+/**
+ * Splits a list at commas and newlines. An empty string is an empty list. Quoted items may contain commas, as
+ * in CSV.
+ */
 export function splitList(text: string): string[] {
   if (text === "") return [];
   const parts: string[] = [];

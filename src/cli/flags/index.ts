@@ -1,4 +1,5 @@
-// Flags for all commands of this package: the row, the values, Go's syntax, and the environment.
+// Flag handling for etcd, etcdctl and etcdutl: how flags are declared, how their values are parsed with Go's
+// syntax, and how they are read from environment variables. This file only re-exports the directory.
 
 export * from "./environment.js";
 export * from "./flag.js";

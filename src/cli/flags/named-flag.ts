@@ -1,15 +1,17 @@
-// A flag with its name, as both syntaxes have it: `--name=value`, or `--name value`. They differ in the words of their refusals, and in lists.
+// Parses one long flag, `--name=value` or `--name value`. The parsers of `etcd` (go-flag-parser.ts) and of
+// the tools (command/pflag.ts) share it. They differ only in their error messages, and in whether a repeated
+// list flag appends.
 
 import { type Flag, type FlagValues, parseValue } from "./flag.js";
 import { ValueError } from "./go-values.js";
 
-/** The command line could not be read. */
+/** The flags on the command line could not be parsed. */
 export class FlagError extends Error {
   override readonly name = "FlagError";
 
   constructor(
     message: string,
-    /** Name of the flag that does not exist, if that is the reason. */
+    /** The name of the unknown flag, if that is the cause. */
     readonly unknownFlag?: string,
   ) {
     super(message);
@@ -17,15 +19,20 @@ export class FlagError extends Error {
 }
 
 export interface FlagSyntax {
-  /** A list flag that is given again adds to the list. Every other flag replaces its value. */
+  /** Whether repeating a list flag appends to the list. Repeating any other flag replaces its value. */
   readonly joinsLists: boolean;
   unknown(name: string): string;
   missing(name: string): string;
   invalid(flag: Flag, text: string, error: ValueError): string;
 }
 
-/** Reads the flag `arg`. @returns 1 if it took the next argument for its value, else 0 */
-export function readNamed(values: FlagValues, arg: string, next: string | undefined, syntax: FlagSyntax) {
+/** Parses the flag `arg` into `values`. Returns 1 if it consumed `next` as the value, and 0 otherwise. */
+export function readNamed(
+  values: FlagValues,
+  arg: string,
+  next: string | undefined,
+  syntax: FlagSyntax,
+): 0 | 1 {
   const [, name, , value] = /^--?([^=]*)(=(.*))?$/s.exec(arg) ?? [];
   if (!name || name[0] === "-") throw new FlagError(`bad flag syntax: ${arg}`);
   const flag = values.flags.find((row) => row.name === name);

@@ -1,5 +1,6 @@
-// Text that may hold any bytes. Arguments, lines and quoted strings are text, and keys are bytes: a byte that is not valid UTF-8 is kept
-// as the lone surrogate U+DC00 + byte, and `bytesOf` turns it back.
+// Represents arbitrary bytes in a JavaScript string. Command-line arguments and input lines are handled as
+// strings, but keys and values may be binary. In input that is not valid UTF-8, each non-ASCII byte is
+// therefore stored as the lone surrogate U+DC00 + byte, and `bytesOf` converts it back.
 
 import { utf8 } from "#base";
 
@@ -12,7 +13,7 @@ export function rawText(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte)).join("");
 }
 
-/** The bytes that a text stands for. */
+/** Returns the bytes that a string represents. */
 export function bytesOf(text: string): Uint8Array {
   if (!RAW.test(text)) return utf8(text);
   return Uint8Array.from(
@@ -25,7 +26,7 @@ export function bytesOf(text: string): Uint8Array {
   );
 }
 
-/** Whether the text holds bytes that are no UTF-8. */
+/** Whether the string represents bytes that are not valid UTF-8. */
 export function isRaw(text: string): boolean {
   return RAW.test(text) && text !== Buffer.from(text).toString();
 }

@@ -1,4 +1,5 @@
-// The fields format: one `"Name" : value` a line, for scripts without a JSON parser.
+// The output format `--write-out=fields`, which prints one `"Name" : value` per line. It is meant for scripts
+// that have no JSON parser, so the names and their order match etcd's.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { quoteBytes, quoteText } from "#base";
@@ -26,7 +27,8 @@ export function fieldsPrinter(hex: boolean): Printer {
   };
   const put = (r: rpcpb.PutResponse): string[] => [...header(r), ...keyValue("Prev", r.prevKv)];
   const del = (r: rpcpb.DeleteRangeResponse): string[] => [
-    ...[...header(r), f("Deleted", r.deleted)],
+    ...header(r),
+    f("Deleted", r.deleted),
     ...r.prevKvs.flatMap((kv) => keyValue("Prev", kv)),
   ];
   const txn = (r: rpcpb.TxnResponse): string[] => {
@@ -43,7 +45,8 @@ export function fieldsPrinter(hex: boolean): Printer {
     ...header(r),
     ...r.events.flatMap(({ type, prevKv, kv }) => [
       f("Type", mvccpb.Event_EventType[type]),
-      ...[...keyValue("Prev", prevKv), ...keyValue("", kv)],
+      ...keyValue("Prev", prevKv),
+      ...keyValue("", kv),
     ]),
   ];
   const linesOf = (output: Output): readonly string[] => {

@@ -1,13 +1,14 @@
-// Writes a message as Go's encoding/json writes its struct, because `-w json` prints that. This is not protobuf's JSON mapping.
-// Names are those of the .proto files, 64-bit integers are JSON numbers (exact: no detour over doubles), bytes are base64,
-// enums are numbers, and zero values are left out. A oneof becomes an object named for it, as Go's wrapper types make it.
+// Serializes a protobuf message as Go's encoding/json serializes its struct, which is what etcdctl prints for
+// `-w json`. This differs from protobuf's JSON mapping. Field names are those of the .proto files, 64-bit
+// integers are exact JSON numbers, bytes are base64, enums are numbers, and zero values are omitted. A oneof
+// becomes a nested object named after it, as with Go's wrapper types.
 
 import type { DescField, DescMessage, Message } from "@bufbuild/protobuf";
 import { type ReflectMessage, reflect } from "@bufbuild/protobuf/reflect";
 import { rpcpb } from "#proto";
 import { jsonString } from "./go-format.js";
 
-/** JSON that is text already. */
+/** JSON that is already serialized. */
 export class RawJson {
   constructor(readonly text: string) {}
 }
@@ -23,7 +24,7 @@ export type JsonValue =
   | readonly JsonValue[]
   | { readonly [name: string]: JsonValue | undefined };
 
-/** Any value as encoding/json writes it; undefined members are left out. */
+/** Serializes a value as encoding/json does. Undefined properties are omitted. */
 export function toJson(value: JsonValue): string {
   if (value === null) return "null";
   if (typeof value === "string") return jsonString(value);
@@ -43,12 +44,12 @@ function isList(value: object): value is readonly JsonValue[] {
   return Array.isArray(value);
 }
 
-/** A message as Go's encoding/json writes its struct. */
+/** Serializes a message as encoding/json serializes its struct. */
 export function messageJson(schema: DescMessage, message: Message): RawJson {
   return new RawJson(`{${membersOf(reflect(schema, message)).join(",")}}`);
 }
 
-/** An object that begins with the members of a response's header. */
+/** Serializes an object that starts with the fields of a response header, as a Go struct that embeds one. */
 export function flatJson(
   header: rpcpb.ResponseHeader | undefined,
   rest: Readonly<Record<string, JsonValue>>,

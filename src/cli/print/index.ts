@@ -1,4 +1,5 @@
-// Printers: five formats for the answers of the commands. Only the chosen one is loaded.
+// Selects the printer for `--write-out`. Commands return their results as data (output.ts), and one of five
+// printers renders them. Only the selected one is loaded, to keep startup fast.
 
 import type { Printer } from "./output.js";
 
@@ -16,7 +17,7 @@ const PRINTERS: Readonly<Record<string, (hex: boolean) => Promise<Printer>>> = {
 
 export const FORMATS: readonly string[] = Object.keys(PRINTERS);
 
-/** The printer of that name, or undefined when there is none. */
+/** Returns the printer for a format, or undefined if the format is unknown. */
 export async function printerFor(format: string, hex: boolean): Promise<Printer | undefined> {
   return Object.hasOwn(PRINTERS, format) ? PRINTERS[format](hex) : undefined;
 }

@@ -1,5 +1,6 @@
-// The json format: one line per answer. Most answers are the message as Go's encoding/json writes it; a few have shapes of
-// their own, because etcd's client library wraps them in structs before they are printed.
+// The output format `--write-out=json`, which prints one line per result. Most results are the response
+// message as Go's encoding/json writes it. A few have their own shape, because etcd's Go client wraps them in
+// other structs.
 
 import { mvccpb, rpcpb } from "#proto";
 import { type JsonValue, messageJson, toJson } from "./go-json.js";

@@ -1,32 +1,33 @@
-// The answers that commands give to printers. Those about keys and values are still encoded: the simple printer reads them with the client's
-// own codecs, and needs no schemas. Every other answer brings its forms along.
+// The results that commands pass to printers. Results of get, put, del and txn are still encoded, so that the
+// simple printer can decode them without loading the protobuf schemas. Watch responses are messages. Every
+// other result carries its own representation for each format that it supports.
 
 import type { DescMessage, Message } from "@bufbuild/protobuf";
 import type { rpcpb } from "#proto";
 import type { JsonValue } from "./go-json.js";
 
 export type Output =
-  /** `valuesOnly` leaves the keys out of the simple format. */
+  /** `valuesOnly` omits the keys in the simple format. */
   | { readonly kind: "get"; readonly bytes: Uint8Array; readonly valuesOnly?: boolean }
   | { readonly kind: "put" | "del" | "txn"; readonly bytes: Uint8Array }
-  /** As clients see it: without ids and fragments. */
+  /** The response as applications see it, without watch ids or fragments. */
   | { readonly kind: "watch"; readonly response: rpcpb.WatchResponse }
   | Answer;
 
-/** A format whose form is missing is refused, as in etcd. */
+/** A result with its own representations. As in etcd, requesting a format that it lacks is an error. */
 export interface Answer {
   readonly kind: "answer";
-  /** What the server has sent, if that is one message. */
+  /** The server's response, if the result is a single message. */
   readonly message?: Message & { header?: rpcpb.ResponseHeader };
   readonly schema?: DescMessage;
-  /** For people. Default: the rows of the table, with commas. */
+  /** The output of the simple format. Default: the rows of `table`, separated by commas. */
   readonly text?: string | Uint8Array;
-  /** For people too, on standard error. */
+  /** Additional output of the simple format, for standard error. */
   readonly complaint?: string;
   readonly table?: Cells;
-  /** Lines of the fields format; those of the message's header come before them. */
+  /** The lines of the fields format. The fields of the message's header are printed before them. */
   readonly fields?: readonly string[];
-  /** Default: the message. */
+  /** The value for the json format. Default: `message`. */
   readonly json?: () => JsonValue;
 }
 
@@ -35,11 +36,11 @@ export interface Cells {
   readonly rows: readonly (readonly string[])[];
 }
 
-/** Where a command writes: data goes to `out`, everything else to `err`. */
+/** A command's output streams. Data goes to `out`, and everything else to `err`. */
 export interface Streams {
   out(data: string | Uint8Array): void;
   err(text: string): void;
-  /** Resolves when `out` has passed everything on. */
+  /** Resolves when all output so far has been written. */
   drained?(): Promise<void>;
 }
 

@@ -1,4 +1,5 @@
-// The protobuf format: the message's bytes, nothing before and nothing after.
+// The output format `--write-out=protobuf`, which writes the encoded response message without any framing.
+// Results that are not a single message do not support it.
 
 import { type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
@@ -15,7 +16,7 @@ const SCHEMAS = {
 
 type Answered = NonNullable<Answer["message"]>;
 
-/** The message that an answer is, and its type; undefined for answers that are more, or less, than one message. */
+/** Returns a result's message and its schema, or undefined if the result is not a single message. */
 export function messageOf(output: Output): { schema: DescMessage; message: Answered } | undefined {
   if (output.kind === "watch") return { schema: rpcpb.WatchResponseSchema, message: output.response };
   if (output.kind !== "answer") {
@@ -33,8 +34,8 @@ export function printProtobuf(output: Output, streams: Streams): void {
 }
 
 /**
- * etcd's client library has types of its own for leases. Go encodes the header that most of them embed, without the field that it is in
- * elsewhere, and refuses the one without an embedded header.
+ * etcd's Go client has its own types for lease responses. Most of them embed the header, so Go's etcdctl
+ * encodes only that header, and it fails for the type that embeds none. This function does the same.
  */
 function encoded(schema: DescMessage, message: Answered): Uint8Array {
   const lease = /\.(Lease.*)$/.exec(schema.typeName)?.[1];

@@ -1,4 +1,5 @@
-// The simple format: what a person reads. Keys and values go out as the bytes they are, or as \xNN with --hex.
+// The default output format, `--write-out=simple`, which is meant for people and shell scripts. Keys and
+// values are written as raw bytes on separate lines, or as \xNN escapes with --hex.
 
 import {
   type DeleteResponse,
@@ -13,10 +14,10 @@ import { hexBytes } from "./go-format.js";
 import type { Answer, Printer, Streams } from "./output.js";
 
 const NEWLINE = Buffer.from("\n");
-/** Names of the enum by number. The generated one would load the schemas of all services. */
+/** The event type names by number. Using the generated enum would load the schemas of all services. */
 const EVENT_NAMES = ["PUT", "DELETE"];
 
-/** A key and its value, whichever codec read them. */
+/** A key and its value, from either codec. */
 type Pair = Readonly<Record<"key" | "value", Uint8Array>>;
 
 export function simplePrinter(hex: boolean): Printer {
@@ -39,11 +40,11 @@ export function simplePrinter(hex: boolean): Printer {
   };
   const printTxn = ({ succeeded, responses }: TxnResponse, to: Streams): void => {
     to.out(succeeded ? "SUCCESS\n" : "FAILURE\n");
-    for (const answer of responses) {
+    for (const response of responses) {
       to.out(NEWLINE);
-      if (answer.type === "get") print(answer.kvs, to);
-      else if (answer.type === "put") printPut(answer, to);
-      else if (answer.type === "delete") printDelete(answer, to);
+      if (response.type === "get") print(response.kvs, to);
+      else if (response.type === "put") printPut(response, to);
+      else if (response.type === "delete") printDelete(response, to);
       else to.out("unexpected response\n");
     }
   };

@@ -1,4 +1,5 @@
-// The table format: boxes around the cells.
+// The output format `--write-out=table`, which draws a box around each cell in the style of etcd's tools.
+// `top` and `throttle list` draw their tables with it too.
 
 import Table from "cli-table3";
 import type { Cells, Output, Streams } from "./output.js";
@@ -9,7 +10,7 @@ export function printTable(output: Output, streams: Streams): void {
   streams.out(draw(output.table));
 }
 
-/** A light box: headers in capitals and centred, cells to the right. */
+/** Draws a table with centered, uppercase headers and right-aligned cells. */
 export function draw(cells: Cells): string {
   const table = new Table({
     head: [],
@@ -18,10 +19,11 @@ export function draw(cells: Cells): string {
   });
   const title = (text: string): string => text.toUpperCase().replaceAll("_", " ");
   const header = cells.header.map((text) => ({ content: title(text), hAlign: "center" as const }));
-  // How wide a tab is depends on where it stands. etcd prints four spaces.
+  // The width of a tab depends on its position, so etcd prints four spaces instead.
   table.push(header, ...cells.rows.map((row) => row.map((cell) => cell.replaceAll("\t", "    "))));
   const lines = table.toString().split("\n");
-  // cli-table3 draws the line below the header only for its own headers, and those cannot be centred.
+  // cli-table3 draws a rule only below its own headers, which cannot be centered, so the rule is inserted
+  // here.
   const rule = lines[0].replaceAll("┬", "┼").replace("┌", "├").replace("┐", "┤");
   lines.splice(2, 0, rule);
   return `${lines.join("\n")}\n`;

@@ -1,4 +1,4 @@
-// What a claim asks of members that are not ours.
+// Tests the requests that locks and elections send, which must also work with Go etcd members.
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";

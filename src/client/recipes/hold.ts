@@ -44,7 +44,9 @@ const HOLD_OPTIONS: OptionNames<HoldOptions> = { ttl: true, signal: true, onRetr
 const LOCK_OPTIONS: OptionNames<LockOptions> = { ...HOLD_OPTIONS, wait: true, holders: true };
 const TTL_DEFAULT = 10;
 
-/** How long a shutdown waits for the cluster. Whatever it could not release by then expires with its lease. */
+/**
+ * How long a shutdown waits for the cluster. Whatever it could not release by then expires with its lease.
+ */
 export const RELEASE_MS = 3000;
 /** How long the revocation of a lease is retried in the background. It keeps the process alive until then. */
 const REVOKE_MS = 10_000;

@@ -5,9 +5,9 @@
 // revision prevents harm: let the protected resource reject a smaller revision than the largest it has seen,
 // or write to etcd with `whileHeld`.
 //
-// The cluster sees only the session, so the tasks that share one take turns inside the process (turns.ts). The
-// task that holds the lock (holder.ts) gets it again. As in Go, there is no count: the first `unlock` releases
-// the lock.
+// The cluster sees only the session, so the tasks that share one take turns inside the process (turns.ts).
+// The task that holds the lock (holder.ts) gets it again. As in Go, there is no count: the first `unlock`
+// releases the lock.
 
 import type { ResponseHeader } from "#proto";
 import type { BytesLike } from "../check.js";
@@ -64,7 +64,8 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Milliseconds for which no other process can get the lock, even if the cluster is unreachable from now on.
-   * Lease renewals extend it. It is 0 if the lock is lost or released, or if another process renews its lease.
+   * Lease renewals extend it. It is 0 if the lock is lost or released, or if another process renews its
+   * lease.
    */
   get remainingMs(): number {
     return this.signal.aborted || this.isReleased ? 0 : (this.session.remainingMs ?? 0);
@@ -119,8 +120,10 @@ export class Mutex {
   }
 
   /**
-   * Waits for the lock, also while another task of this session holds it. The task that holds it gets it again.
-   * @throws EtcdError Canceled when `signal` is aborted; "mutex: session is expired" when the session ends first
+   * Waits for the lock, also while another task of this session holds it. The task that holds it gets it
+   * again.
+   * @throws EtcdError Canceled when `signal` is aborted; "mutex: session is expired" when the session ends
+   *   first
    */
   lock(options: MutexOptions = {}): Promise<Lock> {
     const call = new LockCall();

@@ -1,4 +1,4 @@
-// Reads of many pages while the cluster is compacted.
+// Tests paginated reads while the cluster is being compacted.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";

@@ -1,4 +1,5 @@
-// etcd gateway start
+// The command `etcd gateway start`, which runs a TCP proxy that forwards each connection to one of the
+// cluster's members. This file has its flags; the gateway itself is in #proxy.
 
 import { defaultConfig } from "#embed";
 import { startGateway } from "#proxy";
@@ -13,7 +14,7 @@ export interface ProxyContext {
   readonly streams: Streams;
 }
 
-/** Where both proxies listen, and how they find the cluster. */
+/** The flags that both proxies have: where to listen, and how to find the cluster. */
 export const COMMON_FLAGS: readonly Flag[] = [
   flag("listen-addr", "127.0.0.1:23790", "listen address"),
   flag("discovery-srv", "", "DNS domain used to bootstrap initial cluster"),

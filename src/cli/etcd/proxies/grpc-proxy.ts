@@ -1,4 +1,6 @@
-// etcd grpc-proxy start
+// The command `etcd grpc-proxy start`, which runs a proxy that serves many gRPC clients over a few
+// connections to the cluster. This file turns its flags into options and loads its certificates; the proxy
+// itself is in #proxy.
 
 import { X509Certificate } from "node:crypto";
 import type { Logger } from "#base";
@@ -52,9 +54,9 @@ const FLAGS: readonly Flag[] = [
   flag("trusted-ca-file", "", "verify certificates of TLS-enabled secure proxy using this CA bundle"),
 ];
 
-/** Flags that change what clients read, and are not supported. Any value but the default is refused. */
+/** Unsupported flags that would change what clients read. Any value other than the default is rejected. */
 const UNSUPPORTED = ["experimental-leasing-prefix", "experimental-serializable-ordering"];
-/** Flags without an effect. No client notices, so that a proxy with them starts. */
+/** Flags that are accepted with a warning, because clients cannot notice that they have no effect. */
 const WITHOUT_EFFECT = ["enable-pprof", "experimental-enable-grpc-logging", "permit-without-stream"];
 
 export const GRPC_PROXY: CommandBody<ProxyContext> = {
@@ -120,12 +122,15 @@ async function clientOf(flags: FlagValues, logger: Logger): Promise<ClientConfig
   };
 }
 
-/** The cluster takes a certificate's common name for a user. A call of the proxy without a token would have that user's rights. */
+/**
+ * The cluster treats a certificate's common name as a user, so every proxied call without a token would get
+ * that user's permissions.
+ */
 function refuseUser(certificate: X509Certificate, file: string): void {
   const name = [certificate.toLegacyObject().subject.CN ?? ""].flat().join();
   if (name === "") return;
   const remedy =
-    "every client of the proxy would be this user; give --cert a certificate without a common name: 'etcdctl certificates client proxy --anonymous' makes one";
+    "every client of the proxy would be this user; pass a certificate without a common name to --cert: 'etcdctl certificates client proxy --anonymous' creates one";
   throw new Error(`cert has non empty Common Name (${name}): ${file}: ${remedy}`);
 }
 
@@ -138,7 +143,7 @@ async function endpointsOf(flags: FlagValues, ca: Pem | undefined): Promise<read
   return usable.map(({ scheme, host, port }) => `${scheme}://${host}:${port}`);
 }
 
-/** The certificates for the proxy's own clients: those of the flags, or with --auto-tls one that is signed by itself. */
+/** Loads the certificates that the proxy presents to its clients. With --auto-tls they are self-signed. */
 async function listenerCertificates(flags: FlagValues, logger: Logger): Promise<Certificates | undefined> {
   const config = defaultConfig();
   config.dataDir = flags.text("data-dir");

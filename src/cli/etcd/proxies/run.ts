@@ -1,5 +1,5 @@
-// `etcd gateway start` and `etcd grpc-proxy start`: a proxy as a process, which serves until a signal ends it. The flags have the syntax of
-// etcdctl's, no environment variables and no configuration file.
+// Runs `etcd gateway start` or `etcd grpc-proxy start` as a process that serves until a signal terminates it.
+// These commands use etcdctl's flag syntax, and read neither environment variables nor a configuration file.
 
 import { defaultConfig } from "#embed";
 import { type Command, type CommandBody, ExitCode } from "../../command/command.js";
@@ -22,7 +22,7 @@ function proxy(name: string, short: string, load: () => Promise<CommandBody<Prox
   return { name, short: `${name} related command`, children: [{ name: "start", short, load }] };
 }
 
-/** Ends the process unless the proxy has started. */
+/** Exits the process unless a proxy was started. */
 export async function runProxy(args: readonly string[]): Promise<void> {
   let isServing = false;
   const code = await execute(

@@ -1,4 +1,6 @@
-// What every benchmark gets: its flags, its clients, and a way to send many requests.
+// The common parts of the workloads of `etcdctl benchmark`: opening the clients, and sending a number of
+// requests through them concurrently, at an optional rate limit. `etcdctl check` uses the same load
+// generator.
 
 import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "#client";
@@ -7,18 +9,18 @@ import type { FlagValues } from "../../flags/index.js";
 import type { Context } from "../context.js";
 import type { Samples } from "./samples.js";
 
-/** Runs a benchmark. @returns what it has measured */
+/** Runs one workload, and returns its measurements. */
 export type Load = (bench: Bench) => Promise<readonly Samples[]>;
 
-/** What a load works with. */
+/** The input of a workload. */
 export interface Bench {
   readonly args: readonly string[];
   readonly flags: FlagValues;
-  /** One for each of `--clients`; they share the connections. */
+  /** As many as `--clients` asks for. They share the `--conns` connections. */
   readonly clients: readonly Client[];
-  /** Aborted when the user ends the run early. What was measured counts. */
+  /** Aborted when the user interrupts the run. The measurements so far are still reported. */
   readonly signal: AbortSignal;
-  /** A flag whose value must be more than 0. */
+  /** Returns the value of a flag that must be greater than 0. */
   positive(name: string): number;
 }
 
@@ -33,16 +35,16 @@ export async function benchOf(context: Context): Promise<Bench> {
   const endpoints = flags.bool("target-leader") ? [await leaderOf(context)] : undefined;
   const connections: Client[] = [];
   for (let i = 0; i < Math.min(conns, count); i++) connections.push(await context.client(endpoints));
-  // Without a server, each request of the load would wait for the dial timeout.
+  // Fail early if no server is reachable. Otherwise every request would have to time out.
   await connections[0].maintenance.status(timeout);
   const clients = Array.from({ length: count }, (_, i) => connections[i % connections.length]);
   return { args, flags, clients, signal: host.interrupted(), positive };
 }
 
 /**
- * Sends `total` requests: each client one at a time, all together at most `rate` in a second.
- * @param rate 0: as many as possible
- * @param send gets the number of the request and that of the client
+ * Sends `total` requests, with one in flight per client.
+ * @param rate the limit in requests per second over all clients, or 0 for none
+ * @param send gets the index of the request and the index of the client
  */
 export async function flood(
   { clients, signal }: Pick<Bench, "clients"> & Partial<Pick<Bench, "signal">>,
@@ -62,7 +64,9 @@ export async function flood(
   await Promise.all(clients.map(work));
 }
 
-/** Waits until request `i` is due, at `rate` requests in a second since `started`. @param rate 0: no limit */
+/**
+ * Waits until request `i` is due, at `rate` requests per second since `started`. A rate of 0 means no limit.
+ */
 export async function dueAt(started: number, i: number, rate: number): Promise<void> {
   const early = rate === 0 ? 0 : started + (i * 1000) / rate - performance.now();
   if (early > 0) await pause(early);
@@ -73,10 +77,10 @@ async function leaderOf(context: Context): Promise<string> {
     const { header, leader } = await (await context.client([endpoint])).maintenance.status(context.timeout);
     if (header.memberId === leader) return endpoint;
   }
-  throw new ExitError(ExitCode.BadConnection, "none of the endpoints is that of the leader");
+  throw new ExitError(ExitCode.BadConnection, "none of the endpoints belongs to the leader");
 }
 
-/** A key with a number in its first 8 bytes. */
+/** Returns a key of `bytes` bytes that starts with `number` as a 64-bit integer. */
 export function keyOf(bytes: number, number: number): Buffer {
   if (bytes < 8) throw badArgs(`expected --key-size of at least 8, got (${bytes})`);
   const key = Buffer.alloc(bytes);

@@ -1,4 +1,5 @@
-// Benchmarks of reads and writes.
+// The workloads of `etcdctl benchmark` that measure unary calls: put, range, txn-put, txn-mixed, stm and
+// lease-keepalive. Each sends its requests through `flood` (bench.ts) and records their latencies.
 
 import { randomBytes, randomInt } from "node:crypto";
 import { type Client, type GetOptions, op } from "#client";
@@ -25,7 +26,7 @@ export const put: Load = async (bench) => {
   return [samples];
 };
 
-/** Compacts again and again while the benchmark runs, if the flags say so. */
+/** Compacts periodically during the benchmark, if --compact-interval is set. */
 function compactEvery(client: Client, flags: FlagValues): { stop(): Promise<void> } {
   const intervalMs = flags.ms("compact-interval");
   if (intervalMs === 0) return { stop: async () => {} };
@@ -34,13 +35,13 @@ function compactEvery(client: Client, flags: FlagValues): { stop(): Promise<void
   const compact = async (): Promise<void> => {
     const { header } = await client.kv.get("\0", { countOnly: true });
     const revision = header.revision - flags.number("compact-index-delta");
-    if (revision <= last) return; // nothing was put since
+    if (revision <= last) return; // Nothing was written since the last compaction.
     last = revision;
     await client.kv.compact(revision);
   };
   const timer = setInterval(() => {
     running = running.then(compact);
-    running.catch(() => {}); // a failure is that of `stop`, not the end of the process
+    running.catch(() => {}); // `stop` reports a failure. It must not become an unhandled rejection.
   }, intervalMs);
   return {
     stop: () => {

@@ -1,11 +1,12 @@
-// The report of a benchmark as one HTML page without scripts. It holds the figures as JSON, so that a later run can be compared with it.
+// Renders the report of `etcdctl benchmark --report` as a self-contained HTML page without scripts. The page
+// also embeds its figures as JSON, so that a later run can be compared with it by `--compare-with`.
 
 import { type Line, plot } from "./plot.js";
 import type { Summary } from "./summary.js";
 
 export interface Run {
   readonly title: string;
-  /** When it began, as ISO 8601. */
+  /** When the run started, in ISO 8601 format. */
   readonly at: string;
   readonly summaries: readonly Summary[];
 }
@@ -48,7 +49,7 @@ ${parts.join("\n")}
 `;
 }
 
-/** The run that a page shows; undefined when it is no report of a benchmark. */
+/** Extracts the run from a page. Returns undefined if the page is not a benchmark report. */
 export function runIn(page: string): Run | undefined {
   const data = DATA.exec(page)?.[1];
   return data === undefined ? undefined : (JSON.parse(data) as Run);
@@ -59,7 +60,7 @@ function partOf(now: Summary, before: Summary | undefined): string {
   const lines = (values: (summary: Summary) => readonly number[]): Line[] =>
     both.map((summary) => ({ style: summary === now ? "now" : "before", values: values(summary) }));
   const rates = plot({
-    title: "Per second, from the beginning to the end of the run",
+    title: "Throughput per second over the course of the run",
     lines: lines(({ timeline, seconds }) =>
       timeline.map((count) => (count * timeline.length) / Math.max(seconds, 1e-9)),
     ),
@@ -67,7 +68,7 @@ function partOf(now: Summary, before: Summary | undefined): string {
     isLogarithmic: false,
   });
   const latencies = plot({
-    title: "Milliseconds within which a share of them was answered",
+    title: "Latency in milliseconds, by percentile",
     lines: lines(({ percentiles }) => percentiles.map(([, ms]) => ms)),
     labels: now.percentiles.map(([percent]) => `${percent} %`),
     isLogarithmic: true,
@@ -94,7 +95,7 @@ function tableOf(now: Summary, before: Summary | undefined): string {
     return `<tr><th>${name}</th>${columns.map((text) => `<td>${text}</td>`).join("")}</tr>`;
   });
   const header =
-    before === undefined ? "" : "<tr><th></th><th>this run</th><th>the other</th><th>change</th></tr>";
+    before === undefined ? "" : "<tr><th></th><th>this run</th><th>earlier run</th><th>change</th></tr>";
   return `<table>${header}${cells.join("")}</table>`;
 }
 

@@ -1,18 +1,19 @@
-// Line plots as SVG text, which a page can contain. Colours come from the page's style sheet.
+// Draws the line charts of the benchmark report (page.ts) as inline SVG, with a linear or logarithmic y axis.
+// The colors come from the page's style sheet, so the charts follow its light or dark theme.
 
 export interface Line {
-  /** Class of the line: its colour. */
+  /** The CSS class of the line, which sets its color. */
   readonly style: string;
-  /** Values at equal distances. */
+  /** The y values, spaced evenly along the x axis. */
   readonly values: readonly number[];
 }
 
 interface Plot {
   readonly title: string;
   readonly lines: readonly Line[];
-  /** Texts below the first and the last value, and those between them. */
+  /** The labels of the x axis, spaced evenly from the first value to the last. */
   readonly labels: readonly string[];
-  /** Equal distances mean equal factors. */
+  /** Whether the y axis is logarithmic. */
   readonly isLogarithmic: boolean;
 }
 
@@ -43,7 +44,7 @@ export function plot({ title, lines, labels, isLogarithmic }: Plot): string {
   return `<figure><figcaption>${title}</figcaption><svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title}">${content}</svg></figure>`;
 }
 
-/** The next round number. */
+/** Rounds up to a round number, for the top of the y axis. */
 function ceilingOf(value: number): number {
   const power = 10 ** Math.floor(Math.log10(value));
   return [1, 2, 4, 6, 8, 10].map((factor) => factor * power).find((round) => round >= value) ?? 10 * power;

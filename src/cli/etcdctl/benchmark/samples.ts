@@ -1,22 +1,23 @@
-// What a benchmark measures: how long each request took, and when it ended.
+// Collects the raw measurements of a benchmark: the latency and completion time of each request, and a count
+// of the errors. summary.ts computes the statistics from them.
 
 import { EtcdError } from "#client";
 
 export class Samples {
-  /** Milliseconds that each request took. */
+  /** The latency of each request, in milliseconds. */
   readonly durations: number[] = [];
-  /** When each of them ended, in milliseconds since the first one began. */
+  /** When each request completed, in milliseconds since the first one started. */
   readonly ends: number[] = [];
-  /** Failures by message. */
+  /** The number of failed requests, by error message. */
   readonly errors = new Map<string, number>();
   private beganAt = Number.NaN;
 
   constructor(
-    /** Heading of their summary. */
+    /** The heading of their summary. */
     readonly name: string,
   ) {}
 
-  /** Runs one request. Those that the cluster refuses are counted apart. */
+  /** Runs and times one request. A failed request is counted as an error, and its latency is not recorded. */
   async measure(request: () => Promise<unknown>): Promise<void> {
     const begin = performance.now();
     try {
@@ -28,7 +29,10 @@ export class Samples {
     }
   }
 
-  /** Notes a request that ends now. @param begin as `performance.now` told it */
+  /**
+   * Records a request that has just completed.
+   * @param begin when it started, on the clock of `performance.now()`
+   */
   add(begin: number): void {
     if (Number.isNaN(this.beganAt)) this.beganAt = begin;
     const end = performance.now();

@@ -1,4 +1,5 @@
-// The benchmark of the storage alone: records go into the database file of a member, in a temporary folder, without log, raft and network.
+// The workload `etcdctl benchmark mvcc put`, which measures the storage backend alone. It writes records to a
+// member's database file in a temporary directory, without the WAL, Raft or the network.
 
 import { randomBytes } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -10,7 +11,10 @@ import { openMemberDatabase } from "#storage";
 import type { FlagValues } from "../../flags/index.js";
 import { Samples } from "./samples.js";
 
-/** Each sample is a transaction, from its first record until it is on the disk. Transactions share a commit as in a member. */
+/**
+ * Each sample is the time from a transaction's first record until it is durable. As in a member, transactions
+ * are committed in batches.
+ */
 export async function putIntoStorage(flags: FlagValues): Promise<readonly Samples[]> {
   const samples = new Samples("Transactions stored");
   const operations = flags.bool("txn") ? flags.number("txn-ops") : 1;

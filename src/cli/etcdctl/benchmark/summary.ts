@@ -1,4 +1,5 @@
-// The figures of a benchmark: what its report prints, and what the HTML page draws.
+// Computes a benchmark's statistics from its samples: throughput, latency percentiles, and throughput over
+// time. It also formats them in the text layout of etcd's benchmark tool. page.ts draws the same figures.
 
 import type { Samples } from "./samples.js";
 
@@ -7,14 +8,14 @@ export interface Summary {
   readonly count: number;
   readonly seconds: number;
   readonly perSecond: number;
-  /** Milliseconds. */
+  /** This and the next three are latencies in milliseconds. */
   readonly fastest: number;
   readonly slowest: number;
   readonly average: number;
   readonly stddev: number;
-  /** Milliseconds within which a share of the requests was answered, by percent. */
+  /** The latency percentiles, in milliseconds. */
   readonly percentiles: readonly (readonly [percent: number, ms: number])[];
-  /** Requests answered in each part of the run; all parts are equally long. */
+  /** The number of requests completed in each of the equally long intervals of the run. */
   readonly timeline: readonly number[];
   readonly errors: Readonly<Record<string, number>>;
 }
@@ -46,7 +47,7 @@ export function summaryOf({ name, durations, ends, errors }: Samples): Summary {
   };
 }
 
-/** The summary as text, with the names that scripts look for in the output of etcd's tool. */
+/** Formats the summary with the labels of etcd's benchmark tool, which scripts search for. */
 export function textOf(summary: Summary): string {
   const { name, count, seconds, perSecond, slowest, fastest, average, stddev, percentiles, errors } = summary;
   const inSeconds = (ms: number): string => `${(ms / 1000).toFixed(4)} secs.`;

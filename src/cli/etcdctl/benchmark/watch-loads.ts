@@ -1,11 +1,16 @@
-// Benchmarks of watches. Watches with other metadata are on another stream, so a number there gives as many streams as are wanted.
+// The workloads of `etcdctl benchmark` that measure watches: watch, watch-latency and watch-get. The client
+// puts watches with different gRPC metadata on different streams, so a counter in the metadata yields the
+// requested number of streams.
 
 import { randomBytes } from "node:crypto";
 import type { Watcher, WatchOptions } from "#client";
 import { type Bench, dueAt, flood, keyOf, type Load } from "./bench.js";
 import { Samples } from "./samples.js";
 
-/** Opens `perStream` watches on each of `streams` streams. @param keyOfWatch gets the number of the watch */
+/**
+ * Opens `perStream` watches on each of `streams` streams.
+ * @param keyOfWatch gets the index of the watch
+ */
 function open(
   { clients, signal }: Bench,
   streams: number,
@@ -19,7 +24,7 @@ function open(
   });
 }
 
-/** Resolves when the watch is served; its responses with events follow. */
+/** Consumes the response that confirms the creation of a watch. Its events follow. */
 async function created(responses: AsyncIterator<unknown>): Promise<void> {
   await responses.next();
 }
@@ -35,7 +40,7 @@ export const watch: Load = async (bench) => {
   const responses = watchers.map((watcher) => watcher[Symbol.asyncIterator]());
   await Promise.all(responses.map((one) => created(one).then(() => creations.add(begin))));
 
-  /** When the value that a put writes was sent. */
+  /** When each put was sent, indexed by the value that it writes. */
   const sentAt: number[] = [];
   const total = flags.number("put-total");
   const numberOf = (i: number): number =>

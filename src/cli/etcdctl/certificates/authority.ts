@@ -206,7 +206,9 @@ export class Authority {
     return newAuthority(name, new Date(Date.now() + days * DAY_MS));
   }
 
-  /** An identical copy may be left over from an interrupted attempt. Any other file is kept from harm. */
+  /**
+   * An identical copy may be left over from an interrupted attempt. Any other file must not be overwritten.
+   */
   private copyOf(from: string, to: string): NewFile {
     const content = this.files.readIntact(from);
     if (this.files.has(to) && this.files.read(to).text !== content.text) this.requireAbsent(to);

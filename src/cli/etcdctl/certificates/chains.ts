@@ -1,4 +1,5 @@
-// Relations between certificates: who signed whom, and when a chain expires.
+// Helpers for X.509 certificate chains, used by `etcdctl certificates`: which certificate signed which, how
+// to build a chain up to its root from a set of candidates, and when a certificate expires.
 
 import type { X509Certificate } from "node:crypto";
 

@@ -1,4 +1,5 @@
-// The tables of `top --clients` and `throttle list`.
+// Formats the members' reports about their clients (reports.ts) as the tables that `etcdctl top --clients`
+// and `etcdctl throttle list` print: the load that each client causes, and the rate limits in force.
 
 import { quoteText } from "#base";
 import { size } from "#diagnosis";

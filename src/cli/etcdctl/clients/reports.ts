@@ -1,4 +1,6 @@
-// Asks every member who its clients are and which limits it enforces, for `top --clients` and `throttle`.
+// Asks every member which clients it serves and which rate limits it enforces, for `etcdctl top --clients`
+// and `etcdctl throttle`. Each member knows only its own clients, so all of them are queried. A member that
+// fails, or lacks the feature, is reported as such instead of failing the command.
 
 import { utf8Text } from "#base";
 import { type Client, EtcdError } from "#client";
@@ -54,7 +56,10 @@ export class MemberReports {
     private readonly members: readonly Listed[],
   ) {}
 
-  /** Connects to the given endpoints and to those that the members advertise. Behind NAT only the former may work. */
+  /**
+   * Connects to the given endpoints and to those that the members advertise. Behind NAT only the former may
+   * work.
+   */
   static async open(context: Context): Promise<MemberReports> {
     const given = await context.endpoints();
     const listing = { serializable: true, ...context.timeout };
@@ -70,11 +75,11 @@ export class MemberReports {
   }
 
   /** One report per member, by name. @throws ExitError if no member reports */
-  async ask(limit: number): Promise<Report[]> {
+  async fetch(limit: number): Promise<Report[]> {
     const { client, context, members } = this;
     const responses = new Map<bigint | undefined, clientspb.TopResponse>();
     const failures = new Map<string, string>();
-    const askOne = async (endpoint: string): Promise<void> => {
+    const fetchOne = async (endpoint: string): Promise<void> => {
       try {
         const response = await client.call(
           clientspb.Clients.method.top,
@@ -90,7 +95,7 @@ export class MemberReports {
         );
       }
     };
-    await Promise.all(client.endpoints.map(askOne));
+    await Promise.all(client.endpoints.map(fetchOne));
     if (responses.size === 0)
       throw new ExitError(ExitCode.Error, [...failures].map(([at, why]) => `${at}: ${why}`).join("; "));
     const reports = members.map(({ id, name, endpoint = "" }): Report => {

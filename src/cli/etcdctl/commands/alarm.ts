@@ -1,4 +1,5 @@
-// etcdctl alarm list, disarm
+// `etcdctl alarm list` and `etcdctl alarm disarm`, which show and clear the cluster's alarms. A member raises
+// NOSPACE when its database exceeds the quota, and CORRUPT when the members' data differs.
 
 import { create } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
@@ -27,7 +28,7 @@ async function disarm(context: Context): Promise<Output> {
   context.exactly(0, "alarm disarm command accepts no arguments");
   const client = await context.client();
   const raised = await context.call(client, METHOD, { action: ACTION.GET });
-  // The printed response joins several, so it has no header.
+  // The printed response merges several responses, so it has no header.
   const response = create(rpcpb.AlarmResponseSchema);
   for (const { memberID, alarm } of raised.alarms) {
     const request = { action: ACTION.DEACTIVATE, memberID, alarm };
@@ -42,8 +43,10 @@ function answerOf(message: rpcpb.AlarmResponse, { flags }: Context): Output {
     type: rpcpb.AlarmType[alarm],
   }));
   return {
-    ...{ kind: "answer", schema: METHOD.output, message },
-    // An alarm of the whole cluster names no member.
+    kind: "answer",
+    schema: METHOD.output,
+    message,
+    // A cluster-wide alarm has no member id.
     text: alarms.map(({ id, type }) => `${id === 0n ? "" : `memberID:${id} `}alarm:${type}\n`).join(""),
     fields: alarms.flatMap(({ id, type }) => [
       field("MemberID", flags.bool("hex") ? hexId(id) : id),

@@ -1,4 +1,5 @@
-// etcdctl auth enable, disable, status
+// `etcdctl auth enable`, `disable` and `status`, which turn the cluster's authentication on or off and report
+// its state. Users and roles are managed by user.ts and role.ts.
 
 import { EtcdError } from "#client";
 import { ErrRootRoleNotExist, rpcpb } from "#proto";
@@ -22,7 +23,7 @@ function refuseArgs(context: Context, name: string): void {
   context.exactly(0, `auth ${name} command does not accept any arguments`);
 }
 
-/** Gives the user root the role root first, if the role does not exist. */
+/** If the user root lacks the role root, this creates and grants that role first. */
 async function enable(context: Context): Promise<undefined> {
   refuseArgs(context, "enable");
   const client = await context.client();

@@ -1,4 +1,6 @@
-// etcdctl backup: what members have saved into the folder of --backup-dir, or the bucket of --backup-url. It does not ask the members.
+// `etcdctl backup list` and `etcdctl backup get`, which list and download the automatic backups that members
+// have saved with --backup-dir or --backup-url. They read the directory or the S3 bucket directly, so they
+// also work while the cluster is down.
 
 import { existsSync } from "node:fs";
 import { type Backup, backupOf, backupsIn, fetchBackup } from "#backup";
@@ -12,16 +14,16 @@ export const BACKUP: CtlCommand = {
   children: [
     {
       name: "list",
-      args: "[folder or s3://bucket/prefix]",
+      args: "[directory or s3://bucket/prefix]",
       short:
-        "Lists the backups in a folder or bucket, the newest first; by default in $ETCD_BACKUP_DIR or $ETCD_BACKUP_URL",
+        "Lists the backups in a directory or bucket, newest first; by default those in $ETCD_BACKUP_DIR or $ETCD_BACKUP_URL",
       example: "  etcdctl backup list /backup -w table",
       run: list,
     },
     {
       name: "get",
-      args: "<name> [folder or s3://bucket/prefix]",
-      short: "Copies a backup into the current folder, and compares its SHA-256",
+      args: "<name> [directory or s3://bucket/prefix]",
+      short: "Downloads a backup to the current directory, and verifies its SHA-256 checksum",
       example: "  etcdctl backup get etcd-cdf818194e3a8c32-20260102T030405Z.db s3://backups/etcd",
       run: get,
     },
@@ -29,10 +31,11 @@ export const BACKUP: CtlCommand = {
 };
 
 async function list({ args, host }: Context): Promise<Output> {
-  const place = placeOf(args, host);
-  if (place === undefined) throw badArgs("backup list expects one argument [folder or s3://bucket/prefix]");
-  const failure = "cannot read the folder of the backups: ";
-  const backups = await orExit(ExitCode.IO, () => backupsIn(place), failure);
+  const location = locationOf(args, host);
+  if (location === undefined)
+    throw badArgs("backup list expects one argument [directory or s3://bucket/prefix]");
+  const failure = "cannot list the backups: ";
+  const backups = await orExit(ExitCode.IO, () => backupsIn(location), failure);
   return {
     kind: "answer",
     table: {
@@ -45,22 +48,22 @@ async function list({ args, host }: Context): Promise<Output> {
 
 async function get({ args, host, streams }: Context): Promise<undefined> {
   const [name, ...others] = args;
-  const place = placeOf(others, host);
-  if (name === undefined || place === undefined)
+  const location = locationOf(others, host);
+  if (name === undefined || location === undefined)
     throw badArgs(
-      "backup get expects the name of a backup, and the folder or s3://bucket/prefix that has it",
+      "backup get expects the name of a backup, and the directory or s3://bucket/prefix that contains it",
     );
   if (backupOf(name, 0) === undefined)
     throw badArgs(`${JSON.stringify(name)} is not the name of a backup: "etcdctl backup list" shows them`);
-  if (existsSync(name)) throw new ExitError(ExitCode.IO, `${name} exists in this folder`);
-  await orExit(ExitCode.IO, () => fetchBackup(place, name, name));
+  if (existsSync(name)) throw new ExitError(ExitCode.IO, `${name} already exists in the current directory`);
+  await orExit(ExitCode.IO, () => fetchBackup(location, name, name));
   streams.out(`Backup saved at ${name}\n`);
 }
 
-/** The folder or bucket that is given, or else that of the members; undefined without any. */
-function placeOf(args: readonly string[], { env }: Host): string | undefined {
-  const place = args[0] ?? env["ETCD_BACKUP_DIR"] ?? env["ETCD_BACKUP_URL"] ?? "";
-  return args.length > 1 || place === "" ? undefined : place;
+/** Returns the directory or bucket from the arguments, or else from the member's environment variables. */
+function locationOf(args: readonly string[], { env }: Host): string | undefined {
+  const location = args[0] ?? env["ETCD_BACKUP_DIR"] ?? env["ETCD_BACKUP_URL"] ?? "";
+  return args.length > 1 || location === "" ? undefined : location;
 }
 
 function timeOf({ madeAt }: Backup): string {

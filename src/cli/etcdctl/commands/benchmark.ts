@@ -1,4 +1,6 @@
-// etcdctl benchmark: the loads of etcd's own benchmark tool, under the same names and flags, at any cluster.
+// `etcdctl benchmark`, which measures any cluster with the workloads of etcd's separate benchmark tool, under
+// the same names and flags. This file defines the subcommands and prints the results. The workloads are in
+// ../benchmark/.
 
 import { open, readFile, writeFile } from "node:fs/promises";
 import { badArgs, type Command, ExitCode, ExitError, orExit } from "../../command/command.js";
@@ -12,12 +14,12 @@ import { summaryOf, textOf } from "../benchmark/summary.js";
 import { watch, watchGet, watchLatency } from "../benchmark/watch-loads.js";
 import type { Context, CtlCommand } from "../context.js";
 
-const KEY_SIZE = flag("key-size", 8, "bytes of a key, at least 8");
-const VAL_SIZE = flag("val-size", 8, "bytes of a value");
-const RATE = flag("rate", 0, "most requests in a second (0: no limit)");
+const KEY_SIZE = flag("key-size", 8, "key size in bytes, at least 8");
+const VAL_SIZE = flag("val-size", 8, "value size in bytes");
+const RATE = flag("rate", 0, "maximum requests per second (0: no limit)");
 const TOTAL = flag("total", 10_000, "number of requests");
-const KEY_SPACE_SIZE = flag("key-space-size", 1, "number of different keys");
-const SEQUENTIAL = flag("sequential-keys", false, "take the keys in order, not at random");
+const KEY_SPACE_SIZE = flag("key-space-size", 1, "number of distinct keys");
+const SEQUENTIAL = flag("sequential-keys", false, "use the keys in order instead of at random");
 const CONSISTENCY = flag("consistency", "l", "linearizable (l) or serializable (s)");
 const STREAMS = flag("streams", 10, "number of watch streams");
 
@@ -26,7 +28,7 @@ const SHARED: readonly Flag[] = [
   flag("clients", 1, "number of clients, each of which sends one request at a time"),
   flag("target-leader", false, "connect to the leader only"),
   flag("report", "", "write an HTML page with plots to this file"),
-  flag("compare-with", "", "report of an earlier run, which the page shows beside this one"),
+  flag("compare-with", "", "HTML report of an earlier run to compare with in the new report"),
 ];
 
 const LOADS: readonly (Omit<Command<Context>, "run"> & { readonly load?: never; readonly measure: Load })[] =
@@ -35,8 +37,13 @@ const LOADS: readonly (Omit<Command<Context>, "run"> & { readonly load?: never; 
       name: "put",
       short: "Puts keys",
       flags: [
-        ...[KEY_SIZE, VAL_SIZE, RATE, TOTAL, KEY_SPACE_SIZE, SEQUENTIAL],
-        flag("compact-interval", 0, "time between two compactions (0: none)", { type: "duration" }),
+        KEY_SIZE,
+        VAL_SIZE,
+        RATE,
+        TOTAL,
+        KEY_SPACE_SIZE,
+        SEQUENTIAL,
+        flag("compact-interval", 0, "time between compactions (0: none)", { type: "duration" }),
         flag("compact-index-delta", 1000, "revisions that a compaction keeps"),
       ],
       measure: put,
@@ -45,23 +52,28 @@ const LOADS: readonly (Omit<Command<Context>, "run"> & { readonly load?: never; 
       name: "range",
       args: "key [end-range]",
       short: "Reads a key or a range",
-      flags: [RATE, TOTAL, CONSISTENCY, flag("limit", 0, "most keys of an answer (0: all)")],
+      flags: [RATE, TOTAL, CONSISTENCY, flag("limit", 0, "maximum number of keys per response (0: all)")],
       measure: range,
     },
     {
       name: "txn-put",
       short: "Puts keys in transactions",
-      flags: [KEY_SIZE, VAL_SIZE, flag("txn-ops", 1, "puts in a transaction"), RATE, TOTAL, KEY_SPACE_SIZE],
+      flags: [KEY_SIZE, VAL_SIZE, flag("txn-ops", 1, "puts per transaction"), RATE, TOTAL, KEY_SPACE_SIZE],
       measure: txnPut,
     },
     {
       name: "txn-mixed",
       short: "Reads ranges and puts keys in transactions",
       flags: [
-        ...[KEY_SIZE, VAL_SIZE, RATE, TOTAL, KEY_SPACE_SIZE, CONSISTENCY],
+        KEY_SIZE,
+        VAL_SIZE,
+        RATE,
+        TOTAL,
+        KEY_SPACE_SIZE,
+        CONSISTENCY,
         flag("end-key", "", "end of the range to read (default: all keys)"),
-        flag("limit", 1000, "most keys of an answer"),
-        flag("rw-ratio", "1", "reads for each write"),
+        flag("limit", 1000, "maximum number of keys per response"),
+        flag("rw-ratio", "1", "ratio of reads to writes"),
       ],
       measure: txnMixed,
     },
@@ -70,9 +82,9 @@ const LOADS: readonly (Omit<Command<Context>, "run"> & { readonly load?: never; 
       short: "Creates watches, and puts the keys that they watch",
       flags: [
         STREAMS,
-        flag("watch-per-stream", 100, "watches on each stream"),
+        flag("watch-per-stream", 100, "watches per stream"),
         flag("watched-key-total", 1, "number of keys that are watched"),
-        flag("put-rate", 0, "most puts in a second (0: no limit)"),
+        flag("put-rate", 0, "maximum puts per second (0: no limit)"),
         flag("put-total", 1000, "number of puts"),
         { ...KEY_SIZE, default: 32 },
         KEY_SPACE_SIZE,
@@ -85,12 +97,12 @@ const LOADS: readonly (Omit<Command<Context>, "run"> & { readonly load?: never; 
       short: "Measures the time from a put until its event arrives",
       flags: [
         STREAMS,
-        flag("watchers-per-stream", 10, "watches on each stream"),
+        flag("watchers-per-stream", 10, "watches per stream"),
         { ...TOTAL, help: "number of puts" },
-        flag("put-rate", 100, "most puts in a second (0: no limit)"),
-        flag("key-size", 32, "bytes of the key"),
+        flag("put-rate", 100, "maximum puts per second (0: no limit)"),
+        flag("key-size", 32, "key size in bytes"),
         { ...VAL_SIZE, default: 32 },
-        flag("prevkv", false, "get the value before with each event"),
+        flag("prevkv", false, "include the previous value in each event"),
       ],
       measure: watchLatency,
     },
@@ -100,20 +112,22 @@ const LOADS: readonly (Omit<Command<Context>, "run"> & { readonly load?: never; 
       flags: [
         flag("watchers", 10_000, "number of watches"),
         { ...STREAMS, default: 1 },
-        flag("events", 8, "events for each watch"),
+        flag("events", 8, "events per watch"),
       ],
       measure: watchGet,
     },
     { name: "lease-keepalive", short: "Renews leases", flags: [TOTAL], measure: leaseKeepalive },
     {
       name: "stm",
-      short: "Reads and writes keys in transactions that run again when they collide",
+      short: "Runs optimistic read-modify-write transactions (STM) that retry on conflict",
       flags: [
-        flag("keys", 1, "number of different keys"),
+        flag("keys", 1, "number of distinct keys"),
         flag("keys-per-txn", 1, "keys that a transaction reads"),
         flag("txn-wr-percent", 50, "percentage of these keys that it writes"),
         flag("stm-locker", "stm", "stm, or lock-client to take a lock around each transaction"),
-        ...[VAL_SIZE, RATE, TOTAL],
+        VAL_SIZE,
+        RATE,
+        TOTAL,
       ],
       measure: stm,
     },
@@ -121,7 +135,8 @@ const LOADS: readonly (Omit<Command<Context>, "run"> & { readonly load?: never; 
 
 export const BENCHMARK: CtlCommand = {
   args: "<subcommand>",
-  long: `Measures a cluster with one of the loads below. They write keys, and leave them there: do not run them where other programs keep theirs.
+  long: `Measures a cluster's throughput and latency with one of the workloads below. They write keys and do not delete
+them, so do not run them against a cluster that holds production data.
 
 $ etcdctl benchmark put --clients 100 --conns 10 --total 100000 --report before.html
 $ etcdctl benchmark put --clients 100 --conns 10 --total 100000 --report after.html --compare-with before.html
@@ -139,7 +154,7 @@ $ etcdctl benchmark put --clients 100 --conns 10 --total 100000 --report after.h
     })),
     {
       name: "mvcc",
-      short: "Measures the storage of this program alone, in a temporary folder",
+      short: "Measures the local storage backend alone, in a temporary directory",
       args: "<subcommand>",
       children: [
         {
@@ -147,12 +162,12 @@ $ etcdctl benchmark put --clients 100 --conns 10 --total 100000 --report after.h
           short: "Stores keys",
           flags: [
             flag("total", 100, "number of transactions"),
-            flag("key-size", 64, "bytes of a key"),
-            flag("value-size", 64, "bytes of a value"),
+            flag("key-size", 64, "key size in bytes"),
+            flag("value-size", 64, "value size in bytes"),
             flag("txn", false, "store several keys in a transaction"),
-            flag("txn-ops", 1, "keys in a transaction"),
-            flag("batch-interval", 100, "milliseconds between two commits"),
-            flag("batch-limit", 10_000, "most transactions in a commit"),
+            flag("txn-ops", 1, "keys per transaction"),
+            flag("batch-interval", 100, "milliseconds between commits"),
+            flag("batch-limit", 10_000, "maximum transactions per commit"),
           ],
           run: (context) => run(context, { name: "mvcc put" }, () => putIntoStorage(context.flags)),
         },
@@ -170,7 +185,8 @@ async function run(
   const report = flags.text("report");
   const isJson = await context.wantsJson();
   const before = await earlierRun(flags.text("compare-with"));
-  // A run may take long: a path that cannot be written to is refused before it, and what is there already is kept until its end.
+  // A run may take long, so check now that the report can be written. An existing one is kept until the run
+  // ends.
   if (report !== "") await (await open(report, "a")).close();
   const given = [...SHARED.slice(0, 3), ...(command.flags ?? [])].filter(({ name }) => flags.has(name));
   const options = given.map((flag) => `--${flag.name}=${formatValue(flag, flags.value(flag.name))}`);
@@ -186,5 +202,5 @@ async function earlierRun(path: string): Promise<Run | undefined> {
   if (path === "") return undefined;
   const read = async () => runIn(await readFile(path, "utf8"));
   const found = await orExit(ExitCode.BadArgs, read, "cannot read the report to compare with: ");
-  return found ?? Promise.reject(badArgs(`${path} is no report of etcdctl benchmark`));
+  return found ?? Promise.reject(badArgs(`${path} is not a report of etcdctl benchmark`));
 }

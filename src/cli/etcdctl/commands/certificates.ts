@@ -1,5 +1,6 @@
-// etcdctl certificates: creates CAs and the certificates of members and clients, as files in a directory. It
-// never contacts a member.
+// `etcdctl certificates`, which creates, renews and rotates CAs and the certificates of members and clients,
+// as files in a directory. It never contacts a member. This file defines the subcommands, and
+// ../certificates/directory.ts implements them.
 
 import type { Holder } from "#certificates";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";

@@ -1,6 +1,7 @@
-// etcdctl check perf, datascale: both write random keys under a prefix of their own and delete them at the end. `perf` writes at a fixed
-// rate for a minute, and judges throughput and latency. `datascale` says how much memory a member takes for a number of keys: the member's
-// own metric tells, before and after, so the answer is rough.
+// `etcdctl check perf` and `etcdctl check datascale`. Both write random keys under their own prefix, and
+// delete them at the end. `perf` writes at a fixed rate for a minute, and checks throughput and latency
+// against thresholds. `datascale` estimates the memory that a number of keys needs, by reading the member's
+// resident memory metric before and after writing them.
 
 import { randomBytes } from "node:crypto";
 import { isatty } from "node:tty";
@@ -24,9 +25,9 @@ const CLEANUP_TIMEOUT_MS = 30_000;
 
 interface Workload {
   readonly clients: number;
-  /** Writes per second of `perf`. */
+  /** The writes per second of `perf`. */
   readonly rate: number;
-  /** Keys that `datascale` writes. */
+  /** The number of keys that `datascale` writes. */
   readonly keys: number;
 }
 
@@ -78,7 +79,7 @@ async function checkPerf(context: Context): Promise<undefined> {
   const { clients, rate } = await prepare(context);
   const bar = progressBar(PERF_SECONDS);
   const ticker = setInterval(() => bar.increment(), 1000);
-  // A run that is interrupted deletes its keys, too.
+  // An interrupted run also deletes its keys.
   const signals = [AbortSignal.timeout(PERF_SECONDS * 1000), context.host.interrupted()];
   const load = { clients, signal: AbortSignal.any(signals) };
   const samples = new Samples("Writes");
@@ -131,7 +132,7 @@ async function checkDatascale(context: Context): Promise<undefined> {
   context.streams.out(`PASS: Approximate system memory used : ${megabytes.toFixed(2)} MB.\n`);
 }
 
-/** Bytes that the first endpoint's process has in memory. */
+/** Returns the resident memory of the first endpoint's process, in bytes. */
 async function memoryOf(context: Context, when: string): Promise<number> {
   const { endpoints, tls } = await context.connection();
   try {
@@ -145,7 +146,10 @@ async function memoryOf(context: Context, when: string): Promise<number> {
   }
 }
 
-/** The workload that `--load` names, with its clients. A prefix that has keys is refused: the check deletes everything under it. */
+/**
+ * Returns the workload that `--load` selects, with its clients. A prefix that already has keys is rejected,
+ * because the check deletes everything under it.
+ */
 async function prepare(context: Context) {
   const load = context.flags.text("load");
   const workload = WORKLOADS[ALIASES[load] ?? load];
@@ -175,16 +179,16 @@ function reportErrors({ streams }: Context, { errors }: Samples): void {
   for (const [message, count] of errors) streams.out(`FAIL: ERROR(${message}) -> ${count}\n`);
 }
 
-/** A bar on standard error, if that is a terminal. */
+/** Shows a progress bar on standard error, if that is a terminal. */
 function progressBar(total: number): Pick<SingleBar, "increment" | "stop"> {
-  // The bar opens Node's stream, which would make a pipe non-blocking for other programs too.
+  // The bar opens Node's stream, which would make a pipe non-blocking for other processes too.
   if (!isatty(2)) return { increment: () => {}, stop: () => {} };
   const bar = new SingleBar({ format: "{value} / {total} [{bar}] {percentage}% {eta_formatted}" });
   bar.start(total, 0);
   return bar;
 }
 
-/** Deletes the keys of the check, and compacts and defragments if the flags say so. */
+/** Deletes the check's keys, and then compacts and defragments if the flags ask for it. */
 async function cleanUp(context: Context, client: Client): Promise<void> {
   const { flags, streams } = context;
   const options = { timeoutMs: CLEANUP_TIMEOUT_MS };

@@ -1,4 +1,5 @@
-// What lock and elect have in common: the session that their key hangs on, and the key as they print it.
+// The parts that `etcdctl lock` and `etcdctl elect` share: running in a session whose lease is revoked when
+// the command ends, and printing the key that was won.
 
 import { type Client, encodeRange, rangeRequest, Session, type SessionOptions } from "#client";
 import {
@@ -13,7 +14,8 @@ import type { Output } from "../../print/index.js";
 import type { Context } from "../context.js";
 
 /**
- * Runs `work` in a session that ends with it, also when it fails: otherwise others wait for the rest of the TTL.
+ * Runs `work` in a session, and revokes its lease afterwards, even on failure. Otherwise other clients would
+ * have to wait for the TTL.
  * @param work gets the signal that `Host.interrupted` returns
  */
 export async function inSession(
@@ -27,20 +29,20 @@ export async function inSession(
   try {
     await work(session, interrupted);
   } catch (error) {
-    // What went wrong matters more than a failure to clean up.
+    // The original error matters more than a failed cleanup.
     if (!session.lost.aborted) await client.lease.revoke(session.lease, context.timeout).catch(() => {});
     throw error;
   }
   await session.close(context.timeout);
 }
 
-/** The key as `etcdctl get` prints it. */
+/** Reads a key, and returns it as `etcdctl get` would print it. */
 export async function currentKey(client: Client, key: Uint8Array): Promise<Output> {
   const bytes = await client.forward("/etcdserverpb.KV/Range", encodeRange(rangeRequest(key)));
   return { kind: "get", bytes };
 }
 
-/** One key and the header of the response that it came with, in the same form. */
+/** Builds the same kind of output from a key and a header that are already known. */
 export function rangeOutput(header: ResponseHeader, kv: KeyValue): Output {
   const response = { header: headerMessage(header), kvs: [keyValueMessage(kv)] };
   return { kind: "get", bytes: messageBytes(rpcpb.RangeResponseSchema, response) };

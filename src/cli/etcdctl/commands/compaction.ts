@@ -1,4 +1,5 @@
-// etcdctl compaction
+// `etcdctl compaction`, which discards the key history before a revision. Reads and watches at older
+// revisions fail afterwards, and the space that the history used becomes free for reuse.
 
 import { rpcpb } from "#proto";
 import { ExitCode, ExitError } from "../../command/command.js";

@@ -1,4 +1,5 @@
-// etcdctl console: serves the web console for any cluster to a browser on this machine.
+// `etcdctl console`, which serves the web console on 127.0.0.1 until it is interrupted. It connects to the
+// cluster as an ordinary client, so it also works with clusters that do not serve a console themselves.
 
 import { whenAborted } from "#client";
 import { serveConsole } from "#observability";

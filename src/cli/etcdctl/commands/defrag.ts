@@ -1,4 +1,5 @@
-// etcdctl defrag
+// `etcdctl defrag`, which asks running members to return the free space in their database files to the file
+// system. A failure at one endpoint is reported, and the remaining endpoints are still defragmented.
 
 import { EtcdError } from "#client";
 import { ExitCode, ExitError } from "../../command/command.js";
@@ -8,7 +9,7 @@ import { CLUSTER_FLAG, chosenEndpoints, clientAt } from "./endpoint.js";
 
 export const DEFRAG: CtlCommand = { flags: [CLUSTER_FLAG], run: defrag };
 
-/** Defragments one member after the other, because a member answers no calls meanwhile. */
+/** Defragments one member at a time, because a member may block other requests while it does so. */
 async function defrag(context: Context): Promise<undefined> {
   let failures = 0;
   const endpoints = await chosenEndpoints(context);

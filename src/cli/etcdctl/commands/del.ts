@@ -1,6 +1,8 @@
-// etcdctl del
+// `etcdctl del`, which deletes a key, a prefix or a range. `etcdctl txn` uses the same flags and request
+// builder for its `del` lines.
 
 import { deleteRequest, encodeDelete } from "#client";
+import type { DeleteRangeRequest } from "#proto";
 import { badArgs, type Invocation } from "../../command/command.js";
 import { bytesOf, flag } from "../../flags/index.js";
 import { type Output, quoteText } from "../../print/index.js";
@@ -27,10 +29,13 @@ async function del(context: Context): Promise<Output> {
 }
 
 /**
- * Makes the request from arguments and flags, for `del` and for lines of a transaction. Without `--range`, two arguments cause a
- * warning and a pause to interrupt: a user may mean two keys instead of a range.
+ * Builds the request, for `del` and for the lines of a transaction. Two arguments without `--range` cause a
+ * warning and a short delay in which to interrupt, because the user may have meant two keys and not a range.
  */
-export async function delRequest({ args, flags }: Invocation, warn: (text: string) => void) {
+export async function delRequest(
+  { args, flags }: Invocation,
+  warn: (text: string) => void,
+): Promise<DeleteRangeRequest> {
   if (args.length === 0 || args.length > 2) {
     throw badArgs("del command needs one argument as key and an optional argument as range_end");
   }

@@ -1,5 +1,6 @@
-// etcdctl diff: compares the keys of two prefixes, revisions, snapshot files or clusters. Both sides are read in the order of their keys, those of a
-// cluster a page at a time, so that the number of keys does not matter.
+// `etcdctl diff`, which compares the keys of two prefixes, revisions, snapshot files or clusters. It merges
+// both sides in key order, and reads a cluster one page at a time, so the cluster's keys need not fit in
+// memory.
 
 import { compareBytes } from "#base";
 import { type Client, pagesOf } from "#client";
@@ -13,18 +14,23 @@ import { type KeySum, keysInSnapshot, sumOf } from "../snapshot-keys.js";
 
 export const DIFF: CtlCommand = {
   args: "[options] <prefix> [other prefix]",
-  long: `Compares two sets of keys, and prints a line for each difference: '-' before a key that only the first one has, '+' before a key that only the
-other one has, '!' before a key with two values. The other set has the same prefix, revision and endpoints unless it is told. Keys are
-compared and printed without their prefix.
+  long: `Compares two sets of keys, and prints one line for each difference:
+
+  -  the key is only in the first set
+  +  the key is only in the other set
+  !  the key has different values
+
+By default, both sets use the same prefix, the same cluster and its current revision. Keys are compared and
+printed without their prefix.
 
 $ etcdctl diff /app/ /app-copy/
 $ etcdctl diff --rev 1200 --other-rev 1300 /app/
 $ etcdctl diff --other-endpoints 10.0.1.1:2379 ''
 $ etcdctl diff --snapshot monday.db --other-snapshot tuesday.db /app/
 
-With --snapshot alone, the other set is that of the cluster: what has changed since the backup.
+With --snapshot alone, the other set is the cluster, so the output shows what has changed since the backup.
 
-The exit code is 0 without differences, 1 with some, and higher when the sets could not be compared.
+The exit code is 0 if the sets are equal, 1 if they differ, and higher if they could not be compared.
 `,
   flags: [
     flag("rev", 0, "revision of the first set (default: the latest one)"),
@@ -62,10 +68,10 @@ async function setsOf(context: Context): Promise<[Keys, Keys]> {
   const files = [flags.text("snapshot"), flags.text("other-snapshot")];
   const endpoints = flags.list("other-endpoints");
   if (endpoints.length > 0 && files[1] !== "")
-    throw badArgs("--other-endpoints and --other-snapshot exclude each other");
+    throw badArgs("--other-endpoints and --other-snapshot are mutually exclusive");
   const client = files.includes("") ? await context.client() : undefined;
   const other = endpoints.length === 0 ? client : await context.client(endpoints);
-  // Without it, a write between the first pages of both sets would look like a difference.
+  // Both sides share one revision. Otherwise a write between their first pages would appear as a difference.
   const isShared = client !== undefined && other === client && files[0] === files[1];
   const now = isShared ? await revisionNow(client, bytesOf(args[0])) : 0;
   const keysOf = (file: string, from: Client | undefined, prefix: string, revision: number): Keys =>
@@ -78,7 +84,10 @@ async function setsOf(context: Context): Promise<[Keys, Keys]> {
   ];
 }
 
-/** Asks for a key that the user may read, if there is one with the prefix. */
+/**
+ * Returns the current revision. It reads the prefix as a key, because the user may have no permission
+ * elsewhere.
+ */
 async function revisionNow(client: Client, prefix: Uint8Array): Promise<number> {
   const { header } = await client.kv.get(prefix.length === 0 ? "\0" : prefix, { countOnly: true });
   return header.revision;

@@ -1,4 +1,6 @@
-// etcdctl doctor: reports what is wrong with a cluster, what that may lead to, and how to fix it.
+// `etcdctl doctor`, which reports what is wrong with a cluster, what that may lead to, and how to fix it. It
+// collects facts from the members (../doctor/), applies the rules of #diagnosis, and repeats that until
+// transient faults have either cleared or persisted.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "#client";
@@ -21,7 +23,7 @@ import { withHashes } from "../doctor/hashes.js";
 
 export const DOCTOR: CtlCommand = {
   long: `Examines every member of the cluster and prints what is wrong, the most urgent finding first. Each finding
-has a cause, a risk, a remedy, a first command to run, and a section of the operating guide. Faults that are
+has a cause, a risk, a remedy, a first command to run, and a link to the documentation. Faults that are
 only a consequence of a reported one are left out.
 
 The command reads each member's metrics and sends a linearizable read through it. Neither needs a login or a
@@ -39,7 +41,8 @@ A cron job that prints only when something is wrong, and does not need root:
 
 etcdctl doctor --quiet --compare-data=false
 
-With --takeover it looks at this machine instead: at the etcd that runs here or is installed, and at how etcd-ts takes its place.
+With --takeover it examines this machine instead: it finds the etcd that is running or installed here, and
+explains how to replace it with etcd-ts.
 `,
   flags: [
     flag("quiet", false, "print nothing if nothing is wrong", { short: "q" }),
@@ -57,7 +60,7 @@ With --takeover it looks at this machine instead: at the etcd that runs here or 
       },
     ),
     flag("metrics-endpoints", [], "URLs at which members serve /metrics, if their client URLs do not"),
-    flag("takeover", false, "say how etcd-ts takes the place of the etcd on this machine"),
+    flag("takeover", false, "explain how to replace the etcd on this machine with etcd-ts"),
   ],
   run: doctor,
 };

@@ -1,4 +1,5 @@
-// etcdctl downgrade validate, enable, cancel
+// `etcdctl downgrade validate`, `enable` and `cancel`, which check, start and cancel the downgrade of a
+// cluster to the previous minor version. Once it is enabled, the members can be replaced with that version.
 
 import { rpcpb } from "#proto";
 import { badArgs } from "../../command/command.js";

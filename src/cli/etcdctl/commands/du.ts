@@ -1,4 +1,5 @@
-// etcdctl du: which keys take the space.
+// `etcdctl du`, which shows how many keys, bytes and revisions each prefix has, like `du` for a file system.
+// It reads all keys page by page at one revision, and adds them up with ../sizes.ts.
 
 import { pagesOf } from "#client";
 import { size } from "#diagnosis";
@@ -11,17 +12,16 @@ import { KeySizes, type SizeTree } from "../sizes.js";
 
 export const DU: CtlCommand = {
   args: "[options] [prefix]",
-  long: `Prints how many keys, bytes and revisions each prefix has, the largest first. The keys are those of one revision. Bytes are those of keys and
-values; the history before the last compaction comes on top of them in the database.
-
-A prefix ends behind a separator, like a folder:
+  long: `Prints the number of keys, bytes and revisions under each prefix, largest first. All keys are read at one
+revision. The bytes are those of the keys and values; the database also holds the history since the last
+compaction. Keys are split into prefixes at a separator, like paths into directories:
 
 $ etcdctl du --depth 3 /registry/
 `,
   flags: [
-    flag("depth", 1, "levels of prefixes below the given one"),
-    flag("top", 20, "prefixes printed below each other one (0: all)"),
-    flag("separator", "/", "character that ends a part of a key"),
+    flag("depth", 1, "number of levels to show below the prefix"),
+    flag("top", 20, "maximum number of children to show for each prefix (0: all)"),
+    flag("separator", "/", "character that separates the segments of a key"),
     flag("rev", 0, "revision to count at (default: the latest one)"),
   ],
   run: du,
@@ -31,7 +31,7 @@ async function du(context: Context): Promise<undefined> {
   const { args, flags, streams } = context;
   if (args.length > 1) throw badArgs("du takes one prefix at most");
   const separator = flags.text("separator");
-  if (!/^[\x01-\x7e]$/.test(separator)) throw badArgs("--separator must be one character of ASCII");
+  if (!/^[\x01-\x7e]$/.test(separator)) throw badArgs("--separator must be a single ASCII character");
   const prefix = bytesOf(args[0] ?? "");
   const [client, isJson] = [await context.client(), await context.wantsJson()];
   const sizes = new KeySizes(prefix, flags.number("depth"), separator);

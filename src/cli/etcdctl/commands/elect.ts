@@ -1,4 +1,5 @@
-// etcdctl elect: takes part in an election until a signal comes, or prints who leads.
+// `etcdctl elect`, which campaigns in a leader election and then stays the leader until it is interrupted.
+// With --listen it only observes the election, and prints each leader.
 
 import { Election, whenAborted } from "#client";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";

@@ -1,4 +1,6 @@
-// etcdctl endpoint health, status, hashkv
+// `etcdctl endpoint health`, `status` and `hashkv`. Unlike most commands, they query each endpoint
+// separately, or with --cluster each member, and print one result per endpoint. A failure at one does not
+// stop the others.
 
 import { errorText } from "#base";
 import { type Client, EtcdError, fetchPage, parseEndpoint } from "#client";
@@ -16,7 +18,7 @@ const METHOD = rpcpb.Maintenance.method;
 interface EndpointHealth {
   readonly endpoint: string;
   readonly health: boolean;
-  /** A Go duration. */
+  /** The latency, formatted as a Go duration. */
   readonly took: string;
   /** Empty when healthy. */
   readonly error: string;
@@ -52,7 +54,7 @@ raft index, raft applied index, errors, downgrade target version, downgrade enab
   ],
 };
 
-/** The endpoints of the flags, or with --cluster those of all members. */
+/** Returns the given endpoints or, with --cluster, the client URLs of all members. */
 export async function chosenEndpoints(context: Context): Promise<readonly string[]> {
   const given = await context.endpoints();
   if (!context.flags.bool("cluster")) return given;
@@ -82,8 +84,11 @@ async function health(context: Context): Promise<undefined> {
       rows: endpoints.map((one) => [one.endpoint, String(one.health), one.took, one.error]),
     },
     fields: endpoints.flatMap((one) => [
-      ...[field("Endpoint", quoteText(one.endpoint)), field("Health", one.health)],
-      ...[field("Took", one.took), field("Error", one.error), ""],
+      field("Endpoint", quoteText(one.endpoint)),
+      field("Health", one.health),
+      field("Took", one.took),
+      field("Error", one.error),
+      "",
     ]),
     json: () => endpoints.map((one) => ({ ...one, error: one.error || undefined })),
   });
@@ -96,13 +101,14 @@ async function healthOf(context: Context, endpoint: string): Promise<EndpointHea
     client = await context.client([endpoint]);
   } catch (failure) {
     if (!(failure instanceof ExitError)) throw failure;
-    return { endpoint, health: false, took: "", error: failure.message }; // a user logs in first
+    // Opening the client includes the login.
+    return { endpoint, health: false, took: "", error: failure.message };
   }
   const started = process.hrtime.bigint();
   const options = context.timeout;
   let error = "";
   try {
-    // A linearizable read of any key shows that the cluster has consensus. A refusal for lack of permission shows it too.
+    // A linearizable read of any key shows that the member can reach a quorum. So does "permission denied".
     await client.kv.get("health", options);
   } catch (failure) {
     if (!(failure instanceof EtcdError)) throw failure;
@@ -126,18 +132,18 @@ async function alarmsOf(call: Promise<{ alarms: { alarm: string }[] }>): Promise
 }
 
 async function status(context: Context): Promise<undefined> {
-  const { answers, failure } = await forEach(context, "status", (client) =>
+  const { responses, failure } = await forEach(context, "status", (client) =>
     context.call(client, METHOD.status, {}),
   );
-  await context.printer(); // the environment may name the format
+  await context.printer(); // The environment may set the format.
   const isJson = context.flags.text("write-out") === "json";
-  const builds = isJson ? await Promise.all(answers.map(({ endpoint }) => buildAt(endpoint, context))) : [];
+  const builds = isJson ? await Promise.all(responses.map(({ endpoint }) => buildAt(endpoint, context))) : [];
   await context.print({
     kind: "answer",
-    table: { header: STATUS_HEADER, rows: answers.map(statusCells) },
-    fields: answers.flatMap((one) => statusFields(one, context.flags.bool("hex"))),
+    table: { header: STATUS_HEADER, rows: responses.map(statusCells) },
+    fields: responses.flatMap((one) => statusFields(one, context.flags.bool("hex"))),
     json: () =>
-      answers.map(({ endpoint, response }, i) => ({
+      responses.map(({ endpoint, response }, i) => ({
         Endpoint: endpoint,
         Status: messageJson(METHOD.status.output, response),
         Build: builds[i],
@@ -146,32 +152,53 @@ async function status(context: Context): Promise<undefined> {
   if (failure !== undefined) throw new ExitError(ExitCode.Error);
 }
 
-/** Which build of this package runs there; undefined for a member of etcd's own, or one that does not say. */
+/**
+ * Returns the build of etcd-ts that an endpoint runs. Undefined for a Go etcd, or if it cannot be fetched.
+ */
 async function buildAt(endpoint: string, context: Context): Promise<string | undefined> {
   const { tls } = await context.connection();
   try {
     const { text } = await fetchPage(endpoint, "/version", tls, context.timeout.timeoutMs);
     return (JSON.parse(text) as { build?: string }).build;
   } catch {
-    return undefined; // it may serve HTTP elsewhere
+    return undefined; // The member may serve HTTP on another port.
   }
 }
 
-type Answered<T> = { readonly endpoint: string; readonly response: T };
+type EndpointResponse<T> = { readonly endpoint: string; readonly response: T };
 
 const STATUS_HEADER = [
-  ...["endpoint", "ID", "version", "storage version", "db size", "in use", "percentage not in use", "quota"],
-  ...["is leader", "is learner", "raft term", "raft index", "raft applied index", "errors"],
-  ...["downgrade target version", "downgrade enabled"],
+  "endpoint",
+  "ID",
+  "version",
+  "storage version",
+  "db size",
+  "in use",
+  "percentage not in use",
+  "quota",
+  "is leader",
+  "is learner",
+  "raft term",
+  "raft index",
+  "raft applied index",
+  "errors",
+  "downgrade target version",
+  "downgrade enabled",
 ];
 
-function statusCells({ endpoint, response: r }: Answered<rpcpb.StatusResponse>): string[] {
+function statusCells({ endpoint, response: r }: EndpointResponse<rpcpb.StatusResponse>): string[] {
   const free = r.dbSize === 0n ? 0n : 100n - (r.dbSizeInUse * 100n) / r.dbSize;
-  // Go's prints a quota that is off, -1, as the largest number that there is.
+  // Go's etcdctl prints a disabled quota, which is -1, as the largest unsigned number.
   const quota = size(Number(BigInt.asUintN(64, r.dbSizeQuota)));
   return [
-    ...[endpoint, hexId(r.header?.memberId ?? 0n), r.version, r.storageVersion],
-    ...[size(Number(r.dbSize)), size(Number(r.dbSizeInUse)), `${free}%`, quota],
+    endpoint,
+    hexId(r.header?.memberId ?? 0n),
+    r.version,
+    r.storageVersion,
+    size(Number(r.dbSize)),
+    size(Number(r.dbSizeInUse)),
+    `${free}%`,
+    quota,
     ...[r.leader === r.header?.memberId, r.isLearner, r.raftTerm, r.raftIndex, r.raftAppliedIndex].map(
       String,
     ),
@@ -181,7 +208,10 @@ function statusCells({ endpoint, response: r }: Answered<rpcpb.StatusResponse>):
   ];
 }
 
-function statusFields({ endpoint, response: r }: Answered<rpcpb.StatusResponse>, hex: boolean): string[] {
+function statusFields(
+  { endpoint, response: r }: EndpointResponse<rpcpb.StatusResponse>,
+  hex: boolean,
+): string[] {
   return [
     ...headerFields(r.header, hex),
     field("Version", quoteText(r.version)),
@@ -203,24 +233,26 @@ function statusFields({ endpoint, response: r }: Answered<rpcpb.StatusResponse>,
 
 async function hashKV(context: Context): Promise<undefined> {
   const request = { revision: BigInt(context.flags.number("rev")) };
-  const { answers, failure } = await forEach(context, "hash", (client) =>
+  const { responses, failure } = await forEach(context, "hash", (client) =>
     context.call(client, METHOD.hashKV, request),
   );
   await context.print({
     kind: "answer",
     table: {
       header: ["endpoint", "hash", "hash_revision"],
-      rows: answers.map(({ endpoint, response: { hash, hashRevision } }) => {
+      rows: responses.map(({ endpoint, response: { hash, hashRevision } }) => {
         return [endpoint, String(hash), String(hashRevision)];
       }),
     },
-    fields: answers.flatMap(({ endpoint, response: { header, hash, hashRevision } }) => [
+    fields: responses.flatMap(({ endpoint, response: { header, hash, hashRevision } }) => [
       ...headerFields(header, context.flags.bool("hex")),
       field("Endpoint", quoteText(endpoint)),
-      ...[field("Hash", hash), field("HashRevision", hashRevision), ""],
+      field("Hash", hash),
+      field("HashRevision", hashRevision),
+      "",
     ]),
     json: () =>
-      answers.map(({ endpoint, response }) => ({
+      responses.map(({ endpoint, response }) => ({
         Endpoint: endpoint,
         HashKV: messageJson(METHOD.hashKV.output, response),
       })),
@@ -228,33 +260,40 @@ async function hashKV(context: Context): Promise<undefined> {
   if (failure !== undefined) throw new ExitError(ExitCode.Error, failure.text);
 }
 
-/** Calls one endpoint after the other. Prints failures to stderr and returns the last one. */
-async function forEach<T>(context: Context, what: string, ask: (client: Client) => Promise<T>) {
-  const answers: Answered<T>[] = [];
+/**
+ * Calls each endpoint in turn. Prints failures to stderr, and returns the last one along with the responses.
+ */
+async function forEach<T>(context: Context, what: string, query: (client: Client) => Promise<T>) {
+  const responses: EndpointResponse<T>[] = [];
   let failure: EtcdError | undefined;
   const endpoints = await chosenEndpoints(context);
   for (const endpoint of endpoints) {
     try {
-      answers.push({ endpoint, response: await ask(await clientAt(endpoint, endpoints, context)) });
+      responses.push({ endpoint, response: await query(await clientAt(endpoint, endpoints, context)) });
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       failure = error;
       context.streams.err(`Failed to get the ${what} of endpoint ${endpoint} (${error.text})\n`);
     }
   }
-  return { answers, failure };
+  return { responses, failure };
 }
 
 /**
- * A client of one of the endpoints.
- * @throws EtcdError if the endpoint cannot be read, or its user cannot log in there: the others are asked all the same
+ * Opens a client for one of the endpoints.
+ * @throws EtcdError if the endpoint is malformed or the login fails, so that the caller continues with the
+ *   others
  */
-export async function clientAt(endpoint: string, endpoints: readonly string[], context: Context) {
+export async function clientAt(
+  endpoint: string,
+  endpoints: readonly string[],
+  context: Context,
+): Promise<Client> {
   try {
     parseEndpoint(endpoint);
     return await context.client([endpoint]);
   } catch (error) {
-    // With etcd's exit code for a login.
+    // With a single endpoint, a failed login keeps etcd's exit code.
     if (endpoints.length === 1 && error instanceof ExitError) throw error;
     throw new EtcdError(StatusCode.Unavailable, errorText(error));
   }

@@ -1,4 +1,5 @@
-// etcdctl export: all keys of a prefix at one revision, a line of JSON each.
+// `etcdctl export`, which writes all keys under a prefix to standard output as JSON lines (../entries.ts),
+// for `etcdctl import` or other tools. It reads page by page at one revision, so the result is consistent.
 
 import { pagesOf } from "#client";
 import { badArgs } from "../../command/command.js";
@@ -8,12 +9,13 @@ import { lineOf } from "../entries.js";
 
 export const EXPORT: CtlCommand = {
   args: "[options] [prefix]",
-  long: `Writes every key with the prefix to standard output, a JSON object on a line of its own:
+  long: `Writes every key with the prefix to standard output, as one JSON object per line:
 
 {"key":"app/a","value":"1","mod_revision":12}
 
-Keys and values that are not UTF-8 are base64, as "key_base64" and "value_base64". All lines show the same revision, whatever is written meanwhile.
-Users and roles are not keys: 'snapshot save' has them too.
+Keys and values that are not valid UTF-8 are written in base64, as "key_base64" and "value_base64". All keys are
+read at one revision, so concurrent writes do not affect the result. Users and roles are not exported; use
+'snapshot save' for a full backup.
 
 $ etcdctl export app/ >app.ndjson
 `,

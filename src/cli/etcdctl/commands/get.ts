@@ -1,4 +1,5 @@
-// etcdctl get
+// `etcdctl get`, which reads a key, a prefix or a range, with etcd's flags for sorting, filtering and past
+// revisions. `etcdctl txn` uses the same flags and request builder for its `get` lines.
 
 import { encodeRange, type GetOptions, rangeRequest, rangeResponseIn } from "#client";
 import type { RangeRequest } from "#proto";
@@ -57,14 +58,16 @@ async function get(context: Context): Promise<Output> {
   return { kind: "get", bytes, valuesOnly };
 }
 
-/** One RangeResponse from the parts of a stream: protobuf merges messages whose encodings are joined. */
+/**
+ * Merges the chunks of a stream into one RangeResponse. Concatenating protobuf encodings merges the messages.
+ */
 async function streamed(messages: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
   for await (const message of messages) parts.push(rangeResponseIn(message));
   return Buffer.concat(parts);
 }
 
-/** Makes the request from arguments and flags, for `get` and for lines of a transaction. */
+/** Builds the request from arguments and flags, for `get` and for the lines of a transaction. */
 export function getRequest({ args, flags }: Invocation): RangeRequest {
   if (args.length === 0) {
     throw badArgs("get command needs one argument as key and an optional argument as range_end");

@@ -1,5 +1,6 @@
-// etcdctl import: puts the keys of `etcdctl export` into a cluster. A key that another client has changed since it was looked at is never
-// overwritten: each write is a transaction that compares the revision first.
+// `etcdctl import`, which writes the output of `etcdctl export` to a cluster in batches. It reads each key
+// first, and writes it in a transaction that compares the revision, so it never overwrites a concurrent
+// change by another client.
 
 import { createReadStream } from "node:fs";
 import { type Client, compare, op } from "#client";
@@ -12,20 +13,21 @@ import { LineReader } from "../line-reader.js";
 
 export const IMPORT: CtlCommand = {
   args: "[options] [file]",
-  long: `Reads the lines that 'export' has written, from a file or standard input, and puts their keys. Keys that have the value already are left
-alone. A key with another value keeps it, and the command ends with exit code 1, unless --overwrite is given; a lease stays with its key.
+  long: `Reads the output of 'export' from a file or standard input, and writes its keys. Keys that already have the same
+value are skipped. A key that has a different value is left unchanged, and the exit code is 1, unless --overwrite
+is given. An overwritten key keeps its lease.
 
 $ etcdctl import --dry-run app.ndjson
 $ etcdctl import --overwrite <app.ndjson
 `,
   flags: [
-    flag("dry-run", false, "write nothing, and say what would be written"),
-    flag("overwrite", false, "replace other values"),
+    flag("dry-run", false, "report what would be written, without writing anything"),
+    flag("overwrite", false, "overwrite keys that have a different value"),
   ],
   run: importKeys,
 };
 
-/** Keys and bytes of one transaction. Servers allow 128 operations and 1.5 MB. */
+/** The limits of one transaction. By default, servers allow 128 operations and 1.5 MiB. */
 const BATCH_KEYS = 100;
 const BATCH_BYTES = 500_000;
 
@@ -44,7 +46,7 @@ async function importKeys(context: Context): Promise<undefined> {
   if (kept > 0) throw new ExitError(ExitCode.Error);
 }
 
-/** The entries in groups that fit into a transaction, in which a key may stand only once. */
+/** Groups the entries into batches that fit into one transaction, in which a key may appear only once. */
 async function* batchesOf(lines: LineReader): AsyncGenerator<readonly Entry[], void> {
   let batch = new Map<string, Entry>();
   let bytes = 0;
@@ -64,7 +66,7 @@ async function* batchesOf(lines: LineReader): AsyncGenerator<readonly Entry[], v
   } catch (error) {
     failure = error;
   }
-  // What stands before a line that cannot be read is imported.
+  // The lines before an invalid one are still imported.
   if (batch.size > 0) yield [...batch.values()];
   if (failure !== undefined) throw failure;
 }
@@ -72,7 +74,7 @@ async function* batchesOf(lines: LineReader): AsyncGenerator<readonly Entry[], v
 async function* entriesOf(lines: LineReader): AsyncGenerator<Entry, void> {
   for (let number = 1; ; number++) {
     const line = await lines.line();
-    // An editor may have left out the last line feed.
+    // The last line may lack its newline.
     const text = (line ?? rawText(await lines.rest())).trim();
     const refusal = (reason: string): ExitError =>
       new ExitError(ExitCode.InvalidInput, `line ${number}: ${reason}; the lines before it are imported`);
@@ -81,7 +83,7 @@ async function* entriesOf(lines: LineReader): AsyncGenerator<Entry, void> {
   }
 }
 
-/** A key to write, and the revision that it must still have. */
+/** A key to write, with the mod revision that it must still have. */
 interface Write extends Entry {
   readonly modRevision: number;
 }
@@ -106,7 +108,7 @@ class Importer {
       for (const { modRevision } of writes) this.countWrite(modRevision);
       return;
     }
-    // One of the keys has changed in between. The others are written one by one.
+    // One of the keys has changed since it was read, so write them one at a time.
     for (const write of writes) {
       if (await this.put([write])) this.countWrite(write.modRevision);
       else this.keep(write, "was changed by another client meanwhile");
@@ -118,12 +120,12 @@ class Importer {
     else this.changed++;
   }
 
-  /** Looks at the keys as they are, and returns those that are to be written. */
+  /** Reads the current values, and returns the entries that need to be written. */
   private async compared(batch: readonly Entry[]): Promise<Write[]> {
     const { responses } = await this.client.kv.txn({ success: batch.map(({ key }) => op.get(key)) });
     return batch.flatMap((entry, i) => {
-      const answer = responses[i];
-      const found = answer.type === "get" ? answer.kvs[0] : undefined;
+      const response = responses[i];
+      const found = response.type === "get" ? response.kvs[0] : undefined;
       if (found === undefined) return [{ ...entry, modRevision: 0 }];
       if (Buffer.from(found.value).equals(entry.value)) this.same++;
       else if (this.overwrites) return [{ ...entry, modRevision: found.modRevision }];
@@ -137,7 +139,7 @@ class Importer {
     this.say(`${quoteBytes(key)} ${reason}\n`);
   }
 
-  /** Writes all or nothing. Returns false if one of the keys has another revision. */
+  /** Writes all keys or none. Returns false if one of them has changed. */
   private async put(writes: readonly Write[]): Promise<boolean> {
     const { succeeded } = await this.client.kv.txn({
       compare: writes.map(({ key, modRevision }) => compare.modRevision(key, "=", modRevision)),

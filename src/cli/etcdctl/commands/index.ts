@@ -1,4 +1,5 @@
-// The tree of commands. Each row names the file that has the command, which is loaded when the command is called.
+// The table of etcdctl's top-level commands, grouped as the help lists them. Each row has a name, a summary,
+// and a lazy import of the file that implements the command. To add a command, add its file and a row here.
 
 import { API_VERSION, ETCD_VERSION } from "#proto";
 import type { Command } from "../../command/command.js";
@@ -11,17 +12,17 @@ const UTILITY = "Utility commands";
 
 type Row = readonly [name: string, short: string, load: () => Promise<CtlCommand>];
 
-/** The commands under the headings of the list that the help prints. */
+/** The commands, keyed by their heading in the help. */
 // biome-ignore format: a table, one command a line
 const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
   "Key-value commands": [
     ["get", "Gets the key or a range of keys", async () => (await import("./get.js")).GET],
     ["put", "Puts the given key into the store", async () => (await import("./put.js")).PUT],
     ["del", "Removes the specified key or range of keys [key, range_end)", async () => (await import("./del.js")).DEL],
-    ["diff", "Compares the keys of two prefixes, revisions or clusters", async () => (await import("./diff.js")).DIFF],
+    ["diff", "Compares the keys of two prefixes, revisions, snapshots or clusters", async () => (await import("./diff.js")).DIFF],
     ["du", "Shows which prefixes have the most keys and bytes", async () => (await import("./du.js")).DU],
-    ["export", "Writes keys and values as lines of JSON", async () => (await import("./export.js")).EXPORT],
-    ["import", "Puts the keys that 'export' has written", async () => (await import("./import.js")).IMPORT],
+    ["export", "Exports keys and values as JSON lines", async () => (await import("./export.js")).EXPORT],
+    ["import", "Imports keys from the output of 'export'", async () => (await import("./import.js")).IMPORT],
     ["txn", "Txn processes all the requests in one transaction", async () => (await import("./txn.js")).TXN],
     ["compaction", "Compacts the event history in etcd", async () => (await import("./compaction.js")).COMPACTION],
     ["watch", "Watches events stream on keys or prefixes", async () => (await import("./watch.js")).WATCH],
@@ -34,11 +35,11 @@ const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
     ["move-leader", "Transfers leadership to another etcd cluster member.", async () => (await import("./move-leader.js")).MOVE_LEADER],
     ["member", "Membership related commands. Use `etcdctl member --help` to see subcommands", async () => (await import("./member.js")).MEMBER],
     ["snapshot", "Manages etcd node snapshots", async () => (await import("./snapshot.js")).SNAPSHOT],
-    ["doctor", "Says what is wrong with the cluster, and what mends it", async () => (await import("./doctor.js")).DOCTOR],
-    ["top", "Shows the load of every member, again and again", async () => (await import("./top.js")).TOP],
+    ["doctor", "Diagnoses problems in the cluster, and suggests fixes", async () => (await import("./doctor.js")).DOCTOR],
+    ["top", "Shows the live load of every member, or the busiest clients", async () => (await import("./top.js")).TOP],
     ["throttle", "Limits the request rate of a user or an address on all members", async () => (await import("./throttle.js")).THROTTLE],
-    ["console", "Shows the cluster in a browser of this machine", async () => (await import("./console.js")).CONSOLE],
-    ["backup", "Lists the backups that members have saved, and fetches them", async () => (await import("./backup.js")).BACKUP],
+    ["console", "Serves a web console for the cluster on localhost", async () => (await import("./console.js")).CONSOLE],
+    ["backup", "Lists and downloads the members' automatic backups", async () => (await import("./backup.js")).BACKUP],
     ["certificates", "Creates and renews TLS certificates and their CAs", async () => (await import("./certificates.js")).CERTIFICATES],
     ["downgrade", "Downgrade related commands. Use `etcdctl downgrade --help` to see subcommands", async () => (await import("./downgrade.js")).DOWNGRADE],
   ],
@@ -54,12 +55,12 @@ const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
   [UTILITY]: [
     ["make-mirror", "Makes a mirror at the destination etcd cluster", async () => (await import("./make-mirror.js")).MAKE_MIRROR],
     ["check", "commands for checking properties of the etcd cluster. Use `etcdctl check --help` to see subcommands", async () => (await import("./check.js")).CHECK],
-    ["benchmark", "Measures a cluster with the loads of etcd's benchmark tool. Use `etcdctl benchmark --help` to see them", async () => (await import("./benchmark.js")).BENCHMARK],
+    ["benchmark", "Measures a cluster with the workloads of etcd's benchmark tool. Use `etcdctl benchmark --help` to see them", async () => (await import("./benchmark.js")).BENCHMARK],
     ["completion", "Generate completion script", async () => (await import("../../command/completion.js")).completionBody("etcdctl")],
   ],
 };
 
-/** Commands that are there without a file of their own. */
+/** Commands that are too small for their own file. */
 const OTHERS: readonly Command<Context>[] = [
   {
     name: "version",
@@ -78,7 +79,7 @@ const OTHERS: readonly Command<Context>[] = [
       context.streams.out(`The following options can be passed to any command:\n\n${text}`);
     },
   },
-  // The words behind it are looked up before any command runs.
+  // execute.ts handles this command, so its `run` is never called.
   {
     name: "help",
     args: "[command]",
@@ -92,7 +93,7 @@ export const ROOT: Command<Context> = {
   name: "etcdctl",
   short: "A simple command line client for etcd3.",
   sharedFlags: GLOBAL_FLAGS,
-  // Known before the command is, so that `--help get` is the help of `get`.
+  // Declaring --help at the root makes `--help get` show the help of `get`.
   flags: [{ ...HELP_FLAG, hidden: true }],
   children: [
     ...Object.entries(COMMANDS).flatMap(([heading, rows]) =>

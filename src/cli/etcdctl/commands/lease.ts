@@ -1,4 +1,6 @@
-// etcdctl lease grant, revoke, timetolive, list, keep-alive
+// `etcdctl lease grant`, `revoke`, `timetolive`, `list` and `keep-alive`. A lease has a TTL, and the keys
+// attached to it are deleted when it expires or is revoked. Each subcommand reproduces etcd's output formats
+// and exit codes.
 
 import { create, type DescMessage } from "@bufbuild/protobuf";
 import { utf8 } from "#base";
@@ -69,11 +71,14 @@ async function timeToLive(context: Context): Promise<Output> {
   const message = await exitOnFailure(ExitCode.BadConnection, call);
   const { header, ID, TTL, grantedTTL } = message;
   return {
-    ...{ kind: "answer", schema: METHOD.leaseTimeToLive.output, message },
+    kind: "answer",
+    schema: METHOD.leaseTimeToLive.output,
+    message,
     text: timeToLiveText(message, keys),
     fields: [
       leaseField("ID", ID, context.flags.bool("hex")),
-      ...[field("TTL", TTL), field("GrantedTTL", grantedTTL)],
+      field("TTL", TTL),
+      field("GrantedTTL", grantedTTL),
       ...message.keys.map((key) => field("Key", quoteBytes(key))),
     ],
     json: () => {
@@ -97,7 +102,9 @@ async function list(context: Context): Promise<Output> {
   const message = await exitOnFailure(ExitCode.BadConnection, call);
   const ids = message.leases.map(({ ID }) => ID);
   return {
-    ...{ kind: "answer", schema: METHOD.leaseLeases.output, message },
+    kind: "answer",
+    schema: METHOD.leaseLeases.output,
+    message,
     text: [`found ${ids.length} leases`, ...ids.map(leaseHex), ""].join("\n"),
     fields: ids.map((id) => leaseField("ID", id, context.flags.bool("hex"))),
     json: () => flatJson(message.header, { leases: ids.map((id) => ({ id })) }),
@@ -108,10 +115,10 @@ async function keepAlive(context: Context): Promise<Output | undefined> {
   const id = parseLeaseId(context.only("lease keep-alive command needs lease ID as argument"));
   const client = await context.client();
   if (context.flags.bool("once")) {
-    const answer = await exitOnFailure(ExitCode.BadConnection, client.lease.keepAliveOnce(id));
-    return renewal(context, answer);
+    const response = await exitOnFailure(ExitCode.BadConnection, client.lease.keepAliveOnce(id));
+    return renewal(context, response);
   }
-  for await (const answer of client.lease.keepAlive(id)) await context.print(renewal(context, answer));
+  for await (const response of client.lease.keepAlive(id)) await context.print(renewal(context, response));
   if (context.isSimple) context.streams.out(`lease ${leaseHex(id)} expired or revoked.\n`);
   return undefined;
 }
@@ -122,7 +129,7 @@ function renewal(context: Context, { header, id, ttl }: KeepAliveResponse): Outp
   return leaseAnswer(context, schema, message, `lease ${leaseHex(id)} keepalived with TTL(${ttl})\n`);
 }
 
-/** A lease that was granted or renewed. */
+/** Builds the output for a lease that was granted or renewed. */
 function leaseAnswer(
   { flags }: Context,
   schema: DescMessage,

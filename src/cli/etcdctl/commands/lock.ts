@@ -1,4 +1,5 @@
-// etcdctl lock: holds a named lock until a signal comes, or while a command runs.
+// `etcdctl lock`, which acquires a distributed lock and holds it until it is interrupted. If a command is
+// given, it runs that command while holding the lock, and then releases it.
 
 import { Mutex, whenAborted } from "#client";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";

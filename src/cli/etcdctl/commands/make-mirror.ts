@@ -1,4 +1,5 @@
-// etcdctl make-mirror: copies keys to another cluster, and every later change.
+// `etcdctl make-mirror`, which copies keys to another cluster and then keeps replicating their changes. This
+// file connects to both clusters and prints the progress; the client's `mirror` does the copying.
 
 import { mirror } from "#client";
 import { badArgs } from "../../command/command.js";
@@ -7,7 +8,7 @@ import { credentialsOf, tlsOf } from "../connection.js";
 import type { Context, CtlCommand } from "../context.js";
 import { openClient } from "../open-client.js";
 
-/** Pause between two lines that say how many changes were copied. */
+/** The interval at which the number of copied changes is printed. */
 const REPORT_MS = 30_000;
 
 export const MAKE_MIRROR: CtlCommand = {
@@ -29,7 +30,7 @@ export const MAKE_MIRROR: CtlCommand = {
   run: makeMirror,
 };
 
-/** Runs until it fails or the process is ended. */
+/** Runs until it fails or the process is terminated. */
 async function makeMirror(context: Context): Promise<undefined> {
   const { flags, streams } = context;
   const endpoint = context.only("make-mirror takes one destination argument");
@@ -43,7 +44,9 @@ async function makeMirror(context: Context): Promise<undefined> {
       ca: flags.text("dest-cacert"),
       isInsecure: flags.bool("dest-insecure-transport"),
     }),
-    ...{ username: undefined, password: undefined, token: undefined },
+    username: undefined,
+    password: undefined,
+    token: undefined,
     ...(await credentialsOf(
       context.host,
       flags.text("dest-user"),

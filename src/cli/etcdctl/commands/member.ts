@@ -1,4 +1,5 @@
-// etcdctl member list, add, remove, update, promote
+// `etcdctl member list`, `add`, `remove`, `update` and `promote`, which show and change the cluster's
+// membership. `add` also prints the environment variables with which the new member must be started.
 
 import type { DescMethod, Message } from "@bufbuild/protobuf";
 import { splitAddresses } from "#base";
@@ -67,8 +68,12 @@ async function list(context: Context): Promise<Output> {
   const message = await context.call(await context.client(), METHOD.memberList, { linearizable });
   const header = ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"];
   const rows = message.members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => [
-    ...[hexId(ID), name === "" ? "unstarted" : "started", name],
-    ...[peerURLs.join(","), clientURLs.join(","), String(isLearner)],
+    hexId(ID),
+    name === "" ? "unstarted" : "started",
+    name,
+    peerURLs.join(","),
+    clientURLs.join(","),
+    String(isLearner),
   ]);
   const fields = message.members.flatMap(({ ID, name, peerURLs, clientURLs, isLearner }) => [
     field("ID", context.flags.bool("hex") ? hexId(ID) : ID),
@@ -106,7 +111,10 @@ async function add(context: Context): Promise<undefined> {
   );
 }
 
-/** A cluster whose members have just started refuses changes for a moment, and does not say so. */
+/**
+ * Adds a hint to "unhealthy cluster", which is also the response for a few seconds after members have
+ * started.
+ */
 async function explained<T>(context: Context, change: Promise<T>): Promise<T> {
   try {
     return await change;
@@ -148,7 +156,7 @@ function changeOf(
   return { ...answerOf(context, method, message), text: `Member ${member} ${change} cluster ${cluster}\n` };
 }
 
-/** An answer with the members of the cluster. In JSON their ids are hexadecimal with --hex. */
+/** Builds the output for a response that lists the members. With --hex, the ids in JSON are hexadecimal. */
 function answerOf({ flags }: Context, { output }: DescMethod, message: MembersResponse): Answer {
   const answer: Answer = { kind: "answer", schema: output, message };
   if (!flags.bool("hex")) return answer;

@@ -1,4 +1,5 @@
-// etcdctl move-leader
+// `etcdctl move-leader`, which transfers the Raft leadership to another member, for example before
+// maintenance. The current leader must be among the endpoints.
 
 import { type Client, EtcdError } from "#client";
 import { rpcpb } from "#proto";
@@ -13,7 +14,7 @@ const METHOD = rpcpb.Maintenance.method;
 
 export const MOVE_LEADER: CtlCommand = { args: "<transferee-member-id>", run: moveLeader };
 
-/** Finds the leader among the endpoints and calls it, because other members refuse the call. */
+/** Finds the leader among the endpoints and calls it, because other members reject the call. */
 async function moveLeader(context: Context): Promise<Output> {
   const to = parsed(context.only("move-leader command needs 1 argument"), hexUint, badArgs);
   const endpoints = await context.endpoints();
@@ -26,7 +27,7 @@ async function moveLeader(context: Context): Promise<Output> {
       status = await context.call(client, METHOD.status, {});
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      failure = error; // another one may lead
+      failure = error; // Another endpoint may be the leader.
       continue;
     }
     const from = status.leader;

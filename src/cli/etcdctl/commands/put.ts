@@ -1,6 +1,8 @@
-// etcdctl put
+// `etcdctl put`, which writes one key, with the value from an argument or from standard input. `etcdctl txn`
+// uses the same flags and request builder for its `put` lines.
 
 import { encodePut, putRequest } from "#client";
+import type { PutRequest } from "#proto";
 import { badArgs, type Invocation } from "../../command/command.js";
 import { bytesOf, flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
@@ -40,10 +42,13 @@ async function put(context: Context): Promise<Output> {
 }
 
 /**
- * Makes the request from arguments and flags, for `put` and for lines of a transaction.
+ * Builds the request from arguments and flags, for `put` and for the lines of a transaction.
  * @param readValue reads the value if it is not an argument
  */
-export async function putRequestOf({ args, flags }: Invocation, readValue: () => Promise<Uint8Array>) {
+export async function putRequestOf(
+  { args, flags }: Invocation,
+  readValue: () => Promise<Uint8Array>,
+): Promise<PutRequest> {
   if (args.length === 0) throw badArgs(NEEDS);
   const ignoreValue = flags.bool("ignore-value");
   if (ignoreValue && args.length > 1)

@@ -1,4 +1,5 @@
-// etcdctl role add, delete, get, list, grant-permission, revoke-permission
+// `etcdctl role add`, `delete`, `get`, `list`, `grant-permission` and `revoke-permission`, which manage the
+// roles of RBAC. A role has read or write permissions on key ranges, and user.ts grants roles to users.
 
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
 import { utf8, utf8Text } from "#base";
@@ -11,7 +12,7 @@ import type { Context, CtlCommand } from "../context.js";
 
 const METHOD = rpcpb.Auth.method;
 const TYPE = authpb.Permission_Type;
-/** One zero byte. As a key it is the smallest one; as the end of a range it means that there is no end. */
+/** One zero byte. As a key it is the smallest one, and as the end of a range it makes the range unbounded. */
 const ZERO = Uint8Array.of(0);
 const NOTHING = new Uint8Array(0);
 
@@ -51,7 +52,10 @@ function rangeFlags(verb: string): CtlCommand["flags"] {
   ];
 }
 
-/** Calls a method that changes users or roles. @param text what is printed for people */
+/**
+ * Calls a method that changes users or roles.
+ * @param text the output in the simple format
+ */
 export async function change<I extends DescMessage, O extends DescMessage>(
   context: Context,
   method: UnaryMethod<I, O>,
@@ -80,7 +84,7 @@ async function get(context: Context): Promise<Output> {
 export async function permissionsOf(client: Client, role: string): Promise<Output> {
   const message = await client.call(METHOD.roleGet, { role });
   const fields = message.perm.flatMap(({ permType, key, rangeEnd }) => [
-    // Two spaces, as in etcd.
+    // The extra space matches etcd's output.
     field("PermType", ` ${TYPE[permType]}`),
     field("Key", quoteBytes(key)),
     field("RangeEnd", quoteBytes(rangeEnd)),
@@ -106,7 +110,7 @@ function roleText(role: string, permissions: readonly authpb.Permission[]): Uint
   ]);
 }
 
-/** One line of output, in bytes because keys may be any bytes. */
+/** Formats one line as bytes, because keys may be binary. */
 function rangeText(key: Uint8Array, end: Uint8Array): Uint8Array {
   if (end.length === 0) return Buffer.concat([utf8("\t"), key, utf8("\n")]);
   const isOpen = Buffer.compare(end, ZERO) === 0;
@@ -151,7 +155,7 @@ function revokedText(role: string, key: string, end: Uint8Array): string {
   return `Permission of range [${key}, ${tail} is revoked from role ${role}\n`;
 }
 
-/** The keys that the arguments `<key> [endkey]` and the flags name. */
+/** Returns the range that the arguments `<key> [endkey]` and the flags select. */
 function permissionRange({ flags }: Context, args: string[]): { key: Uint8Array; rangeEnd: Uint8Array } {
   const [prefix, fromKey] = [flags.bool("prefix"), flags.bool("from-key")];
   const key = bytesOf(args[0]);

@@ -1,5 +1,6 @@
-// etcdctl snapshot save: a member's backend as a file. The file is written under another name and moved into place only when
-// it is complete and on the disk, so a file of the wanted name is always a whole snapshot.
+// `etcdctl snapshot save`, which downloads a member's database to a file as a backup. The file is written
+// under a temporary name, fsynced, verified against its checksum, and only then renamed. A file with the
+// requested name is therefore always a complete snapshot.
 
 import { realpath, rename, stat } from "node:fs/promises";
 import { type DiskFile, errorCode, errorText } from "#base";
@@ -23,7 +24,7 @@ export const SNAPSHOT: CtlCommand = {
   ],
 };
 
-/** A command of older releases. It fails, so that a script which still calls it notices. */
+/** A subcommand that has moved to etcdutl. It fails, so that a script that still calls it notices. */
 function moved(name: string): Command<Context> {
   const run = async (): Promise<never> => {
     throw new ExitError(
@@ -56,20 +57,23 @@ async function save(context: Context): Promise<undefined> {
   }
 }
 
-/** Follows links, such as /dev/stdout, which the snapshot would replace. A device or a pipe is refused for the same reason. */
+/**
+ * Resolves symbolic links such as /dev/stdout, which the rename would otherwise replace. Devices and pipes
+ * are rejected for the same reason.
+ */
 async function targetOf(path: string): Promise<string> {
   try {
     if (!(await stat(path)).isFile())
       throw interrupted(`${path} is not a file, and would be replaced by one`);
     return await realpath(path);
   } catch (error) {
-    // Other reasons show again when the file is opened.
+    // The file may not exist yet. Any other system error recurs when it is opened.
     if (errorCode(error) === undefined) throw error;
     return path;
   }
 }
 
-/** Writes the stream to `part`, which becomes `target`. Returns the server's storage version, or "". */
+/** Writes the stream to `part`, and renames that to `target`. Returns the server's storage version, or "". */
 async function download(context: Context, part: string, target: string): Promise<string> {
   const client = await context.client();
   const disk = new NodeDisk();
@@ -84,7 +88,7 @@ async function download(context: Context, part: string, target: string): Promise
 }
 
 async function receive(context: Context, client: Client, file: DiskFile): Promise<string> {
-  // The default of --command-timeout is for short calls, so only a given value has an effect here.
+  // The default of --command-timeout is meant for short calls, so only an explicit value applies here.
   const options = context.flags.has("command-timeout") ? context.timeout : {};
   let version = "";
   async function* blobs(): AsyncGenerator<Uint8Array> {
@@ -93,12 +97,13 @@ async function receive(context: Context, client: Client, file: DiskFile): Promis
       yield chunk.blob;
     }
   }
-  // The file is often on the disk of the member's log, whose syncs would wait for gigabytes from the system's cache.
+  // The file is often on the same disk as the member's WAL, whose fsyncs would stall behind gigabytes of
+  // dirty pages in the page cache.
   const size = await writeLong(file, blobs(), () => true);
   if (!hasTrailer(size)) throw interrupted(`sha256 checksum not found [bytes: ${size}]`);
   await file.datasync();
   const mismatch = await readBack(file);
-  if (mismatch !== undefined) throw interrupted(`the snapshot was damaged on its way: ${mismatch}`);
+  if (mismatch !== undefined) throw interrupted(`the snapshot was corrupted in transit: ${mismatch}`);
   return version;
 }
 

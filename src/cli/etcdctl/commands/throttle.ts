@@ -1,4 +1,6 @@
-// etcdctl throttle user, address, list
+// `etcdctl throttle user`, `address` and `list`, which set, lift and show temporary rate limits for clients.
+// A limit is sent to one member and replicated to the others. Only etcd-ts members enforce it, so the command
+// warns about every member that does not report.
 
 import { formatDuration, quoteText } from "#base";
 import { EtcdError } from "#client";
@@ -22,9 +24,10 @@ const FLAGS = [
 
 export const THROTTLE: CtlCommand = {
   args: "<subcommand>",
-  long: `Limits a client on all members, for a given time. Its calls are slowed down, and fail with "too many requests" only when a thousand
-of them are waiting. Lease renewals, health checks and maintenance calls are never throttled. Only root may throttle.
-"etcdctl top --clients" shows who causes the load; the server flag --client-limits sets permanent limits.
+  long: `Rate-limits a client on all members for a given time. Its calls are delayed, and fail with "too many requests"
+only when a thousand of them are waiting. Lease renewals, health checks and maintenance calls are never throttled.
+Only root may set limits. "etcdctl top --clients" shows who causes the load, and the server flag --client-limits
+sets permanent limits.
 
 $ etcdctl throttle user batch --requests 100 --for 30m
 $ etcdctl throttle address 10.0.0.7 --bytes 2MB
@@ -65,7 +68,7 @@ async function throttle(context: Context, kind: "user" | "address"): Promise<und
   const fault = limitFault(limit, !isLifted);
   if (fault !== undefined) throw badArgs(fault);
   const durationMs = isLifted ? 0 : Math.ceil(flags.ms("for"));
-  if (!isLifted && durationMs <= 0) throw badArgs("--for must be more than 0");
+  if (!isLifted && durationMs <= 0) throw badArgs("--for must be greater than 0");
   const isJson = await context.wantsJson();
   await propose(context, limit, durationMs);
   const client = `${kind} ${quoteText(name)}`;
@@ -93,16 +96,16 @@ async function propose(context: Context, limit: ClientLimit, durationMs: number)
   }
 }
 
-/** Names the members at which the client may still be unlimited. */
+/** Lists the members on which the client may still be unlimited. */
 async function warnOfGaps(context: Context): Promise<void> {
-  context.streams.err(failuresText(await (await MemberReports.open(context)).ask(1)));
+  context.streams.err(failuresText(await (await MemberReports.open(context)).fetch(1)));
 }
 
 async function list(context: Context): Promise<undefined> {
   context.exactly(0, "throttle list takes no arguments");
   const { streams } = context;
   const isJson = await context.wantsJson();
-  const reports = await (await MemberReports.open(context)).ask(1);
+  const reports = await (await MemberReports.open(context)).fetch(1);
   if (isJson)
     streams.out(
       `${JSON.stringify(reports.map(({ member, failure, limits }) => ({ member, failure, limits })))}\n`,

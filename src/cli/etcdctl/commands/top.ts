@@ -1,4 +1,6 @@
-// etcdctl top: the load of every member, drawn anew after each interval. Rates are the differences of the members' own counters.
+// `etcdctl top`, which shows the load of every member in a table that is refreshed periodically. The rates
+// are computed from the differences between two scrapes of the members' metrics. With --clients it shows the
+// busiest clients instead.
 
 import { setTimeout as pause } from "node:timers/promises";
 import { isatty } from "node:tty";
@@ -12,16 +14,17 @@ import type { Context, CtlCommand } from "../context.js";
 import { examine } from "../doctor/facts.js";
 
 export const TOP: CtlCommand = {
-  long: `Shows for every member: its role, how many log entries it is behind the furthest member, the size of its database and how much
-of that is in use, writes and reads per second, the WAL fsync latency, and pending proposals. Rates need the members' metrics, and
-are '-' without them. It runs until it is interrupted. With --write-out=json each interval is one line.
+  long: `Shows for every member: its role, how many log entries it lags behind the most advanced member, the size of its
+database and how much of that is in use, writes and reads per second, the WAL fsync latency, and pending
+proposals. Rates come from the members' metrics, and are '-' if those are unavailable. The command runs until it
+is interrupted. With --write-out=json it prints one line per interval.
 
-With --clients it shows who causes the load instead: for each member its heaviest clients, by user, address, method and key prefix.
-While authentication is on, only root sees other users. "etcdctl throttle" slows a client down.
+With --clients it shows who causes the load instead: each member's busiest clients, by user, address, method and
+key prefix. If authentication is enabled, only root sees other users. "etcdctl throttle" slows a client down.
 `,
   flags: [
-    flag("interval", 2 * SECOND, "time between two refreshes", { type: "duration" }),
-    flag("count", 0, "how often to print (0: until it is interrupted)"),
+    flag("interval", 2 * SECOND, "time between refreshes", { type: "duration" }),
+    flag("count", 0, "number of refreshes (0: until interrupted)"),
     flag("clients", false, "show the clients instead of the members"),
     flag("limit", 10, "clients per member, with --clients", { type: "uint32" }),
   ],
@@ -34,13 +37,13 @@ type NextScreen = (intervalMs: number) => Promise<{ readonly json: unknown; read
 async function top(context: Context): Promise<undefined> {
   const { flags, streams, host } = context;
   const intervalMs = flags.ms("interval");
-  if (intervalMs <= 0) throw badArgs("--interval must be more than 0");
+  if (intervalMs <= 0) throw badArgs("--interval must be greater than 0");
   const isJson = await context.wantsJson();
   const isTerminal = host.inheritsOutput === true && isatty(1);
   const next = flags.bool("clients") ? clientScreens(context) : await memberScreens(context);
   for (let printed = 0; printed < (flags.number("count") || Number.POSITIVE_INFINITY); printed++) {
     const { json, text } = await next(intervalMs);
-    // The terminal is cleared from its first line on.
+    // On a terminal, the escape sequence clears the screen first.
     if (isJson) streams.out(`${JSON.stringify(json)}\n`);
     else streams.out(`${isTerminal ? "\x1b[H\x1b[J" : ""}${text}`);
     await streams.drained?.();
@@ -65,7 +68,7 @@ function clientScreens(context: Context): NextScreen {
   return async (intervalMs) => {
     if (members === undefined) members = await MemberReports.open(context);
     else await pause(intervalMs);
-    const reports = await members.ask(context.flags.number("limit"));
+    const reports = await members.fetch(context.flags.number("limit"));
     return { json: reports, text: clientsText(reports) };
   };
 }
@@ -77,14 +80,14 @@ export interface Load {
   readonly behind: number;
   readonly dbSize: number;
   readonly dbSizeInUse: number;
-  /** In a second; undefined without metrics. */
+  /** Per second. Undefined without metrics. */
   readonly writes: number | undefined;
   readonly reads: number | undefined;
   readonly syncMs: number | undefined;
   readonly pending: number | undefined;
 }
 
-/** What happened between two looks. */
+/** Computes each member's load between two examinations. */
 export function loadsOf(before: ClusterFacts, now: ClusterFacts): Load[] {
   const seconds = (now.nowMs - before.nowMs) / 1000;
   return now.members.map((one) => {
@@ -112,7 +115,7 @@ export function loadsOf(before: ClusterFacts, now: ClusterFacts): Load[] {
   });
 }
 
-/** Undefined without metrics, and after a restart, which begins to count anew. */
+/** Returns undefined without metrics, and after a restart, which resets the counters. */
 function difference(before: MemberFacts | undefined, now: MemberFacts, name: string): number | undefined {
   const [from, to] = [before && figureOf(before, name), figureOf(now, name)];
   return from === undefined || to === undefined || to < from ? undefined : to - from;
@@ -126,8 +129,16 @@ function roleOf(one: MemberFacts): Load["role"] {
 
 function tableOf(loads: readonly Load[]): string {
   const header = [
-    ...["name", "endpoint", "role", "behind", "db size", "in use"],
-    ...["writes/s", "reads/s", "sync", "pending"],
+    "name",
+    "endpoint",
+    "role",
+    "behind",
+    "db size",
+    "in use",
+    "writes/s",
+    "reads/s",
+    "fsync",
+    "pending",
   ];
   const shown = (value: number | undefined): string => (value === undefined ? "-" : String(value));
   const rows = loads.map((load) => {

@@ -1,4 +1,6 @@
-// etcdctl txn: three lists from standard input, each ended by an empty line: conditions, operations if all hold, operations if one does not.
+// `etcdctl txn`, which reads a transaction from standard input and runs it. The input has three lists, each
+// terminated by an empty line: the conditions, the operations to run if all are true, and the operations to
+// run otherwise.
 
 import { type CompareOperator, compare, encodeTxn, type TxnOp, txnRequest } from "#client";
 import type { Compare } from "#proto";
@@ -57,7 +59,7 @@ async function txn(context: Context): Promise<Output> {
   prompt("success requests (get, put, del):");
   const success = await readList(context, (line) => parseOperation(context, line));
   prompt("failure requests (get, put, del):");
-  // Editors remove empty lines at the end of a file.
+  // The last empty line is optional, because editors remove empty lines at the end of a file.
   const failure = await readList(context, (line) => parseOperation(context, line), "or end of input");
   const request = encodeTxn(txnRequest({ compare: conditions, success, failure }));
   return { kind: "txn", bytes: await caller.unary("/etcdserverpb.KV/Txn", request) };
@@ -72,7 +74,7 @@ async function readList<T>(
   for (;;) {
     const line = await context.host.stdin.line();
     if (line === undefined) {
-      // Half a line may be half a value.
+      // An unterminated line is rejected, because its value may be truncated.
       if (end === "empty line" || (await context.host.stdin.rest()).length > 0) throw badInput("EOF");
       return list;
     }
@@ -122,7 +124,7 @@ async function parseOperation(context: Context, line: string): Promise<TxnOp> {
   }
 }
 
-/** Reads `target("key") op "value"`. */
+/** Parses `target("key") op "value"`. */
 function parseCompare(line: string): Compare {
   const paren = line.indexOf("(");
   if (paren < 0) throw badInput(`malformed comparison: ${line}`);

@@ -1,5 +1,6 @@
-// etcdctl user add, delete, get, list, passwd, grant-role, revoke-role. None of them has a timeout, because a login of the
-// command itself and the hash of a new password take as long as the server's bcrypt cost demands.
+// `etcdctl user add`, `delete`, `get`, `list`, `passwd`, `grant-role` and `revoke-role`, which manage the
+// users of RBAC. None of them has a timeout, because the time to hash a password depends on the server's
+// bcrypt cost.
 
 import { rpcpb } from "#proto";
 import { badArgs } from "../../command/command.js";
@@ -116,7 +117,7 @@ async function list(context: Context): Promise<Output> {
 async function changePassword(context: Context): Promise<Output> {
   const name = context.only("user passwd command requires user name as its argument");
   const password = await readPassword(context, name);
-  // The user would be locked out, for example by a file that was not written.
+  // An empty password, for example from an empty file, would lock the user out.
   if (password === "") throw badArgs("empty password");
   return change(context, METHOD.userChangePassword, { name, password }, "Password updated\n");
 }

@@ -1,5 +1,6 @@
-// etcdctl watch: events until the server ends the watch, as output or as runs of a command. The arguments are a key, perhaps the end of a
-// range, and behind `--` a command to run for every event. Key and end may come from the environment instead, but not from both places.
+// `etcdctl watch`, which prints the changes to a key or range until the server cancels the watch. A command
+// after `--` is run for every event. The key and the range end come either from the arguments or from the
+// environment, but not from both. With -i, watch requests are read from standard input.
 
 import { create } from "@bufbuild/protobuf";
 import {
@@ -36,7 +37,7 @@ export const WATCH: CtlCommand = {
 interface WatchCall {
   readonly key: Uint8Array;
   readonly options: WatchOptions;
-  /** Run for every event; empty: none. */
+  /** The command to run for every event, or an empty list. */
   readonly command: readonly string[];
 }
 
@@ -45,9 +46,9 @@ const BAD_ENV = `${BAD_NUMBER} (found conflicting environment key)`;
 const BAD_SEPARATOR = `${BAD_NUMBER} (found separator --, but no commands)`;
 
 /**
- * @param raw arguments as given, with flags and `--`
- * @param args the same without flags and without `--`
- * @param fromEnv key, and perhaps end, from the environment
+ * @param raw the arguments as given, including flags and `--`
+ * @param args the same without flags and `--`
+ * @param fromEnv the key and the optional range end from the environment
  */
 function parseWatchArgs(
   raw: readonly string[],
@@ -66,8 +67,12 @@ function parseWatchArgs(
   const rangeEnd = keys.length === 2 ? bytesOf(keys[1]) : undefined;
   if (rangeEnd !== undefined && prefix) throw badArgs("`range_end` and `--prefix` are mutually exclusive");
   const options = {
-    ...{ rangeEnd, prefix, startRevision: flags.number("rev"), requireLeader: true },
-    ...{ prevKv: flags.bool("prev-kv"), progressNotify: flags.bool("progress-notify") },
+    rangeEnd,
+    prefix,
+    startRevision: flags.number("rev"),
+    requireLeader: true,
+    prevKv: flags.bool("prev-kv"),
+    progressNotify: flags.bool("progress-notify"),
   };
   return { key: bytesOf(keys[0]), options, command };
 }
@@ -85,13 +90,13 @@ async function watch(context: Context): Promise<undefined> {
   throw new ExitError(ExitCode.Interrupted, "watch is canceled by the server");
 }
 
-/** What stands behind the word `watch`. */
+/** Returns the arguments after the word `watch`. */
 function rawArguments(argv: readonly string[]): readonly string[] {
   const at = argv.indexOf("watch");
   return at < 0 ? argv : argv.slice(at + 1);
 }
 
-/** Runs until an error, which the end of standard input is too. */
+/** Runs until an error occurs. As in etcd, the end of standard input is an error too. */
 async function watchInteractively(context: Context, fromEnv: readonly string[]): Promise<never> {
   const client = await context.client();
   let stop: (error: unknown) => void = () => {};

@@ -1,5 +1,6 @@
-// Probes a single endpoint: it scrapes /metrics and, at the same time, sends a linearizable read. Neither
-// needs a login, both have a deadline, and a failure is a fact about the member, not an error of the command.
+// Probes a single endpoint for `etcdctl doctor` and `etcdctl top`: it scrapes /metrics and, at the same time,
+// sends a linearizable read. Neither needs a login, and both have a deadline. A failure is recorded as a fact
+// about the member, not thrown as an error.
 
 import { errorCode, errorText } from "#base";
 import {

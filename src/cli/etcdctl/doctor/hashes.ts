@@ -1,6 +1,6 @@
-// Checks data consistency by asking each member for the hash of its keys at one revision. Hashes are
-// comparable only if the members were also compacted at the same revision, so a concurrent compaction makes
-// the comparison start again.
+// The data consistency check of `etcdctl doctor`. It asks each member for the hash of its keys at one
+// revision. Hashes are comparable only if the members were also compacted at the same revision, so a
+// concurrent compaction makes the comparison start again.
 
 import { errorText } from "#base";
 import { type Client, EtcdError } from "#client";

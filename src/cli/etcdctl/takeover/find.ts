@@ -1,5 +1,6 @@
-// Finds the etcd of this machine: the running processes, and what its systemd unit would start. Any local user
-// can start a process called etcd, so nothing that a process says about itself is trusted.
+// Finds the etcd on this machine for `etcdctl doctor --takeover`: the running processes, and what the systemd
+// unit would start. Any local user can start a process called etcd, so nothing that a process says about
+// itself is trusted.
 
 import { readlinkSync } from "node:fs";
 import { hostname } from "node:os";
@@ -15,7 +16,10 @@ export interface Found extends Started {
   readonly unit?: string;
   /** The id of its container. */
   readonly container?: string;
-  /** Whose permissions apply to the files that it names. Undefined for a unit's user who is not in /etc/passwd. */
+  /**
+   * Whose permissions apply to the files that it names. Undefined for a unit's user who is not in
+   * /etc/passwd.
+   */
   readonly account?: Account;
   /** As the program reports it; empty if that is unknown. */
   readonly version: string;
@@ -33,7 +37,7 @@ export function findEtcd(machine: Machine = THIS_MACHINE): Found[] {
       return ofProcess(machine, pid, service) ?? [];
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
-      return []; // it has exited, or belongs to another user
+      return []; // The process has exited, or belongs to another user.
     }
   });
   // What a wrapper starts may run outside the unit, as a container does.

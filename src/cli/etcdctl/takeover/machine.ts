@@ -1,4 +1,5 @@
-// What `doctor --takeover` needs from this machine: its files, systemd, and the version of a program.
+// The interface through which `etcdctl doctor --takeover` inspects the local machine: it reads files, runs
+// systemctl, and asks an etcd binary for its version. Tests replace it with a directory tree.
 
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
@@ -50,7 +51,7 @@ function versionOf(program: string): string {
     const found = /^(etcd-ts) Version: (\S+)/m.exec(text) ?? /^(etcd) Version: (\S+)/m.exec(text);
     return found?.slice(1).join(" ") ?? "";
   } catch {
-    return ""; // the report says that the version is unknown
+    return ""; // The report then says that the version is unknown.
   }
 }
 

@@ -1,15 +1,16 @@
-// The report of a takeover: the etcd that was found, what must be done first, and the steps. PURE.
+// Formats the report of `etcdctl doctor --takeover`: the etcd that was found, what must be fixed before
+// etcd-ts can replace it, the steps of the replacement, and how to roll back. It performs no I/O.
 
 import { withoutPassword, withoutPasswords } from "#config";
 import type { Found } from "./find.js";
 
-/** What is known of the member besides how it is started. */
+/** What is known about the member besides how it is started. */
 export interface Member {
-  /** Empty when the flags do not tell. */
+  /** Empty if the flags do not reveal it. */
   readonly dataDir: string;
   /** Undefined while the member runs, or without data. */
   readonly cluster?: { readonly version: string; readonly names: readonly string[] };
-  /** What etcd-ts says to the flags and variables. */
+  /** The problems that etcd-ts finds with the member's flags, variables and data. */
   readonly refused: readonly string[];
 }
 
@@ -22,7 +23,7 @@ const UNKNOWN_VERSION =
 
 export interface Report {
   readonly text: string;
-  /** Whether something must be done first. */
+  /** Whether something must be fixed first. */
   readonly hasObstacles: boolean;
 }
 
@@ -44,13 +45,16 @@ export function reportOf(found: Found, member: Member): Report {
   return { text: `${lines.map(withoutControlCharacters).join("\n")}\n`, hasObstacles: obstacles.length > 0 };
 }
 
-/** Another user chooses the flags of a process, and must not send escape sequences to the reader's terminal. */
+/**
+ * Another user chooses the flags of a process, and must not send escape sequences to the reader's terminal.
+ */
 function withoutControlCharacters(line: string): string {
   return line.replace(/\p{Cc}/gu, (found) => `\\x${found.charCodeAt(0).toString(16).padStart(2, "0")}`);
 }
 
 function placeOf({ unit, container, pid }: Found): string {
-  const place = container === undefined ? (unit ?? "started by hand") : `container ${container.slice(0, 12)}`;
+  const place =
+    container === undefined ? (unit ?? "started manually") : `container ${container.slice(0, 12)}`;
   return pid === undefined ? `${place}, stopped` : `${place}, process ${pid}`;
 }
 

@@ -1,4 +1,4 @@
-// The machines are folders with the files that Linux, systemd and Debian have.
+// Tests `doctor --takeover` on fake machines: directories with the files of /proc, systemd and Debian.
 
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

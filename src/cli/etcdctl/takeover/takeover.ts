@@ -27,7 +27,7 @@ export async function printTakeover(context: Context): Promise<void> {
   if (hasObstacles) throw new ExitError(1);
 }
 
-/** What etcd-ts makes of the flags and variables, and what it finds in the data directory. */
+/** Parses the member's flags and variables as etcd-ts would, and inspects its data directory. */
 async function memberOf(etcd: Found): Promise<Member> {
   if (etcd.isWrapped) return { dataDir: "", refused: [] };
   const { parseArguments } = await import("../../etcd/arguments.js");
@@ -62,7 +62,7 @@ async function memberOf(etcd: Found): Promise<Member> {
   }
 }
 
-/** Where a path of the member's configuration is for this process. */
+/** Translates a path in the member's configuration to one that this process can open. */
 function pathOf({ container, pid, workingDirectory }: Found, path: string): string {
   return (container === undefined ? "" : `/proc/${pid}/root`) + resolve(workingDirectory, path);
 }

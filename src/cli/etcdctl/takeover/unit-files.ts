@@ -1,5 +1,6 @@
-// Finds the files that define etcd.service. A running systemd is asked, because only it knows about generators,
-// aliases and all its search paths. In a chroot or an image, the usual directories are searched by its rules.
+// Finds the files that define etcd.service. A running systemd is asked, because only it knows about
+// generators, aliases and all its search paths. In a chroot or an image, the usual directories are searched
+// by its rules.
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

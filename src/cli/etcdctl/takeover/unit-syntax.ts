@@ -1,5 +1,6 @@
-// The syntax of systemd's unit files and environment files (systemd.syntax(7), systemd.exec(5)), and of the
-// simple shell commands that units use to start etcd. PURE.
+// Parses systemd's unit files and environment files (systemd.syntax(7), systemd.exec(5)), and the simple
+// shell commands that units use to start etcd. unit.ts needs this to learn a unit's flags without running
+// anything.
 
 export type Variables = Readonly<Record<string, string>>;
 

@@ -1,5 +1,6 @@
-// Works out what a systemd unit starts: the program, its flags and environment, its user and its working
-// directory. PURE.
+// Works out what a systemd unit would start: the program, its flags and environment, its user and its working
+// directory. `etcdctl doctor --takeover` uses this to inspect an etcd that is installed but not running. It
+// performs no I/O itself.
 
 import { environmentFile, serviceSettings, shellWords, unitWords, type Variables } from "./unit-syntax.js";
 

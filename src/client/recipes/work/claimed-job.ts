@@ -255,7 +255,9 @@ export class ClaimedJob {
     return this.send({ compare: [compare.modRevision(key, "<", revision)], success: [op.delete(key)] });
   }
 
-  /** Keeps the prefix of an idle queue empty. The comparison spares the receipt of a later job in this slot. */
+  /**
+   * Keeps the prefix of an idle queue empty. The comparison spares the receipt of a later job in this slot.
+   */
   private deleteReceipt(receipt: string, proof: string): void {
     const txn = { compare: [compare.value(receipt, "=", proof)], success: [op.delete(receipt)] };
     this.send(txn).catch((error: unknown) =>

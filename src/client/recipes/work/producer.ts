@@ -8,8 +8,8 @@
 // again. Requests of other producers that the fence rejects get a definite response, and are sent again too.
 //
 // The producer deletes its fence after a while, so that the prefix of an idle queue becomes empty again. A
-// request that the network delays for longer than that could add its job a second time. The fence has no lease,
-// because an operator may revoke that at any moment.
+// request that the network delays for longer than that could add its job a second time. The fence has no
+// lease, because an operator may revoke that at any moment.
 
 import { randomUUID } from "node:crypto";
 import { errorText, utf8Text } from "#base";
