@@ -294,6 +294,8 @@ async function load(
     allowedCn: security.allowedCn,
     allowedHostnames: security.allowedHostnames,
     checkAddress: kind === "peer" && !security.skipClientSanVerification && security.trustedCaFile !== "",
+    // With either flag, the operator may have given the members certificates that were issued as clients'.
+    membersOnly: kind === "peer" && security.clientCertFile === "" && security.allowedCn.length === 0,
     selfSigned: !isGiven,
     cipherSuites: config.cipherSuites,
     minVersion: config.tlsMinVersion,

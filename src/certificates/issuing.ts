@@ -5,6 +5,7 @@ import "./reflect-metadata.js";
 import { createPrivateKey, type KeyObject, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import * as x509 from "@peculiar/x509";
+import { CLIENT_MARK } from "#rpc";
 
 x509.cryptoProvider.set(webcrypto as never);
 
@@ -157,6 +158,7 @@ function usesOf(hosts: readonly string[], isClient: boolean): x509.Extension[] {
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(keyEncipherment | digitalSignature, true),
     new x509.ExtendedKeyUsageExtension(isClient ? [clientAuth] : [serverAuth, clientAuth]),
+    ...(isClient ? [new x509.Extension(CLIENT_MARK.oid, false, CLIENT_MARK.value)] : []),
     ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
   ];
 }

@@ -10,6 +10,7 @@ export { commonNameIn, isValidFor, namesOf } from "./certificate-names.js";
 export { Usage } from "./certificate-path.js";
 export type { ClientCall, ClientObserver } from "./client-call.js";
 export { type CallMetadata, type CallOptions, ClientConnection } from "./client-connection.js";
+export { CLIENT_MARK } from "./client-mark.js";
 export { type ConnectionGroup, TransportCounters } from "./connection-group.js";
 export { type ConnectOptions, dial, type ServerAddress } from "./dial.js";
 export { type DialOptions, dialTls } from "./dial-tls.js";

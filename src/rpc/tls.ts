@@ -23,6 +23,7 @@ import {
   SYSTEM_RESOLVER,
 } from "./certificate-names.js";
 import { certificatesOf, isGoodDespite, Usage } from "./certificate-path.js";
+import { hasClientMark } from "./client-mark.js";
 import type { DialOptions } from "./dial-tls.js";
 import { plainSerial, revokedSerials } from "./revocation-list.js";
 import { explainTlsError, NO_CERTIFICATE, NOT_VERIFIED } from "./tls-errors.js";
@@ -30,6 +31,8 @@ import { suiteOptions } from "./tls-suites.js";
 import { authoritiesIn, serverNameFault, trustOptions } from "./trust.js";
 
 const REFUSED = "client certificate authentication failed";
+const MARKED_AS_CLIENT =
+  'a certificate from "etcdctl certificates client" is not valid at the peer port; members need one from "etcdctl certificates member"';
 /** The value is arbitrary, but without one OpenSSL rejects clients that try to resume a session. */
 const SESSION_ID_CONTEXT = "etcd-ts";
 
@@ -52,6 +55,8 @@ export interface TlsSettings {
   readonly allowedHostnames?: readonly string[];
   /** A client's certificate must match its source address. etcd requires this between members. */
   readonly checkAddress?: boolean;
+  /** Rejects the certificates that were issued to clients (client-mark.ts). */
+  readonly membersOnly?: boolean;
   /** The certificate is self-signed (--auto-tls), so other servers' certificates are not verified. */
   readonly selfSigned?: boolean;
   /** Cipher suites by their names in Go, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256. */
@@ -147,6 +152,7 @@ export class TlsRules implements ServerTls {
       isGoodDespite(fault, certificatesOf(certificate), () => this.authorities, Usage.Client);
     if (!isGood) return explainTlsError({ code: fault })?.go ?? `${NOT_VERIFIED}: ${fault}`;
     if (!this.allows(certificate)) return REFUSED;
+    if (this.settings.membersOnly === true && hasClientMark(certificate)) return MARKED_AS_CLIENT;
     const serial = this.revokedSerial(certificate);
     if (serial !== undefined) return `transport: certificate serial ${serial} revoked`;
     if (this.settings.checkAddress !== true || socket.remoteAddress === undefined) return undefined;

@@ -4,6 +4,9 @@
 import { createPrivateKey } from "node:crypto";
 import { chmodSync, lstatSync, statSync, symlinkSync } from "node:fs";
 import { expect, test } from "vitest";
+import { SILENT } from "#base";
+import { closeCertificates, loadCertificates } from "#certificates";
+import { defaultConfig, type TransportSecurity } from "#config";
 import { certificatesIn } from "#embed";
 import { handshakeInMemory, TlsRules } from "#rpc";
 import {
@@ -238,4 +241,33 @@ test.each([
   await succeed("authority");
   await succeed("member", "m1", typed);
   expect(certificate("m1").checkIP(address)).toBe(address);
+});
+
+test("a peer port that trusts the clients' CA still rejects the certificates of clients", async () => {
+  await succeed("authority");
+  await succeed("member", "m1", "127.0.0.1");
+  await succeed("client", "app");
+  await succeed("renew");
+
+  /** Why the client port and the peer port of m1 reject the certificate of that name. */
+  async function rejections(name: string, peerFlags: Partial<TransportSecurity> = {}): Promise<unknown[]> {
+    const config = defaultConfig();
+    const files = { certFile: path("m1.pem"), keyFile: path("m1.key"), trustedCaFile: path("ca.pem") };
+    const tls = { ...config.peerTls, ...files };
+    const listenClientUrls = ["https://127.0.0.1:2379"];
+    const loaded = await loadCertificates(
+      { ...config, listenClientUrls, clientTls: tls, peerTls: { ...tls, ...peerFlags } },
+      SILENT,
+    );
+    closeCertificates(loaded);
+    const ports = [loaded.clients!, loaded.peers!];
+    return Promise.all(ports.map(({ rules }) => connect(machine(name, "ca.pem"), rules)));
+  }
+
+  expect(await rejections("app")).toEqual([undefined, expect.stringContaining("not valid at the peer port")]);
+  expect(await rejections("m1")).toEqual([undefined, undefined]);
+  // These flags show that members themselves may have such certificates.
+  const dialsAsClient = { clientCertFile: path("app.pem"), clientKeyFile: path("app.key") };
+  expect(await rejections("app", dialsAsClient)).toEqual([undefined, undefined]);
+  expect(await rejections("app", { allowedCn: ["app", "m1"] })).toEqual([undefined, undefined]);
 });

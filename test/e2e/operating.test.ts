@@ -234,7 +234,9 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     };
     const accepted = (name: string) => Promise.all([1, 2, 3].map((n) => acceptsAsPeer(n, name)));
     await Promise.all([1, 2, 3].map((n) => start([n], command(n, flags.replaceAll(".peer.", ".")))));
-    expect(await accepted("client")).toEqual([true, true, true]);
+    expect(await accepted("m1")).toEqual([true, true, true]);
+    // Only the Go member ignores that this certificate is marked as a client's.
+    expect(await accepted("client")).toEqual([false, false, have("reference")]);
     const doctor = () => run(settings, "etcdctl doctor --patience 0s -w json || true");
     expect(await doctor()).toContain('"EtcdSharedCA"');
 
@@ -243,8 +245,8 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     await run(next("Adding a peer CA"));
     await run(next("Adding a peer CA"));
     await restart(3);
-    await eventually("the peer ports reject clients", async () => !(await accepted("client")).includes(true));
-    expect(await accepted("m1")).toEqual([false, false, false]);
+    await eventually("the peer ports reject the old CA", async () => !(await accepted("m1")).includes(true));
+    expect(await accepted("client")).toEqual([false, false, false]);
     expect(await accepted("m1.peer")).toEqual([true, true, true]);
     const { findings } = JSON.parse(await doctor()) as { findings: { alert: string }[] };
     expect(findings.map(({ alert }) => alert)).not.toContain("EtcdSharedCA");
