@@ -110,7 +110,7 @@ test("five programs, while members and workers are killed, frozen and cut off", 
       for (const end = written + CHANGES; written < end; written++) {
         const setting = JSON.stringify({ size: written });
         await persist(() => client.kv.put("config/pool", setting, { timeoutMs: 3000 }));
-        await persist(() => client.enqueue("jobs/", "job", { key: `${written}`, timeoutMs: 3000 }));
+        await persist(() => client.enqueue("jobs/", "job", { key: `${written}` }));
       }
     };
     const [killed, frozen] = workers;

@@ -1,4 +1,4 @@
-// Runs the client tests and examples of every release, unchanged, against today's built package:
+// Runs the client tests and examples of every release against today's built package:
 //
 //   npm run test:released-clients                         # all releases
 //   npm run test:released-clients -- --project fafbd25b   # one
@@ -6,7 +6,7 @@
 // Each release's tests come from the git history, and are unpacked into a directory whose package.json, bin and
 // dist are today's. A test that imports a public module gets today's build. Modules that were never public are
 // only scaffolding for the tests, so those stay the release's own. The unit tests in src/client are not run:
-// they import files that an application cannot.
+// they import files that an application cannot. The tests are unchanged, except as repaired-tests.ts says.
 
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
@@ -14,6 +14,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from "vitest/config";
 import { RELEASES } from "./excluded-tests.js";
+import { repairTests } from "./repaired-tests.js";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 
@@ -37,6 +38,7 @@ function unpack(release: string): string {
   rmSync(join(directory, "bin"), { recursive: true });
   for (const name of ["bin", "dist", "node_modules"]) symlinkSync(join(ROOT, name), join(directory, name));
   copyFileSync(join(ROOT, "package.json"), join(directory, "package.json"));
+  repairTests(release, directory);
   return directory;
 }
 
@@ -68,9 +70,6 @@ function projectOf(release: string): TestProjectInlineConfiguration {
       server: { deps: { external: [new RegExp(`^${ROOT}/dist/`)] } },
       pool: "forks",
       isolate: false,
-      // Released tests cannot be changed, and some have races. The example test of fafbd25b, for one, retries a
-      // put that is not idempotent while it kills members, which can add a finished job again.
-      retry: 2,
       testTimeout: 300_000,
       hookTimeout: 300_000,
       expect: { poll: { timeout: 100_000 } },
