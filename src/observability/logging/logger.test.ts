@@ -17,7 +17,7 @@ describe("logger", () => {
       urls: ["http://127.0.0.1:2379"],
     });
     const entry = JSON.parse(lines[0]);
-    expect(entry.ts).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/);
+    expect(entry.ts).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/);
     expect(entry.caller).toMatch(/^logging\/logger\.test\.ts:\d+$/);
     delete entry.ts;
     delete entry.caller;

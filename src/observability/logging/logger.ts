@@ -89,7 +89,8 @@ export class ZapShapedLogger implements Logger {
 
   private write(level: LogLevel, msg: string, fields: Fields = {}): void {
     if (!this.isEnabled(level)) return;
-    const ts = new Date().toISOString();
+    // etcd writes six decimals, and a log shipper with its time layout rejects any other number.
+    const ts = new Date().toISOString().replace("Z", "000Z");
     const from = caller();
     const shown = renderedFields(fields);
     let text = JSON.stringify({ level, ts, caller: from, ...shown, msg });
