@@ -274,7 +274,7 @@ const ADVISORIES: readonly Advisory<Place>[] = [
     id: "etcd issue 22145",
     mistake: "a snapshot may begin with a message of a terabyte",
     patch: {
-      file: "peer/image-receiver.js",
+      file: "peer/snapshot-receiver.js",
       find: 'input.uint64(SNAPSHOT_MESSAGE_BYTES_MAX, "message length")',
       replace: 'input.uint64(2 ** 50, "message length")',
     },
