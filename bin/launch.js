@@ -45,9 +45,6 @@ const MEMBER_FLAGS = {
   // V8 counts request buffers as heap growth. At its own pace, large writes cause a full collection every 12
   // MB.
   "heap-growing-percent": "=300",
-  // By default V8 drops the shapes of short-lived objects after two full collections, and with them the
-  // optimized code that handles requests.
-  "retain-maps-for-n-gc": "=1000000",
 };
 let isThread = false;
 

@@ -72,9 +72,9 @@ describe("a launched program", () => {
         encoding: "utf8",
         env: { XDG_CACHE_HOME: cache, NODE_OPTIONS, NODE_NO_WARNINGS: "1" },
       }).replaceAll(/=\d+/g, "");
-    expect(flagsSet([])).toBe("--expose-gc\n--heap-growing-percent\n--retain-maps-for-n-gc\n");
-    expect(flagsSet(["--heap_growing_percent=20", "--no-expose-gc"])).toBe("--retain-maps-for-n-gc\n");
-    expect(flagsSet(["--retain-maps-for-n-gc=2"], "--expose-gc")).toBe("--heap-growing-percent\n");
+    expect(flagsSet([])).toBe("--expose-gc\n--heap-growing-percent\n");
+    expect(flagsSet(["--heap_growing_percent=20", "--no-expose-gc"])).toBe("");
+    expect(flagsSet([], "--expose-gc")).toBe("--heap-growing-percent\n");
   });
 
   test("as a member, warns of each V8 flag that has no effect, and runs without it", () => {
