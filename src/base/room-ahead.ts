@@ -1,6 +1,6 @@
 // Buffers with headroom, that is, spare bytes in front of the data. A large request is received into such a
 // buffer, and the header of its log entry is then written into the headroom, which avoids copying the
-// request. Copying a megabyte into new memory takes half a millisecond, mostly in page faults.
+// request. Copying into new memory is slow, mostly because of page faults.
 
 /** Enough for the header of an entry whose user name has a typical length. */
 const ROOM_BYTES = 128;

@@ -1,5 +1,5 @@
 // Returns memory to the system once a load is over. V8 keeps the young generation as large as the load needed
-// it, about 30 MB, until the next full collection, and an idle member creates too little garbage to cause
+// it until the next full collection, and an idle member creates too little garbage to cause
 // one.
 
 import type { Collect } from "./node-internals.js";

@@ -13,11 +13,7 @@ const SMALL_RING_BYTES = 1 << 18;
 const RING_BYTES = 1 << 25;
 /** The table has one slot per this many bytes of the ring. */
 const RECORD_BYTES = 256;
-/**
- * Larger records are not cached, because a few of them would evict all others. A 50 KB record is read 100
- * times faster from here than from the tree (14 us), but the read that adds it takes a third longer
- * (tools/bench-storage.mjs).
- */
+/** Larger records are not cached, because a few of them would evict all others. */
 const RECORD_BYTES_MAX = 128 * 1024;
 /**
  * A larger record is cached only on its second read. Most are read once, by a list or as the previous value

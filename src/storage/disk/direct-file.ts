@@ -6,7 +6,7 @@
 // that its first block already holds, which are kept from the previous write, and is padded with zeros. The disk
 // receives the same blocks as it would from the page cache.
 //
-// An fsync of space that was never written also changes metadata, which makes a short write 50 % slower. While
+// An fsync of space that was never written also changes metadata, which makes a short write slower. While
 // writes are short, one of them now and then appends extra zeros for the following ones to overwrite. Long writes
 // would gain little from that, and the disk would write everything twice.
 

@@ -1,6 +1,5 @@
 // Computes checksums of long inputs with the CPU's CRC instructions, through the package @node-rs/crc32.
-// CRC-32C runs at 5 GB/s instead of the 1 GB/s of the tables in #base, and CRC-32 at 7 GB/s, twice as fast as
-// Node's zlib.
+// That is faster than the tables in #base (CRC-32C) and than Node's zlib (CRC-32); see docs/mechanisms.md.
 
 import { createRequire } from "node:module";
 import { crc32 as zlibCrc32 } from "node:zlib";
