@@ -1,4 +1,5 @@
-// Finds the shared libraries of Linux programs without running them, so the CPU may differ from this machine's.
+// Finds the shared libraries of Linux programs without running them, so the CPU may differ from this
+// machine's.
 
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";

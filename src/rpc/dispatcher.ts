@@ -1,12 +1,13 @@
 // Shares the event loop between connections when many calls arrive at once.
 //
-// The calls of a chunk are handled as soon as the chunk has been read, for up to `dispatchQuantumMs`. All connections
-// together may use `dispatchTurnMs` of one event-loop iteration in this way; after that only those with a few calls are
-// served on arrival. The other calls wait here, and their connections are served round robin, one quantum each, for up to
-// `dispatchTurnMs` per iteration.
+// The calls of a chunk are handled as soon as the chunk has been read, for up to `dispatchQuantumMs`. All
+// connections together may use `dispatchTurnMs` of one event-loop iteration in this way; after that only
+// those with a few calls are served on arrival. The other calls wait here, and their connections are served
+// round robin, one quantum each, for up to `dispatchTurnMs` per iteration.
 //
-// Sockets are read between iterations. So a waiting call that its client resets is dropped before its handler runs, and a
-// client with one small call waits for a few milliseconds instead of for all the work of the others.
+// Sockets are read between iterations. So a waiting call that its client resets is dropped before its handler
+// runs, and a client with one small call waits for a few milliseconds instead of for all the work of the
+// others.
 
 import { type Clock, Ring } from "#base";
 import { BUDGETS } from "./budgets.js";
