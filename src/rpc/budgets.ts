@@ -178,13 +178,18 @@ export const BUDGETS = {
 
   /** After this many stream resets, a connection is not read again until the next iteration. */
   turnResets: 200,
-  /** Time for the calls of one connection before it is the next one's turn, and for all that wait, in one turn of the event
-   *  loop. A handler that takes longer is not interrupted. */
+  /**
+   * How long one connection's handlers may run before the next connection is served. A handler that takes
+   * longer is not interrupted.
+   */
   dispatchQuantumMs: 1,
-  /** A chunk from this size on was not all that the socket had: the record of TLS is the smallest full read. */
+  /** A chunk of at least this size suggests that more is waiting. A TLS record is the smallest full read. */
   largeChunkBytes: 16 * KIB,
+  /** How long the handlers of all waiting connections may run in one iteration. */
   dispatchTurnMs: 2,
-  /** A connection with no more calls than this has them handled on arrival, even when the turn's time is used up. */
+  /**
+   * A connection with at most this many calls is served on arrival, even if the iteration's time is used up.
+   */
   lightCalls: 4,
 
   // -- output buffers -----------------------------------------------------------------------------------

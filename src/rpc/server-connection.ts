@@ -270,14 +270,14 @@ export class ServerConnection extends Http2Connection {
     this.group.dispatcher.add(this);
   }
 
-  /** Calls the handlers of waiting calls for about one quantum. @returns true when more could be called now */
+  /** Dispatches queued calls for about one quantum. Returns true if more could be dispatched now. */
   dispatchFrom(beginMs: number): boolean {
     const { queue, sender } = this;
     const endMs = beginMs + BUDGETS.dispatchQuantumMs;
     this.awaitsTurn = true;
     for (let nowMs = beginMs; this.awaitsTurn; ) {
-      // Not while the connection holds too much unread output, or too many of its calls are with their handlers, or more resets of the
-      // waiting calls are to be read first.
+      // Calls wait while the connection has too much unread output or too many calls in flight, and while
+      // reading is paused, because their resets may not have been read yet.
       const mayCall = sender.queuedBytes <= BUDGETS.parkCallsBytes && queue.hasRoom && !this.restsFromReading;
       this.awaitsTurn = mayCall && !this.stopped && queue.calls.length > 0;
       if (!this.awaitsTurn || nowMs >= endMs) break;
@@ -296,8 +296,10 @@ export class ServerConnection extends Http2Connection {
     if (this.queue.calls.length > 0) this.awaitTurn();
   }
 
-  /** False while the client does not read its replies, and when the queue of calls is full. While output waits for a window, the client's
-   *  WINDOW_UPDATE has to be read all the same. */
+  /**
+   * False while the client does not read its responses, or while the call queue is full. However, if output
+   * is blocked by flow control, the client's WINDOW_UPDATE must still be read.
+   */
   protected override get wantsInput(): boolean {
     return !this.out.blocked && (!this.queue.isFull || this.sender.queuedBytes > BUDGETS.parkCallsBytes);
   }
