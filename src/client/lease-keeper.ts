@@ -231,7 +231,7 @@ export class LeaseKeeper implements StreamObserver {
       if (now + TICK_MS > lease.deadline) finish(lease, notRenewed(lease.id, this.lastError));
     if (this.kept.size === 0) return;
     if (this.isOverdue(now)) {
-      this.stream?.markUnresponsive();
+      this.stream?.distrust();
       this.disconnect();
     }
     if (this.stream === undefined) {

@@ -61,9 +61,9 @@ export class LinkStream implements ClientStream, StreamObserver {
 
   /**
    * Cancels the stream and makes new calls avoid its member. The stream's owner calls this when a response is
-   * overdue, which only the owner can know.
+   * overdue, which only the owner can know. The name is part of the released type declarations.
    */
-  markUnresponsive(): void {
+  distrust(): void {
     this.cancel();
     this.link.markUnresponsive();
   }
