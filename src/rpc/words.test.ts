@@ -39,7 +39,7 @@ test("a timeout survives its header, rounded up by at most a millisecond, or by 
       expect(text).toMatch(/^[0-9]{1,8}[mH]$/);
       const back = parseTimeout(text) as number;
       expect(back).toBeGreaterThanOrEqual(ms * (1 - 1e-9));
-      expect(back).toBeLessThanOrEqual(ms + (ms < 1e8 ? 1 : 3.6e6));
+      expect(back).toBeLessThanOrEqual(ms + (ms <= 99_999_999 ? 1 : 3.6e6));
     }),
   );
 });
