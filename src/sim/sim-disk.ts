@@ -51,7 +51,7 @@ export class SimDisk {
     pages.plan = (operation) => this.plan(operation, life);
     // The production WAL writer, so that its rewritten blocks and its padding meet power losses too.
     const openDirect = async (path: string): Promise<AsyncFile> =>
-      new DirectFile(await pages.open(path, "r+"), await pages.open(path, "r+"));
+      new DirectFile(await pages.open(path, "r+"), withDsync(await pages.open(path, "r+")));
     return Object.assign(pages, { openDirect });
   }
 
@@ -121,6 +121,14 @@ export class SimDisk {
         return this.speed.writeMs * spread;
     }
   }
+}
+
+/** The file as if it were opened with O_DSYNC. The power can fail between a write and its fsync. */
+function withDsync(file: AsyncFile): Pick<AsyncFile, "write" | "close"> {
+  return {
+    write: (position, bytes) => file.write(position, bytes).then(() => file.datasync()),
+    close: () => file.close(),
+  };
 }
 
 function needsSpace(operation: DiskOperation): boolean {

@@ -217,7 +217,8 @@ const FAULTS: readonly Fault[] = [
     plant: async (cluster) => {
       slowDisk = new Program([
         ...["strace", "-f", "-p", String(cluster.pidOf(1)), "-o", "/dev/null"],
-        ...["-e", "trace=fdatasync", "-e", `inject=fdatasync:delay_enter=${SYNC_US}`],
+        // With O_DSYNC, the write of the WAL includes its fsync.
+        ...["-e", "trace=pwrite64,fdatasync", "-e", `inject=pwrite64,fdatasync:delay_enter=${SYNC_US}`],
       ]);
       await write(cluster);
     },

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { type AsyncFile, DiskError, SeededRandom } from "#base";
 import { DirectFile } from "./direct-file.js";
 import { NodeDisk } from "./node-disk.js";
@@ -111,4 +111,39 @@ test("any other failure is that of the write", async () => {
   await expect(first.write(0, SOURCE)).rejects.toThrow("EIO");
   await expect(second.write(0, SOURCE)).rejects.toMatchObject({ code: "ENOSPC" });
   await Promise.all([first.close(), second.close()]);
+});
+
+test("an fdatasync follows every change that O_DSYNC does not cover, and no other", async () => {
+  const path = join(directory, "syncs");
+  fs.writeFileSync(path, "");
+  const buffered = new NodeFile(path, fs.openSync(path, "r+"));
+  const datasync = vi.spyOn(buffered, "datasync");
+  const file = new DirectFile(buffered, new Strict(path, 2, "EINVAL"));
+  const syncsAfter = async (change: Promise<void>): Promise<number> => {
+    datasync.mockClear();
+    await change;
+    await file.datasync();
+    return datasync.mock.calls.length;
+  };
+  const append = (at: number) => file.write(at, SOURCE.subarray(at, at + 10));
+  expect(await syncsAfter(append(0)), "the file was just opened").toBe(1);
+  expect(await syncsAfter(append(10)), "a direct write").toBe(0);
+  expect(await syncsAfter(file.truncate(20)), "a truncation").toBe(1);
+  expect(await syncsAfter(append(20)), "the fallback to the page cache").toBe(1);
+  expect(await syncsAfter(append(30)), "a later write through the page cache").toBe(1);
+  await file.close();
+});
+
+test.runIf(process.platform === "linux")("a descriptor with O_DIRECT has O_DSYNC too", async () => {
+  const path = join(fs.realpathSync(directory), "flags");
+  fs.writeFileSync(path, "");
+  const file = await new NodeDisk().openDirect(path);
+  const { O_DIRECT, O_DSYNC } = fs.constants;
+  const flags = fs
+    .readdirSync("/proc/self/fd")
+    .filter((fd) => fs.existsSync(`/proc/self/fd/${fd}`) && fs.readlinkSync(`/proc/self/fd/${fd}`) === path)
+    .map((fd) => /^flags:\s+(\d+)/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, "utf8"))![1])
+    .map((octal) => Number.parseInt(octal, 8) & (O_DIRECT | O_DSYNC));
+  expect(flags.sort()).toEqual(file.isDirect ? [0, O_DIRECT | O_DSYNC] : [0]);
+  await file.close();
 });

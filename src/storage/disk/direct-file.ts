@@ -2,6 +2,9 @@
 // at startup, so caching it gains nothing: it takes memory from the database, and filling the cache and writing
 // it back takes longer than the direct write.
 //
+// Each direct write includes its fdatasync (O_DSYNC). Both then take one trip to the thread pool instead of two,
+// and `datasync` has work only after something else has changed the file.
+//
 // A direct write must consist of whole blocks, in page-aligned memory. Each write therefore starts with the bytes
 // that its first block already holds, which are kept from the previous write, and is padded with zeros. The disk
 // receives the same blocks as it would from the page cache.
@@ -42,8 +45,13 @@ export class DirectFile implements AsyncFile {
   private zerosEnd = 0;
   /** Starts above the limit, so that the few writes of a startup get no zeros. */
   private averageBytes = 2 * SHORT_BYTES;
+  /** Whether the file may have changes that are not durable. Nothing is known about a file that was just opened. */
+  private needsSync = true;
 
-  /** @param buffered the file, opened in the ordinary way @param direct the same file, opened with O_DIRECT */
+  /**
+   * @param buffered the file, opened in the ordinary way
+   * @param direct the same file, opened with O_DIRECT and O_DSYNC
+   */
   constructor(
     private readonly buffered: AsyncFile,
     private readonly direct: Pick<AsyncFile, "write" | "close">,
@@ -61,7 +69,9 @@ export class DirectFile implements AsyncFile {
       if (!(error instanceof DiskError && error.code === "EINVAL")) throw error;
       this.isDirect = false;
     }
-    if (done < bytes.length) await this.buffered.write(position + done, bytes.subarray(done));
+    if (done === bytes.length) return;
+    this.needsSync = true;
+    await this.buffered.write(position + done, bytes.subarray(done));
   }
 
   read(position: number, length: number, memory?: Uint8Array): Promise<Uint8Array> {
@@ -72,8 +82,10 @@ export class DirectFile implements AsyncFile {
     return this.buffered.readSync(position, target, at, length);
   }
 
-  datasync(): Promise<void> {
-    return this.buffered.datasync();
+  async datasync(): Promise<void> {
+    if (!this.needsSync) return;
+    await this.buffered.datasync();
+    this.needsSync = false;
   }
 
   sync(): Promise<void> {
@@ -86,6 +98,7 @@ export class DirectFile implements AsyncFile {
 
   truncate(size: number): Promise<void> {
     this.keptEnd = undefined;
+    this.needsSync = true;
     return this.buffered.truncate(size);
   }
 

@@ -45,13 +45,13 @@ export class NodeDisk implements Disk {
 
   /** Opens a file for O_DIRECT writes, or as an ordinary file if the system or file system lacks that. */
   async openDirect(path: string): Promise<AsyncFile> {
-    const { O_DIRECT, O_WRONLY } = fs.constants;
+    const { O_DIRECT, O_DSYNC, O_WRONLY } = fs.constants;
     const fd = await settle("open", path, open(path, "r+"));
     if (O_DIRECT === undefined) return new NodeFile(path, fd);
     try {
       return new DirectFile(
         new NodeFile(path, fd),
-        new NodeFile(path, await open(path, O_WRONLY | O_DIRECT)),
+        new NodeFile(path, await open(path, O_WRONLY | O_DIRECT | O_DSYNC)),
       );
     } catch (error) {
       if (errorCode(error) === "EINVAL") return new NodeFile(path, fd);
