@@ -182,11 +182,11 @@ export const BUDGETS = {
    * How long one connection's handlers may run before the next connection is served. A handler that takes
    * longer is not interrupted.
    */
-  dispatchQuantumMs: 1,
+  dispatchQuantumMs: 0.25,
   /** A chunk of at least this size suggests that more is waiting. A TLS record is the smallest full read. */
   largeChunkBytes: 16 * KIB,
   /** How long the handlers of all waiting connections may run in one iteration. */
-  dispatchTurnMs: 2,
+  dispatchTurnMs: 0.5,
   /**
    * A connection with at most this many calls is served on arrival, even if the iteration's time is used up.
    */

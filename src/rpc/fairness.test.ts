@@ -246,3 +246,30 @@ test("calls and their resets that come together after a pause are no abuse", asy
   expect(await answered(client, 6_001)).toBe(true);
   expect(server.group.counters.cuts.size).toBe(0);
 });
+
+test("a flood of stream messages takes turns with other connections, and stays in order", async () => {
+  server.register("t.S", "CostlyChat", "bidi", (rpc) => ({
+    onMessage(bytes) {
+      costly++;
+      clock.work(20);
+      rpc.send(bytes);
+    },
+    onHalfClose: () => rpc.end(),
+  }));
+  const [flooder, bystander] = await Promise.all([open(), open()]);
+  const words = Array.from({ length: 1000 }, (_, i) => String(i));
+  let costlyAtEcho = 0;
+  server.register("t.S", "Mark", "unary", (rpc, bytes) => {
+    costlyAtEcho = costly;
+    rpc.reply(bytes);
+  });
+  const frames = words.map((word, i) => data(1, message(word), i === words.length - 1 ? END_STREAM : 0));
+  flooder.send(headers(1, requestFields("/t.S/CostlyChat")), ...frames);
+  expect(await answered(flooder, 1)).toBe(true);
+  bystander.send(call(1, "x", "/t.S/Mark"));
+  expect(await answered(bystander, 1)).toBe(true);
+  expect(costlyAtEcho).toBeLessThan(words.length / 2);
+  await flooder.until((f) => f.streamId === 1 && (f.flags & END_STREAM) !== 0);
+  const replies = flooder.frames.filter((f) => f.type === DATA).map((f) => f.payload.subarray(5).toString());
+  expect(replies).toEqual(words);
+});

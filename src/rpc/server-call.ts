@@ -20,6 +20,7 @@ import { GrpcStream, MESSAGE_PREFIX_BYTES } from "./grpc-stream.js";
 import type { Metadata } from "./metadata.js";
 import { ErrorCode } from "./protocol.js";
 import type { RequestHead } from "./request-head.js";
+import type { InboxCall, StreamInbox } from "./stream-inbox.js";
 import { writeUnaryResponse } from "./unary-response.js";
 
 export type MethodKind = "unary" | "serverStream" | "clientStream" | "bidi";
@@ -101,6 +102,7 @@ const UNMARSHAL_STREAM = "grpc: failed to unmarshal the received message";
 /** The part of `ServerConnection` that a call uses. */
 interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly queue: CallQueue;
+  readonly inbox: StreamInbox;
   readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
   readonly commonName: string | undefined;
@@ -109,7 +111,7 @@ interface CallOwner extends Http2Connection, ConnectionSlot {
   countHead(head: RequestHead, by: 1 | -1): number;
 }
 
-export class ServerCall extends GrpcStream {
+export class ServerCall extends GrpcStream implements InboxCall {
   /** Free for use by the handler. */
   context: unknown = undefined;
   /**
@@ -138,6 +140,7 @@ export class ServerCall extends GrpcStream {
   pending: Uint8Array | undefined = undefined;
   /** Size of the one message. */
   messageBytes = 0;
+  waitingMessages = 0;
   /** Messages of a stream that came in the chunk in which it began, until its handler is called. */
   private early: Uint8Array[] | undefined = undefined;
   /** The call is counted against its connection's `callsInFlight`. */
@@ -336,13 +339,16 @@ export class ServerCall extends GrpcStream {
     this.armDeadline();
     const early = this.early;
     this.early = undefined;
-    for (let i = 0; early !== undefined && i < early.length && !this.ended; i++) {
-      this.deliverToStream(early[i]);
-    }
+    for (const message of early ?? []) this.owner.inbox.receive(this, message);
+    if (this.waitingMessages === 0) this.onCaughtUp();
+  }
+
+  onCaughtUp(): void {
     if (this.remoteClosed && !this.ended) this.notify("onHalfClose");
   }
 
-  private deliverToStream(message: Uint8Array): void {
+  handleMessage(message: Uint8Array): void {
+    if (this.ended) return;
     const { clock } = this.owner.group;
     const beganMs = clock.now();
     this.notify("onMessage", message);
@@ -427,7 +433,7 @@ export class ServerCall extends GrpcStream {
   protected override onMessage(message: Uint8Array): void {
     this.method.stats.messagesReceived++;
     if (!this.method.takesOneMessage) {
-      if (this.dispatched) return this.deliverToStream(message);
+      if (this.dispatched) return this.owner.inbox.receive(this, message);
       this.early ??= [];
       this.early.push(message);
       return;
@@ -443,7 +449,7 @@ export class ServerCall extends GrpcStream {
     if (this.ended) return this.onSent();
     if (this.partial !== undefined) return this.onFault(StatusCode.Unknown, "unexpected EOF");
     if (!this.method.takesOneMessage) {
-      if (this.dispatched) this.notify("onHalfClose");
+      if (this.dispatched && this.waitingMessages === 0) this.notify("onHalfClose");
     } else if (this.pending === undefined && !this.dispatched) this.fail(StatusCode.Unknown, "EOF");
   }
 

@@ -24,6 +24,7 @@ import { RequestHead } from "./request-head.js";
 import { type Method, ServerCall } from "./server-call.js";
 import { QueueWatch, StallWatch } from "./stall-watch.js";
 import type { Http2Stream } from "./stream.js";
+import { StreamInbox } from "./stream-inbox.js";
 
 /**
  * The phases of a graceful stop. While it is only announced, streams that the client opened earlier still
@@ -72,6 +73,7 @@ export class ServerConnection extends Http2Connection {
   private opening: ServerCall[] = [];
   /** Calls that have their message are dispatched from here at the end of the chunk, for the same reason. */
   readonly queue: CallQueue;
+  readonly inbox = new StreamInbox();
   /** True while the connection waits for a turn of the dispatcher. */
   private awaitsTurn = false;
   /** The last second in which the queue was full, so that the client could not send its messages. */
@@ -237,12 +239,14 @@ export class ServerConnection extends Http2Connection {
 
   protected override onChunkEnd(): void {
     if (this.opening.length > 0) this.beginStreams();
-    const { queue } = this;
+    const { inbox, queue } = this;
+    inbox.onChunkEnd();
     if (queue.urgent.length > 0) this.dispatchUrgent();
-    if (queue.calls.length === 0) return;
+    const waiting = queue.calls.length + inbox.length;
+    if (waiting === 0) return;
     // After a large chunk there is more to read, and resets of these calls may be in it.
     if (this.chunkBytes >= BUDGETS.largeChunkBytes) this.awaitTurn();
-    else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this, queue.calls.length);
+    else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this, waiting);
     if (queue.calls.length > 0) queue.ownMessages();
   }
 
@@ -272,15 +276,20 @@ export class ServerConnection extends Http2Connection {
 
   /** Dispatches queued calls for about one quantum. Returns true if more could be dispatched now. */
   dispatchFrom(beginMs: number): boolean {
-    const { queue, sender } = this;
+    const { inbox, queue, sender } = this;
     const endMs = beginMs + BUDGETS.dispatchQuantumMs;
     this.awaitsTurn = true;
     for (let nowMs = beginMs; this.awaitsTurn; ) {
       // Calls wait while the connection has too much unread output or too many calls in flight, and while
       // reading is paused, because their resets may not have been read yet.
       const mayCall = sender.queuedBytes <= BUDGETS.parkCallsBytes && queue.hasRoom && !this.restsFromReading;
-      this.awaitsTurn = mayCall && !this.stopped && queue.calls.length > 0;
+      this.awaitsTurn = !this.stopped && (inbox.length > 0 || (mayCall && queue.calls.length > 0));
       if (!this.awaitsTurn || nowMs >= endMs) break;
+      if (inbox.length > 0) {
+        inbox.deliverNext();
+        nowMs = this.group.clock.now();
+        continue;
+      }
       const call = queue.shift();
       call?.dispatch();
       const beforeMs = nowMs;
@@ -301,7 +310,8 @@ export class ServerConnection extends Http2Connection {
    * is blocked by flow control, the client's WINDOW_UPDATE must still be read.
    */
   protected override get wantsInput(): boolean {
-    return !this.out.blocked && (!this.queue.isFull || this.sender.queuedBytes > BUDGETS.parkCallsBytes);
+    if (this.out.blocked || this.inbox.length > 0) return false;
+    return !this.queue.isFull || this.sender.queuedBytes > BUDGETS.parkCallsBytes;
   }
 
   /** While the socket is read only for WINDOW_UPDATE, the window and the stream limit bound the new calls. */
