@@ -124,8 +124,8 @@ function median(values: readonly number[]): number {
 }
 
 /** This model is the worst case for a short pipeline: the disk idles for a whole round trip per window, which costs up to
- *  1 / WINDOW_GAIN, and the probes come on top. */
-const SHARED_THROUGHPUT = 2 / 3;
+ *  1 / WINDOW_GAIN, and the probes and the window's growth at the start come on top. */
+const SHARED_THROUGHPUT = 0.6;
 const RUN_MS = 4 * PROBE_INTERVAL_MS;
 
 describe("in front of a log", () => {

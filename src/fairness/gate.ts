@@ -5,11 +5,8 @@
 
 import { Company } from "./company.js";
 import { FairQueue, type Flow, type Work } from "./fair-queue.js";
-import { WAITING_COST_MAX, WINDOW_MIN } from "./limits.js";
+import { OVERDRAFT_MIN, WAITING_COST_MAX, WINDOW_MIN } from "./limits.js";
 import type { AdaptiveWindow } from "./window.js";
-
-/** Light clients may fill the pipeline up to this many windows. */
-const OVERDRAFT = 2;
 
 export class Gate {
   /** The cost of the work that has entered and not left. */
@@ -40,7 +37,7 @@ export class Gate {
     const { size, limit } = this.window;
     this.company.note(flow.demand, cost, inFlight >= WINDOW_MIN);
     if (queue.length === 0 && inFlight < limit && !this.isPaused) queue.forgive(flow);
-    else if (inFlight < OVERDRAFT * size && queue.isLight(flow)) queue.charge(flow, cost);
+    else if (inFlight < size + Math.max(size, OVERDRAFT_MIN) && queue.isLight(flow)) queue.charge(flow, cost);
     else return false;
     this.inFlight += cost;
     return true;

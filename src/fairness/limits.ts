@@ -6,22 +6,25 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** The fixed cost of a request. A cluster spends about as much CPU time on an empty put as on this many more bytes. */
-export const REQUEST_COST = 2 * KIB;
-/** For ranking clients: a millisecond of CPU time weighs as much as a hundred small requests. */
-export const COST_PER_CPU_MS = 100 * REQUEST_COST;
+export const REQUEST_COST = KIB;
+/** For ranking clients: a millisecond of CPU time weighs as much as 200 small requests. */
+export const COST_PER_CPU_MS = 200 * REQUEST_COST;
 /** How much a connection is served in one go. Responses that leave together share a system call. */
-export const QUANTUM = 128 * KIB;
+export const QUANTUM = 32 * KIB;
 /** How far a client that asks for less than its share may fall behind the others. It may use that as a burst. */
 export const CREDIT = 2 * QUANTUM;
 
 /** The window on top of what the measured latency calls for. It keeps the pipeline busy between two batches. */
-export const WINDOW_MIN = MIB;
+export const WINDOW_MIN = 128 * KIB;
 export const WINDOW_MAX = 64 * MIB;
 /** The window holds this many times what is completed in one unloaded round trip. The fixed part of a round trip (fsync and
  *  network) then takes at most a quarter of the time, and a light client waits for less than the whole window. */
 export const WINDOW_GAIN = 4;
-/** The window is this many times larger while there is no light client. */
+/** While there is no light client, the window is this many times larger, and at least ALONE_WINDOW_MIN. */
 export const ALONE_FACTOR = 8;
+export const ALONE_WINDOW_MIN = 8 * MIB;
+/** Light clients may exceed the window by its own size, and by at least this much. */
+export const OVERDRAFT_MIN = MIB;
 /** A connection is light company if it asks for this many times less than the average one during an epoch. */
 export const LIGHT_RATIO = 4;
 export const COMPANY_EPOCH_MS = 1000;

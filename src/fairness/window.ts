@@ -7,7 +7,15 @@
 // the queue that the window itself allows, and the window would grow without end. So each interval starts with a probe:
 // the window closes for about one round trip. Intervals follow the wall clock, so that all members probe together.
 
-import { ALONE_FACTOR, PROBE_INTERVAL_MS, QUANTUM, WINDOW_GAIN, WINDOW_MAX, WINDOW_MIN } from "./limits.js";
+import {
+  ALONE_FACTOR,
+  ALONE_WINDOW_MIN,
+  PROBE_INTERVAL_MS,
+  QUANTUM,
+  WINDOW_GAIN,
+  WINDOW_MAX,
+  WINDOW_MIN,
+} from "./limits.js";
 
 /** A probe lasts this many times the loaded latency: enough for the pipeline to drain and for one batch to enter alone. */
 const PROBE_LATENCIES = 1.5;
@@ -36,7 +44,11 @@ export class AdaptiveWindow {
 
   /** The cost that may be in flight, outside of probes. */
   get size(): number {
-    return Math.min(this.maximum, this.isAlone ? ALONE_FACTOR * this.sharedSize : this.sharedSize);
+    const { isAlone, sharedSize } = this;
+    return Math.min(
+      this.maximum,
+      isAlone ? Math.max(ALONE_WINDOW_MIN, ALONE_FACTOR * sharedSize) : sharedSize,
+    );
   }
 
   /** The cost that may be in flight now. */
@@ -56,6 +68,8 @@ export class AdaptiveWindow {
   observe(cost: number, latencyMs: number, inFlight: number, nowMs: number): void {
     const interval = Math.floor((nowMs + this.wallOffsetMs) / PROBE_INTERVAL_MS);
     if (interval !== this.interval) this.beginInterval(interval, nowMs);
+    // A client alone has a deep pipeline, and so a long probe. It ends with the first sample of a drained pipeline.
+    if (this.isAlone && latencyMs < this.loadedMs / ALONE_FACTOR) this.probeEndMs = nowMs;
     this.advance(nowMs);
     if (latencyMs < this.lowestMs) this.lowestMs = latencyMs;
     if (inFlight > this.roundPeak) this.roundPeak = inFlight;

@@ -13,7 +13,7 @@ export const LATE_MESSAGES_MAX = 1000;
  * The costs of reading one key and of reading a range in the fair queue. An empty write costs REQUEST_COST.
  */
 export const READ_COST = REQUEST_COST / 2;
-export const RANGE_COST = 16 * REQUEST_COST;
+export const RANGE_COST = 32 * REQUEST_COST;
 /** Bytes of a key, and of the end of a range, in the log line of a slow request. */
 export const LOGGED_KEY_BYTES_MAX = 127;
 /** The longest throttle. */
@@ -86,7 +86,7 @@ export const WATCH_CONTROL_QUEUE_MAX = 200_000;
  * iteration, and that of one stream before the next is served. Serving a stream costs extra for its system
  * call, and so do the bytes of a response.
  */
-export const WATCH_TURN_COST = 4096;
+export const WATCH_TURN_COST = 1024;
 export const WATCH_QUANTUM = 512;
 export const WATCH_STREAM_COST = 32;
 export const WATCH_BYTES_PER_COST = 1024;
