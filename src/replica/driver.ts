@@ -17,6 +17,7 @@ import type { Environment } from "#config";
 import { type Entry, MESSAGE_TYPE_NAMES, MessageType, NO_MEMBER, type RaftMessage } from "#proto";
 import { type MemoryLogStorage, type RawNode, type Ready, STEP_RESULT_TEXTS, StepResult } from "#raft";
 import { type AppendListener, AppendQueue, type LogWriter, type SnapshotInstaller } from "./append-queue.js";
+import { CommitUpdates } from "./commit-updates.js";
 import type { Committer } from "./committer.js";
 import { DiskBacklog } from "./disk-backlog.js";
 import { ForwardedProposals } from "./forwarded-proposals.js";
@@ -50,6 +51,7 @@ export interface DriverHost {
 export class RaftDriver implements AppendListener {
   readonly appends: AppendQueue;
   readonly backlog: DiskBacklog;
+  readonly commitUpdates: CommitUpdates;
   /** Ticks of a leader that came a whole tick too late, so that its heartbeats were late. */
   lateTicks = 0;
   /** Rate-limited, because any process can send bytes to a peer port. */
@@ -74,6 +76,7 @@ export class RaftDriver implements AppendListener {
     const backlogMax = bounds?.diskBacklogBytes ?? DISK_BACKLOG_BYTES_MAX;
     this.localId = node.basicStatus().id;
     this.rejections = new LimitedLog(logger, clock);
+    this.commitUpdates = new CommitUpdates(node, host.links, clock);
     this.appends = new AppendQueue(storage, wal, host.installer, this, clock);
     this.backlog = new DiskBacklog(this.appends, host.committer, node, backlogMax, logger);
   }
@@ -81,6 +84,7 @@ export class RaftDriver implements AppendListener {
   stop(): void {
     this.stopped = true;
     this.appends.stop();
+    this.commitUpdates.stop();
   }
 
   /**
@@ -153,7 +157,7 @@ export class RaftDriver implements AppendListener {
     const { outbox } = this;
     if (outbox.length === 0) return;
     this.outbox = [];
-    this.host.links.send(outbox);
+    this.commitUpdates.send(outbox);
   }
 
   private releaseForwarded(): void {
@@ -164,6 +168,7 @@ export class RaftDriver implements AppendListener {
 
   private step(message: RaftMessage): void {
     const result = this.node.step(message);
+    if (message.type === MessageType.Prop) this.commitUpdates.onForwarded(message.from, this.node.last.index);
     if (result === StepResult.Ok) return;
     // A new member knows no members until it has their entries, or a snapshot that may take minutes to
     // arrive.

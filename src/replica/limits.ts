@@ -68,6 +68,8 @@ export const PROPOSAL_BATCH_ENTRIES_MIN = 256;
  * continue while the rest is applied.
  */
 export const ANSWERED_TOGETHER = 128;
+/** How long a leader may hold a commit update, in case the next append supersedes it (commit-updates.ts). */
+export const COMMIT_UPDATE_DELAY_MS = 5;
 /** Interval for timeouts, expired leases and progress notices. */
 export const TICK_MS = 100;
 /** Time between two commits of the backend, unless configured. */
