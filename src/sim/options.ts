@@ -5,34 +5,35 @@ import { parseArgs } from "node:util";
 import { CANARY, PLANTED_BUGS } from "./bugs/all.js";
 import type { Plan } from "./plan.js";
 
-export const HELP = `Simulates whole clusters from seeds and checks what they promised.
+export const HELP = `Simulates whole clusters from seeds and checks their guarantees.
 
-One seed:
-  --seed N            run it twice and print what happened; a failure is shrunk and its trace printed
-  --trace             print the trace of a run that did not fail, too
-  --no-shrink         do not look for a smaller failing run
+Run one seed:
+  --seed N            run this seed twice and print the result; a failure is shrunk and its trace is printed
+  --trace             print the trace even if the run does not fail
+  --no-shrink         do not search for a smaller failing run
   --skip-faults, --skip-clients, --skip-watchers a,b,c; --idle-operator; --safety-ms N
-                      what a shrunk run leaves out
+                      leave out parts of the run; the replay command of a shrunk failure uses these
 
-Many seeds, on all cores; exit code 1 if one fails:
-  --minutes M         fresh seeds for so long (default 1)
-  --seeds N           that many fresh seeds
-  --seeds A-B         these seeds, until the last one or until --minutes are over; says where to go on
-  --progress FILE     with --seeds A-B: keeps the totals there, and goes on from them the next time
-  --first N           the first fresh seed (default: drawn from the clock)
+Run many seeds on all cores (exit code 1 if one fails):
+  --minutes M         run new seeds for M minutes (default 1)
+  --seeds N           run N new seeds
+  --seeds A-B         run these seeds; if --minutes ends the run early, print the command that resumes it
+  --progress FILE     with --seeds A-B: save the totals in FILE, and resume from them the next time
+  --first N           the first new seed (default: derived from the clock)
 
-Of the simulation itself:
-  --determinism N     runs N seeds twice (from --first on, default 1); exit code 1 if any two runs differ
-  --planted-bugs      plants every bug, one after another, and runs seeds until it is found; prints a table; exit code 1
-                      if one is not found
-  --limit N           gives up on a bug after so many seeds (default 2000)
-  --bugs a,b          only these
-  --markdown FILE     also writes the table into FILE, between its markers
-  --mutation NAME     plants one bug before anything else that is asked for
-  --canary            plants ${CANARY} and fails unless it is found
+Test the simulation itself:
+  --determinism N     run N seeds twice, starting at --first (default 1); exit code 1 if two runs differ
+  --planted-bugs      plant each bug in turn, run seeds until it is found, and print a table; exit code 1 if a
+                      bug is not found
+  --limit N           give up on a bug after N seeds (default 2000)
+  --bugs a,b          plant only these bugs
+  --markdown FILE     also write the table into FILE, between its markers
+  --mutation NAME     plant one bug, and then run the requested seeds
+  --canary            plant ${CANARY}, and fail unless it is found
 
-  --cores N           processes to use (default: one for each core)
-  --size S            length of a run, 1 is 60 seconds of faults (default 1)
+General options:
+  --cores N           the number of processes (default: one per core)
+  --size S            the length of a run; 1 is 60 seconds of faults (default 1)
 
 Bugs: ${PLANTED_BUGS.map(({ name }) => name).join(", ")}
 `;
