@@ -21,8 +21,17 @@ const FOLDER =
   join(homedir(), ".cache/reference-etcd/usr/bin");
 const READY = "ready to serve client requests";
 const PATHS = [
-  ...["/health", "/health?serializable=true", "/health?exclude=NOSPACE", "/livez", "/livez?verbose"],
-  ...["/readyz", "/readyz?verbose", "/readyz?exclude=read_index", "/version", "/debug/vars", "/nothing"],
+  "/health",
+  "/health?serializable=true",
+  "/health?exclude=NOSPACE",
+  "/livez",
+  "/livez?verbose",
+  "/readyz",
+  "/readyz?verbose",
+  "/readyz?exclude=read_index",
+  "/version",
+  "/debug/vars",
+  "/nothing",
 ];
 
 /** A Go program, and ours. */

@@ -1,24 +1,26 @@
-// The ports: everything that a member reaches outside its own memory. The product binds them to Node (storage has
-// the Disk, rpc the Clock, embed the Logger), the simulator to its virtual world. Nothing but their bindings may touch the real thing.
+// The interfaces ("ports") through which a member reaches everything outside its own memory: the clock, the
+// disk and the logger. In production they are implemented on Node (`Disk` in storage, `Clock` in rpc,
+// `Logger` in observability), and the simulator substitutes virtual ones. That keeps simulated runs
+// deterministic, as long as no other code uses the real clock or disk.
 
 /** A running timer; opaque to its owner. */
 export type Timer = unknown;
 
-/** Time. Two clocks: one that never goes back, for durations; one that tells the hour and may jump. */
+/** Timers and two clocks: a monotonic one for durations, and the wall clock, which may jump. */
 export interface Clock {
-  /** Milliseconds on a clock that never goes backwards, with fractions. Its zero means nothing. */
+  /** Monotonic time in milliseconds, with fractions. The origin is arbitrary. */
   now(): number;
   /** Milliseconds since 1970 by the wall clock. */
   wallTime(): number;
   /** Calls `callback` once, at least `delayMs` from now. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /** Without effect if it has run, and for undefined. */
+  /** Cancels a timer. Does nothing if the timer has already fired, or is undefined. */
   clearTimer(timer: Timer): void;
-  /** Calls `callback` in the next turn of the event loop: whatever input is ready by then comes first. */
+  /** Calls `callback` in the next event-loop iteration, after any I/O that is ready by then. */
   setNext(callback: () => void): void;
 }
 
-/** What a failed file operation throws. `code` is the system's (ENOSPC, EIO, ENOENT, EEXIST, EACCES, …). */
+/** The error of a failed file operation. `code` is the errno name, such as ENOSPC, EIO or ENOENT. */
 export class DiskError extends Error {
   override readonly name = "DiskError";
 
@@ -31,7 +33,7 @@ export class DiskError extends Error {
     super(`${operation} ${path}: ${code}`, cause === undefined ? undefined : { cause });
   }
 
-  /** The disk, or what this user may take of it, is full. */
+  /** True if the disk is full, or the user's disk quota is exceeded. */
   get isFull(): boolean {
     return this.code === "ENOSPC" || this.code === "EDQUOT";
   }
@@ -50,12 +52,14 @@ export interface FileStat {
   readonly mode: number;
   readonly isDirectory: boolean;
   readonly modifiedMs: number;
-  /** How many names the file has. Absent where it can have only one. */
+  /** The number of hard links. Absent on disks that do not support them. */
   readonly links?: number;
 }
 
-/** A long file is synced each time that so much of it is written. Left to itself the system writes gigabytes at once, and the log's syncs wait behind
- *  them. */
+/**
+ * A large file is fsynced after every this many bytes. Otherwise the kernel would write back gigabytes at
+ * once, and the WAL's fsyncs would wait behind them.
+ */
 export const UNSYNCED_BYTES_MAX = 2 << 20;
 
 /**
@@ -71,7 +75,9 @@ export interface AsyncFile {
    * @param memory a buffer to read into, instead of a new one
    */
   read(position: number, length: number, memory?: Uint8Array): Promise<Uint8Array>;
-  /** Reads into `target` at offset `at`. Returns the number of bytes read, fewer only at the end of the file. */
+  /**
+   * Reads into `target` at offset `at`. Returns the number of bytes read, fewer only at the end of the file.
+   */
   readSync(position: number, target: Uint8Array, at: number, length: number): number;
   /** Writes all of `bytes`, which must not change until the promise settles. */
   write(position: number, bytes: Uint8Array): Promise<void>;
@@ -92,18 +98,21 @@ export interface DiskFile extends AsyncFile {
   datasyncSync(): void;
 }
 
-/** A held lock; released by `release` or by the end of the process. */
+/** A file lock that is held until `release` is called or the process exits. */
 export interface DiskLock {
   release(): Promise<void>;
 }
 
-/** Files and directories. Every failure is a `DiskError`; `stat` alone answers undefined for what is not there. */
+/**
+ * Files and directories. Every failure is a `DiskError`, except that `stat` returns undefined for a missing
+ * path.
+ */
 export interface Disk {
   open(path: string, mode: OpenMode, permissions?: number): Promise<DiskFile>;
   /**
-   * Opens a WAL segment for appending. Writes bypass the page cache where the system allows it, and still need
-   * their fsync. A write may put zeros anywhere after its end, and may extend the file by up to 4 KiB more than
-   * its length. Only one write may be in flight.
+   * Opens a WAL segment for appending. Writes bypass the page cache where the system allows it, and still
+   * need their fsync. A write may put zeros anywhere after its end, and may extend the file by up to 4 KiB
+   * more than its length. Only one write may be in flight.
    */
   openDirect?(path: string): Promise<AsyncFile>;
   /** Creates the directory and its missing parents; existing ones are left as they are. */
@@ -112,23 +121,26 @@ export interface Disk {
   list(path: string): Promise<string[]>;
   stat(path: string): Promise<FileStat | undefined>;
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file; a file that is not there is no error. */
+  /** Removes a file. A missing file is not an error. */
   remove(path: string): Promise<void>;
-  /** Removes a directory and all below it; what is not there is no error. */
+  /** Removes a directory recursively. A missing directory is not an error. */
   removeTree(path: string): Promise<void>;
-  /** Gives the file its space, all zeros, without writing it. False if this disk or system does not do that. */
+  /** Preallocates zeroed space for the file without writing it. Returns false if that is not supported. */
   allocate?(path: string, bytes: number): Promise<boolean>;
   /** How many more bytes this process can write to the disk that holds `path`. */
   freeBytes(path: string): Promise<number>;
   /** Makes creations, renames and removals in this directory durable. */
   syncDirectory(path: string): Promise<void>;
-  /** Takes an exclusive lock on the file at `path` (created if missing), or undefined when another process holds it. */
+  /**
+   * Locks the file at `path` exclusively, creating it if needed. Returns undefined if another process holds
+   * the lock.
+   */
   lock(path: string): Promise<DiskLock | undefined>;
 }
 
 export type LogLevel = "debug" | "info" | "warn" | "error" | "fatal";
 
-/** Structured logs: a fixed message text and fields. The message texts that operators wait for are etcd's. */
+/** A structured logger: each line has a fixed message and fields. Messages that tools wait for are etcd's. */
 export interface Logger {
   isEnabled(level: LogLevel): boolean;
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void;
@@ -137,7 +149,7 @@ export interface Logger {
   error(message: string, fields?: Readonly<Record<string, unknown>>): void;
 }
 
-/** Drops everything. */
+/** A logger that discards everything. */
 export const SILENT: Logger = {
   isEnabled: () => false,
   debug: () => {},

@@ -1,5 +1,5 @@
-// Who causes the load: the heaviest clients of the member that serves this page. Under `etcdctl console` any member may respond,
-// so the page keeps the latest report of each.
+// Shows which clients cause the most load on the member that serves this page. Under `etcdctl console` any
+// member may respond, so the page keeps the latest report of each.
 
 import { size } from "#diagnosis";
 import { ApiError, call, session } from "./api.js";

@@ -12,7 +12,12 @@ import { getKey } from "./reads.js";
 import { valueView } from "./value.js";
 
 /** @param revision the revision to show; 0 means the current one */
-export async function showKey(root: HTMLElement, key: Bytes, revision: number, signal: AbortSignal) {
+export async function showKey(
+  root: HTMLElement,
+  key: Bytes,
+  revision: number,
+  signal: AbortSignal,
+): Promise<void> {
   const back = h("a", { class: "back", href: "#/keys/" }, "‹ All keys");
   const title = h("h1", { class: "name" }, shownName(nameOf(key)));
   const body = h("div", {}, h("p", { class: "quiet" }, "Loading…"));

@@ -1,4 +1,5 @@
-// A time series plot with one line per member.
+// Draws the console's time series plots with uPlot, one line per member. A plot follows the width of its
+// container and the browser's light or dark theme.
 
 import uPlot from "uplot";
 import type { Sampled } from "./cluster.js";

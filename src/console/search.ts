@@ -1,4 +1,5 @@
-// Finds keys that contain a substring, ignoring case.
+// The search pane of the console's Keys view. It lists the keys that contain a substring, ignoring case. etcd
+// has no index for that, so the keys are scanned page by page (scan.ts).
 
 import type { KeyValue } from "./api.js";
 import { type Bytes, bytesOf, type Range } from "./bytes.js";
@@ -8,7 +9,12 @@ import { scanView } from "./scan.js";
 
 const FOUND_MAX = 500;
 
-export function showSearch(root: HTMLElement, text: string, ranges: readonly Range[], signal: AbortSignal) {
+export function showSearch(
+  root: HTMLElement,
+  text: string,
+  ranges: readonly Range[],
+  signal: AbortSignal,
+): void {
   const wanted = lowerCase(bytesOf(text));
   const list = h("ul", { class: "found" });
   const onPage = (keys: readonly KeyValue[]): string | undefined => {

@@ -17,7 +17,12 @@ interface Sum {
   bytes: number;
 }
 
-export function showSizes(root: HTMLElement, prefix: Bytes, ranges: readonly Range[], signal: AbortSignal) {
+export function showSizes(
+  root: HTMLElement,
+  prefix: Bytes,
+  ranges: readonly Range[],
+  signal: AbortSignal,
+): void {
   const sums = new Map<Bytes, Sum>();
   const result = h("div", { class: "scroll" });
   const onPage = (keys: readonly KeyValue[]): undefined => {

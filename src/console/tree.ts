@@ -64,7 +64,11 @@ export function newTree(): HTMLElement {
 }
 
 /** The ranges that a user may read, at the top of the tree. */
-export async function addRanges(tree: HTMLElement, ranges: readonly Range[], signal: AbortSignal) {
+export async function addRanges(
+  tree: HTMLElement,
+  ranges: readonly Range[],
+  signal: AbortSignal,
+): Promise<void> {
   const [first] = ranges;
   if (first?.start === EVERYTHING.start && first.end === LAST) return addPage(tree, first, "", signal);
   const folders: [Folder, HTMLElement][] = [];
@@ -84,7 +88,12 @@ export async function addRanges(tree: HTMLElement, ranges: readonly Range[], sig
 }
 
 /** Adds a page of keys, and a button for the next one. */
-export async function addPage(tree: HTMLElement, keys: Range, prefix: Bytes, signal: AbortSignal) {
+export async function addPage(
+  tree: HTMLElement,
+  keys: Range,
+  prefix: Bytes,
+  signal: AbortSignal,
+): Promise<void> {
   const waiting = h("li", { class: "quiet" }, "Loading…");
   tree.append(waiting);
   let page: Page;

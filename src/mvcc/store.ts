@@ -215,13 +215,15 @@ export class Store implements History {
   }
 
   /**
-   * Reads a range once more at the same revision, even if a compaction was scheduled meanwhile. It must be called
-   * in the same turn in which the reader from `openRange` finished, while that compaction is still waiting.
+   * Reads a range once more at the same revision, even if a compaction was scheduled meanwhile. It must be
+   * called in the same turn in which the reader from `openRange` finished, while that compaction is still
+   * waiting.
    */
   reopenRange({ req, pinnedRevision }: RangeReader, out: WireWriter): RangeReader {
     const reader = new RangeReader(this.state);
     req.revision = pinnedRevision;
-    // A single key would be written to `out` at once, and the caller expects nothing there before the first step.
+    // A single key would be written to `out` at once, and the caller expects nothing there before the first
+    // step.
     if (req.rangeEnd.length === 0) req.rangeEnd = successorOf(req.key);
     reader.error = reader.open(req, out, this.state.currentRevision, pinnedRevision);
     reader.pause();

@@ -1,5 +1,5 @@
-// Reads the cluster membership from a database file, without starting a member. `etcdctl takeover` and
-// `etcdutl snapshot verify` use it.
+// Reads the cluster membership from a database file, without starting a member. `etcdctl doctor --takeover`
+// and `etcdutl snapshot verify` use it.
 
 import { existsSync } from "node:fs";
 import { Membership } from "#cluster";

@@ -1,6 +1,6 @@
-// Checks whether a data directory contains keys of the v2 API, which etcd-ts does not serve.
-// `etcdctl takeover` runs this check in advance. It neither changes nor locks the directory, so the member
-// may be running.
+// Checks whether a data directory contains keys of the v2 API, which etcd-ts does not serve. `etcdctl doctor
+// --takeover` runs this check in advance. It neither changes nor locks the directory, so the member may be
+// running.
 
 import { decodeEntry, type Entry } from "#proto";
 import { findV2Keys, mayServeV2, v2KeysProblem } from "#server";

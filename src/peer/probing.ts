@@ -12,7 +12,9 @@ const FAILURES_PER_WARNING = 9;
 /** A larger clock drift makes it hard to compare log lines and leases across members. */
 const CLOCK_DRIFT_MS_MAX = 1000;
 
-/** Matches if either side does not trust the other's CA, whether it says so in a TLS alert or in a response. */
+/**
+ * Matches if either side does not trust the other's CA, whether it says so in a TLS alert or in a response.
+ */
 const UNTRUSTED = /unknown (certificate )?authority|bad certificate/;
 
 export class Prober {

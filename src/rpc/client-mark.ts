@@ -1,6 +1,6 @@
 // The mark by which `etcdctl certificates client` keeps its certificates out of peer ports, even those that
-// trust the clients' CA. The extended key usage cannot do that: a member may dial its peers with a certificate
-// that is valid for client authentication only.
+// trust the clients' CA. The extended key usage cannot do that: a member may dial its peers with a
+// certificate that is valid for client authentication only.
 //
 // The mark is a comment extension, which OpenSSL prints and every verifier ignores. Go members ignore it too,
 // so it does not replace a separate peer CA.

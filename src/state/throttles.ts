@@ -1,8 +1,8 @@
-// The limits that `etcdctl throttle` has set. They travel through the log, so every member gets them at the same index, and
-// they are stored in the bucket `meta`, so they survive a restart.
+// The limits that `etcdctl throttle` has set. They travel through the log, so every member gets them at the
+// same index, and they are stored in the bucket `meta`, so they survive a restart.
 //
-// A Go member stops at an operation that it does not know. The entry is therefore a request to list the alarms, which has no
-// effect there, and the limit is in an extension of its header (proto/raft-request.ts).
+// A Go member stops at an operation that it does not know. The entry is therefore a request to list the
+// alarms, which has no effect there, and the limit is in an extension of its header (proto/raft-request.ts).
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { copyBytes, utf8 } from "#base";
@@ -12,7 +12,10 @@ import { type Backend, clientspb, ErrTooManyThrottles, messageBytes, type RpcErr
 const KEY = utf8("etcdTsThrottles");
 
 export class Throttles {
-  /** Replaced on every change. May include expired limits: only the next entry removes them, so that all members agree. */
+  /**
+   * Replaced on every change. May include expired limits: only the next entry removes them, so that all
+   * members agree.
+   */
   limits: readonly clientspb.Limit[] = [];
 
   constructor(private readonly backend: Pick<Backend, "get" | "put" | "delete">) {}

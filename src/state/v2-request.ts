@@ -1,13 +1,14 @@
-// Requests of etcd's v2 API in the log. Members up to etcd 3.5 still write two kinds: a member's name and client
-// URLs, and the cluster version. We write them only beside members of etcd 3.4, which panic on the v3 requests
-// that replaced them. The payload is a bare etcdserverpb.Request. etcd 3.4 to 3.6 apply it, and 3.7 skips it.
+// Requests of etcd's v2 API in the log. Members up to etcd 3.5 still write two kinds: a member's name and
+// client URLs, and the cluster version. We write them only beside members of etcd 3.4, which panic on the v3
+// requests that replaced them. The payload is a bare etcdserverpb.Request. etcd 3.4 to 3.6 apply it, and 3.7
+// skips it.
 //
 //   PUT /0/members/<hex id>/attributes   {"name":…,"clientURLs":[…]}
 //   PUT /0/version                       X.Y.0
 //   SYNC                                 expires v2 keys, of which there are none
 //
-// Our release 8d5462df wrapped the first kind in an InternalRaftRequest, on which etcd 3.7 panics. Logs may still
-// hold such entries, so we apply them, and translate them for other members (`translateWrappedV2`).
+// Our release 8d5462df wrapped the first kind in an InternalRaftRequest, on which etcd 3.7 panics. Logs may
+// still hold such entries, so we apply them, and translate them for other members (`translateWrappedV2`).
 
 import { EMPTY_BYTES, panic, utf8Text, WireReader, WireWriter } from "#base";
 import { attributesJson, hexId, type Membership, parseMember } from "#cluster";
@@ -73,12 +74,17 @@ export function applyV2Request(data: Uint8Array, members: Membership, discardsKe
     );
 }
 
-/** False for almost all entries that are not a wrapped v2 request, and never for one that is. Reads one byte. */
+/**
+ * False for almost all entries that are not a wrapped v2 request, and never for one that is. Reads one byte.
+ */
 export function mayBeWrappedV2({ data }: Entry): boolean {
   return data.length > WRAPPED_V2_TAG_AT && data[WRAPPED_V2_TAG_AT] === WRAPPED_V2_TAG;
 }
 
-/** For a wrapped v2 request, returns the v3 entry with the same id and effect. Returns any other entry as it is. */
+/**
+ * For a wrapped v2 request, returns the v3 entry with the same id and effect. Returns any other entry as it
+ * is.
+ */
 export function translateWrappedV2(entry: Entry): Entry {
   const { term, index, type, data } = entry;
   if (type !== EntryType.Normal || !mayBeWrappedV2(entry)) return entry;

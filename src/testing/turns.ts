@@ -1,4 +1,5 @@
-// Lets tests wait for the event loop instead of sleeping.
+// Test helpers that wait for event-loop iterations, so that tests can let pending callbacks run without
+// sleeping.
 
 /**
  * Runs `count` event-loop iterations. Loopback delivers at once, so the sockets of this process have then

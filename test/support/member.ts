@@ -55,8 +55,13 @@ export interface Place {
 
 function tlsFlags({ ca, cert, key }: TlsFiles): string[] {
   return ["", "peer-"].flatMap((side) => [
-    ...[`--${side}cert-file`, cert, `--${side}key-file`, key],
-    ...[`--${side}trusted-ca-file`, ca, `--${side}client-cert-auth`],
+    `--${side}cert-file`,
+    cert,
+    `--${side}key-file`,
+    key,
+    `--${side}trusted-ca-file`,
+    ca,
+    `--${side}client-cert-auth`,
   ]);
 }
 

@@ -76,10 +76,25 @@ export async function h2load(endpoint, method, connections, streams, requests, b
   const before = cpuSeconds(endpoint.pid);
   const text = await run("h2load", [
     // Windows of 1 GiB: the server decides how much it sends.
-    ...["-w", "30", "-W", "30"],
-    ...["-n", String(requests), "-c", String(connections), "-m", String(streams), "-d", body],
-    ...["-H", "content-type: application/grpc", "-H", "te: trailers", `--log-file=${log}`],
-    ...["--tls13-ciphers", TLS_CIPHER],
+    "-w",
+    "30",
+    "-W",
+    "30",
+    "-n",
+    String(requests),
+    "-c",
+    String(connections),
+    "-m",
+    String(streams),
+    "-d",
+    body,
+    "-H",
+    "content-type: application/grpc",
+    "-H",
+    "te: trailers",
+    `--log-file=${log}`,
+    "--tls13-ciphers",
+    TLS_CIPHER,
     `${endpoint.origin}${method}`,
   ]);
   const cpu = ((cpuSeconds(endpoint.pid) - before) / requests) * 1e6;

@@ -54,8 +54,8 @@ async function leaderOf(target: Target): Promise<IKeyValue | undefined> {
 }
 
 /**
- * Emits `error`. If the client was closed and nobody listens, it does nothing, so that closing a client does
- * not crash the application.
+ * Emits `error`. If the client was closed and there is no listener, it does nothing, so that closing a client
+ * does not crash the application.
  */
 function reportTo(emitter: EventEmitter, { client }: Calls, error: Error): void {
   if (client.isClosed && emitter.listenerCount("error") === 0) return;

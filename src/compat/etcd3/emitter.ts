@@ -1,4 +1,5 @@
-// EventEmitters with typed events, so that the compiler and editors can check listeners.
+// EventEmitters with typed events for the etcd3-compatible API, so that the compiler and editors can check an
+// application's listeners.
 
 import { EventEmitter } from "node:events";
 

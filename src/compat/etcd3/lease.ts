@@ -41,7 +41,7 @@ export interface LeaseEvents {
   keepaliveEstablished: [];
   keepaliveSucceeded: [answer: ILeaseKeepAliveResponse];
   /** No server is reachable. The lease may still be renewed before it expires. */
-  // biome-ignore lint/suspicious/noExplicitAny: etcd3 declares an answer, and gives an error
+  // biome-ignore lint/suspicious/noExplicitAny: etcd3 declares a response, but passes an error
   keepaliveFailed: [error: any];
 }
 

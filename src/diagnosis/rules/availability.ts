@@ -1,4 +1,5 @@
-// Rules about quorum, leadership, membership and the connections between members.
+// The diagnosis rules (see ../rules.ts) that detect faults in quorum, leadership, membership and the
+// connections between members.
 
 import { behindOf, figureOf, type MemberFacts } from "../facts.js";
 import { missingSince } from "../situation.js";
@@ -60,7 +61,7 @@ export const AVAILABILITY_RULES = {
 
   EtcdMemberCutOff: perMember((member, situation) => {
     if (!lacksLeader(member) || !situation.hasLeader) return undefined;
-    // When packets are silently dropped, a Go member goes on reporting its peers as connected.
+    // When packets are silently dropped, a Go member keeps reporting its peers as connected.
     return brokenLinksOf(member, situation.disconnectedFrom(member)) ?? { params: { missed: "the leader" } };
   }),
 

@@ -1,4 +1,4 @@
-// Rules about TLS certificates and their CAs.
+// The diagnosis rules (see ../rules.ts) that detect problems with TLS certificates and their CAs.
 
 import { type ParamsOf, PEER_TLS_FILES } from "../causes.js";
 import { certificatesOf, figureOf, type MemberFacts } from "../facts.js";

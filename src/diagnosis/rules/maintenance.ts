@@ -1,4 +1,5 @@
-// Rules about routine maintenance: backups, clock synchronization, upgrades and downgrades.
+// The diagnosis rules (see ../rules.ts) for routine maintenance: backups, clock synchronization, upgrades and
+// downgrades.
 
 import { figureOf, labelOf, type MemberFacts } from "../facts.js";
 import type { Situation } from "../situation.js";

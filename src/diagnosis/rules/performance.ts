@@ -1,4 +1,5 @@
-// Rules about latency and load: slow disks, slow links, queued writes, and resources that are running out.
+// The diagnosis rules (see ../rules.ts) for latency and load: slow disks, slow links, queued writes, and
+// resources that are running out.
 
 import { figureOf, type MemberFacts, samplesOf } from "../facts.js";
 import { slowLinks } from "../links.js";
@@ -12,7 +13,10 @@ const ROUND_TRIP_SECONDS_MAX = 0.15;
 const OBSERVATIONS_MIN = 100;
 const DESCRIPTORS_SHARE_MAX = 0.8;
 const PENDING_PROPOSALS_MAX = 1000;
-/** A client is greedy if it causes most of the load, and either takes this much CPU time or makes requests queue. */
+/**
+ * A client is greedy if it causes most of the load, and either takes this much CPU time or makes requests
+ * queue.
+ */
 const GREEDY_LOAD_SHARE = 0.5;
 const GREEDY_CPU_SHARE = 0.3;
 const GREEDY_QUEUED_REQUESTS = 100;

@@ -75,7 +75,7 @@ class ProxyStream implements CallObserver {
   /** The watchers that have left their broadcasts until the caller reads again. */
   private readonly waiting = new Set<ProxyWatcher>();
   private nextId = 0n;
-  /** Resolves when all earlier requests on this stream have been answered. */
+  /** Resolves when all earlier requests on this stream have a response. */
   private answered: Promise<void> = Promise.resolve();
   private progressWanted = false;
   private congested = false;

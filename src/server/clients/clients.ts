@@ -14,7 +14,7 @@ import { subjectOf } from "./subject.js";
 /** The sessions of one connection, by user. */
 class Sessions implements Attachment {
   readonly byUser = new Map<string, Session>();
-  /** The session of the last call, and what it was chosen by. */
+  /** The session of the last call, and the credentials by which it was chosen. */
   last: Session | undefined = undefined;
   lastToken: string | undefined = undefined;
   lastEpoch = 0;
@@ -28,7 +28,7 @@ class Sessions implements Attachment {
 
 export class Clients {
   readonly usage: UsageTable;
-  /** Those with an open connection. */
+  /** The principals that have an open connection. */
   private readonly principals = new Map<string, Principal>();
   /** Stands in for the connection of calls that have none. */
   private readonly noConnection: ConnectionSlot = { attachment: undefined };

@@ -1,6 +1,7 @@
-// Sends the writes and the linearizable reads of clients through their gates (fairness/gate.ts). The two have
-// separate gates, so a read never waits for a backlog of writes, not even on the same connection. Hot: one
-// `Write` per put, one `Read` per get.
+// Schedules the writes and linearizable reads of clients fairly, by passing them through admission gates
+// (fairness/gate.ts). Reads and writes have separate gates, so a read never waits for a backlog of writes,
+// not even on the same connection. This is on the hot path: it allocates one `Write` per put and one `Read`
+// per get.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { BytePages, type Clock, copyInto, EMPTY_BYTES, isAlone } from "#base";
@@ -23,7 +24,7 @@ import { sessionOf } from "./session.js";
 
 type Call = Unauthorized<unknown>;
 
-/** For the requests that wait. */
+/** Holds the bodies of queued requests. */
 const pages = new BytePages();
 
 export class Scheduler {
@@ -46,7 +47,7 @@ export class Scheduler {
     this.clock = environment.clock;
   }
 
-  /** As `Replica.propose`, when it is the client's turn. */
+  /** Calls `Replica.propose` when it is the client's turn. */
   propose(call: Call, operation: LogOperation, body: Uint8Array, waiter: Waiter, caller: Uint8Array): void {
     const flow = sessionOf(call)?.writes;
     bindToCall(waiter, call);
@@ -59,7 +60,7 @@ export class Scheduler {
     this.enqueue(this.writes, flow, write, waiter);
   }
 
-  /** As `Replica.read`, when it is the client's turn. */
+  /** Calls `Replica.read` when it is the client's turn. */
   read(call: Call, waiter: ReadWaiter, cost: number): void {
     const flow = sessionOf(call)?.reads;
     this.writes.company.noteBystander();
@@ -116,7 +117,9 @@ class Write extends Waiter implements Work {
     return this.call.cancelled;
   }
 
-  /** The body may be a view of a whole chunk from the socket, which must not stay in memory for it. */
+  /**
+   * Copies the body if it is a view of a socket's chunk, so that a queued write does not retain the chunk.
+   */
   keepBody(): void {
     const { body } = this;
     if (isAlone(body)) return;

@@ -1,5 +1,6 @@
-// One user on one connection, and the meters of its calls. A connection usually has one session; that of a
-// proxy has one for each user whose token it passes on.
+// Defines `Session`, which is one user on one connection and the unit of fair scheduling and throttling, and
+// `Meter`, which adds the cost of a session's calls to the usage table. A connection usually has one session.
+// A proxy's connection has one for each user whose token it forwards.
 
 import { latin1Text } from "#base";
 import { type ClientUsage, Flow, Party, type RateLimiter, type UsageRow, type UsageTable } from "#fairness";
@@ -25,7 +26,7 @@ export interface MeteredMethod {
   readonly subject: SubjectKind;
 }
 
-/** Who gets a fair share: a user, or the address of clients without a user. */
+/** The unit that gets a fair share: a user, or the address of clients without a user. */
 export class Principal {
   readonly writes = new Party();
   readonly reads = new Party();

@@ -1,7 +1,7 @@
-// Applies the limits of `etcdctl throttle` and of --client-limits to calls. One limit applies to a session:
-// the first that exists of that for its user, for its address, for every user, and for every address. A
-// throttle replaces the permanent limit for the same client until it expires. Hot: without limits a call
-// costs one comparison.
+// Applies the rate limits of `etcdctl throttle` and of --client-limits to calls. Only one limit applies to a
+// session. In order of precedence, it is the limit for its user, for its address, for every user, or for
+// every address. A throttle replaces the permanent limit for the same client until it expires. This is on the
+// hot path: without limits, a call costs one comparison.
 
 import type { Clock, Logger, Timer } from "#base";
 import type { Environment } from "#config";
@@ -97,7 +97,7 @@ export class Throttling {
     }
   }
 
-  /** The server stops: waiting calls go on at once, so that they do not hold it up. */
+  /** Starts all waiting calls immediately, so that they do not delay the server's shutdown. */
   stop(): void {
     this.isStopped = true;
     this.seen = undefined;

@@ -57,7 +57,7 @@ export class Placement {
     this.previous = sample;
     if (previous === undefined) return undefined;
     record(this.ownHistory, sample.durableIndex < previous.commitIndex || sample.isBacklogFull);
-    // A follower that is missing from a sample starts anew when it returns.
+    // A follower that is missing from a sample starts with an empty history when it returns.
     this.histories = new Map(
       sample.followers.map(({ id, match }) => [
         id,

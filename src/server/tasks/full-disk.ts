@@ -1,4 +1,4 @@
-// Decides whether the cluster can go on writing without this member while its disk is full. It can if the
+// Decides whether the cluster can keep writing without this member while its disk is full. It can if the
 // other voters that respond and have free space form a quorum. Then no alarm is needed (no-space.ts): this
 // member keeps working on the space that its WAL has preallocated, and exits if that runs out, as etcd does.
 //

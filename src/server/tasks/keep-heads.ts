@@ -1,11 +1,14 @@
-// Keeps what a start needs of a large database in a file, for the start after a crash. A thread brings the
-// file up to date once the member runs, as it may be old, and then each time that so much was written that a
-// start would take a second longer.
+// A background task that keeps the cache file `keys.heads` (storage/kept-heads.ts) up to date, so that a
+// member with a large database restarts quickly after a crash. A worker thread rewrites the file once after
+// startup, because it may be stale. It does so again whenever enough has been written to make a restart take
+// a second longer.
 
 import type { KeptHeads, StorageBackend } from "#storage";
 import type { BackgroundTask } from "./background-task.js";
 
-/** The file is written whole each time. So it must also be a small part of what was written since. */
+/**
+ * The file is rewritten in full, so the database must have written at least this many times its size first.
+ */
 const FILES_MIN = 4;
 
 export class KeepHeads implements BackgroundTask {

@@ -2,7 +2,7 @@
 // database has outgrown the quota, or when its disk is full and the quorum depends on it (full-disk.ts).
 // Every member then rejects writes that need space, while reads, deletions and compactions continue. The task
 // clears the alarm once its cause is gone: a compaction and the defragmentation after it have freed space,
-// the disk has free space again, or the other members can go on without this one.
+// the disk has free space again, or the other members can continue without this one.
 //
 // The WAL preallocates its next segment, so it finds the disk full while the current segment still has space.
 // Under the alarm, preallocation is retried only with space for two segments, so that the alarm does not

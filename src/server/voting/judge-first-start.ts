@@ -28,7 +28,7 @@ export interface MemberList {
   readonly members: readonly Member[];
 }
 
-/** A refusal to start, with the existing member that it concerns. */
+/** The reason why the member must not start, with the existing member that it concerns. */
 export interface FirstStartRefusal extends Refusal {
   readonly former: Pick<Member, "id" | "isLearner">;
   readonly members: readonly Member[];

@@ -1,17 +1,17 @@
-// A WAL segment whose writes bypass the page cache (O_DIRECT). The WAL is fsynced after each write and read only
-// at startup, so caching it gains nothing: it takes memory from the database, and filling the cache and writing
-// it back takes longer than the direct write.
+// A WAL segment whose writes bypass the page cache (O_DIRECT). The WAL is fsynced after each write and read
+// only at startup, so caching it gains nothing: it takes memory from the database, and filling the cache and
+// writing it back takes longer than the direct write.
 //
-// Each direct write includes its fdatasync (O_DSYNC). Both then take one trip to the thread pool instead of two,
-// and `datasync` has work only after something else has changed the file.
+// Each direct write includes its fdatasync (O_DSYNC). Both then take one trip to the thread pool instead of
+// two, and `datasync` has work only after something else has changed the file.
 //
-// A direct write must consist of whole blocks, in page-aligned memory. Each write therefore starts with the bytes
-// that its first block already holds, which are kept from the previous write, and is padded with zeros. The disk
-// receives the same blocks as it would from the page cache.
+// A direct write must consist of whole blocks, in page-aligned memory. Each write therefore starts with the
+// bytes that its first block already holds, which are kept from the previous write, and is padded with zeros.
+// The disk receives the same blocks as it would from the page cache.
 //
 // An fsync of space that was never written also changes metadata, which makes a short write slower. While
-// writes are short, one of them now and then appends extra zeros for the following ones to overwrite. Long writes
-// would gain little from that, and the disk would write everything twice.
+// writes are short, one of them now and then appends extra zeros for the following ones to overwrite. Long
+// writes would gain little from that, and the disk would write everything twice.
 
 import { type AsyncFile, assert, copyInto, DiskError } from "#base";
 import { mappedMemory } from "./mapped-memory.js";
@@ -20,7 +20,9 @@ import { mappedMemory } from "./mapped-memory.js";
 export const BLOCK_BYTES = 4096;
 /** The most that is written at a time. Memory that short writes never touch costs nothing. */
 const MEMORY_BYTES = 4 << 20;
-/** Writes count as short while their moving average is below this size. The newest write has the weight GAIN. */
+/**
+ * Writes count as short while their moving average is below this size. The newest write has the weight GAIN.
+ */
 const SHORT_BYTES = 8 * 1024;
 const GAIN = 1 / 32;
 /** Appending these zeros delays one write by about a millisecond. */
@@ -45,7 +47,10 @@ export class DirectFile implements AsyncFile {
   private zerosEnd = 0;
   /** Starts above the limit, so that the few writes of a startup get no zeros. */
   private averageBytes = 2 * SHORT_BYTES;
-  /** Whether the file may have changes that are not durable. Nothing is known about a file that was just opened. */
+  /**
+   * Whether the file may have changes that are not durable. Nothing is known about a file that was just
+   * opened.
+   */
   private needsSync = true;
 
   /**
@@ -133,7 +138,9 @@ export class DirectFile implements AsyncFile {
     return count;
   }
 
-  /** Returns how many zeros to append to a write whose last block ends at `end`. They never extend the file. */
+  /**
+   * Returns how many zeros to append to a write whose last block ends at `end`. They never extend the file.
+   */
   private async zerosAfter(end: number): Promise<number> {
     const size = await this.size();
     this.zerosEnd = Math.max(end, Math.min(end + ZEROS_AHEAD_BYTES, size - (size % BLOCK_BYTES)));

@@ -1,4 +1,6 @@
-// Finds the first jobs of a queue that no worker runs, and waits for one if there is none.
+// Reads a work queue for a worker: it finds the first jobs that no worker has claimed, and watches the queue
+// while there are none. A long queue is read in sections, because the cost of a range read grows with the
+// number of keys in the range, whatever its limit.
 
 import type { KeyValue, LeaseId } from "#proto";
 import type { BaseClient } from "../../base-client.js";

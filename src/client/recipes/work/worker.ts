@@ -121,7 +121,7 @@ class Worker<T> {
     });
   }
 
-  /** Resolves after the first progress, and goes on in the background until the worker stops. */
+  /** Resolves after the first progress, and continues in the background until the worker stops. */
   private startMovingDelayedJobs(): Promise<void> {
     const { signal } = this.stopping;
     return new Promise((onProgress) => {
