@@ -192,8 +192,7 @@ export class Network {
     const target = this.hosts.get(message.to)?.life;
     if (target === undefined) return;
     const arrived = new LinkCodec(message.from, message.to).carry(message);
-    const receive = (): void => target.server?.replica.writeGate.receive(arrived);
-    this.world.after(afterMs, EventKind.Message, receive, target);
+    this.world.after(afterMs, EventKind.Message, () => this.handOver(target, arrived), target);
   }
 
   private send(life: Life, message: RaftMessage): void {
@@ -246,11 +245,16 @@ export class Network {
     const target = to.life;
     if (target === undefined) return;
     const receive = (): void => {
-      const { server } = target;
-      if (server === undefined || this.blocks.has(link)) return;
-      server.replica.driver.receive(message);
+      if (!this.blocks.has(link)) this.handOver(target, message);
     };
     this.world.after(arrival - this.world.now, EventKind.Message, receive, target);
+  }
+
+  /** Passes a message to a member as the real transport does, whose requests carry the sender's URLs. */
+  private handOver({ server }: Life, message: RaftMessage): void {
+    const sender = this.hosts.get(message.from);
+    if (sender !== undefined) server?.peerHost.onSender({ id: message.from, peerUrls: [sender.peerUrl] });
+    server?.peerHost.receive(message);
   }
 
   /** Drops a message on a blocked link. The sender notices it unless the connection is half open. */
