@@ -59,6 +59,7 @@ class LongestFirst extends BaseSequencer {
 const resolve = { conditions: ["source"] };
 const common = {
   globalSetup: ["test/support/global-setup.ts"],
+  setupFiles: ["test/support/property-seed.ts"],
   // Tests wait for processes and disks, on machines that may have much else to do. These limits only end what hangs.
   testTimeout: 300_000,
   expect: { poll: { timeout: 100_000 } },

@@ -72,10 +72,15 @@ test("a long range is given out if nothing has changed", async () => {
 });
 
 test("a long range is not given out after a change of users", async () => {
-  const answer = call("/etcdserverpb.KV/Range", rpcpb.RangeRequestSchema, everything);
+  const { auth } = life.server.state;
+  const { revision } = auth;
   const changed = call("/etcdserverpb.Auth/RoleAdd", rpcpb.AuthRoleAddRequestSchema, { name: "r" });
+  // One range follows the other, so that one of them is under way when the change is applied.
+  let outcome = "";
+  while (auth.revision === revision)
+    outcome = await call("/etcdserverpb.KV/Range", rpcpb.RangeRequestSchema, everything);
   expect(await changed).toBe("permitted");
-  expect(await answer).toBe("etcdserver: revision of auth store is old");
+  expect(outcome).toBe("etcdserver: revision of auth store is old");
 });
 
 test("an entry without a user is refused when it is applied", async () => {
