@@ -1,5 +1,6 @@
-// What raft itself costs: members in memory, no network, no disk. Batches are proposed as the server's driver does (all
-// proposals of a turn in one call), and every message and Ready is handled by the book. Run after `npm run build`:
+// Benchmarks the raft module alone, with members in memory and without a network or a disk. Entries are
+// proposed in batches, as the server's driver does, and every message and Ready is fully processed. Run it
+// after `npm run build`:
 //
 //   node tools/bench-raft.mjs [milliseconds per line, default 500]
 
@@ -24,7 +25,7 @@ function newCluster(size) {
   return members;
 }
 
-/** Everything to its end: messages delivered, Readys handled, entries applied. */
+/** Delivers messages and handles Readys until no member has any work left. */
 function settle(members) {
   for (let busy = true; busy; ) {
     busy = false;

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// What large gRPC replies cost the server: rate, and processor time of the serving process alone. The client is a process
-// of its own. Compare the rows of two builds on the same machine; a single figure says little.
+// Benchmarks large gRPC responses: their throughput, and the CPU time of the server process. The client runs
+// in a separate process. The figures are meant for comparing two builds on the same machine.
 //
 //   node tools/bench-replies.mjs [value bytes] [values per reply] [calls in flight]
 
@@ -10,7 +10,7 @@ import { RpcListener, RpcServer } from "../dist/rpc/index.js";
 import { dial } from "./bench/http2.mjs";
 
 const SECONDS = 3;
-/** Receive windows of the client: none to speak of, and what a Go client has at first. */
+/** The client's flow-control windows: practically unlimited, and the initial window of a Go client. */
 const WINDOWS = [0x7fff_ffff, 65_535];
 
 if (process.argv[2] === "--client") await runClient(...process.argv.slice(3).map(Number));

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-// Costs of the backend by itself, without a server: loading, reading, a restart, a compaction. The figures
-// are processor time, of all threads, so that other work on the machine counts little; each is the least of three rounds.
+// Benchmarks the storage backend without a server: loading, reading, a restart and a compaction. The figures
+// are the CPU time of all threads, so other work on the machine has little effect on them. Each is the
+// minimum of three rounds.
 //
 //   node tools/bench-storage.mjs [records] [directory on the disk to measure]
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Costs of the log on this machine: encoding, one save at a time, bulk, start.
+// Benchmarks the WAL on this machine: encoding records, the latency of small and large saves, and reopening.
 //
 //   node tools/bench-wal.mjs [directory on the disk to measure]
 

@@ -1,11 +1,13 @@
 #!/usr/bin/env node
-// Compares what people see of a Go etcd with ours: flags and defaults of `etcd --help`, the help of every etcdctl command, names,
-// types and labels of /metrics, and the answers of the health endpoints. Prints each difference that tools/compare-surface.md does not
-// explain, and fails if there is one.
+// Compares the user-visible surface of a Go etcd with ours: the flags and defaults of `etcd --help`, the help
+// of every etcdctl command, the names, types and labels of /metrics, and the responses of the health
+// endpoints. It prints each difference that tools/compare-surface.md does not explain, and fails if there is
+// one.
 //
-// usage: node tools/compare-surface.mjs [FOLDER WITH THE GO PROGRAMS] [--all]      --all prints the explained ones too
+// usage: node tools/compare-surface.mjs [DIRECTORY WITH THE GO BINARIES] [--all]
 //
-// Both members run on 127.0.0.1 for the time of the comparison. Build first: npm run build.
+// --all also prints the explained differences. Both members run on 127.0.0.1 during the comparison. Run `npm
+// run build` first.
 
 import { execFile, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -34,7 +36,7 @@ const PATHS = [
   "/nothing",
 ];
 
-/** A Go program, and ours. */
+/** The two sides of the comparison: the Go etcd, and ours. */
 const THERE = { name: "etcd", command: (tool) => [join(FOLDER, tool)] };
 const HERE = { name: "ours", command: (tool) => [process.execPath, join(ROOT, "bin", tool)] };
 
@@ -127,7 +129,7 @@ async function withMember(side, use) {
   }
 }
 
-/** What a member answers: metrics by name, and HTTP answers by path. */
+/** Returns a member's metrics by name, and its HTTP responses by path. */
 function answersOf(side) {
   return withMember(side, async (url) => {
     const endpoint = `--endpoints=${url}`;
@@ -145,7 +147,9 @@ function answersOf(side) {
   });
 }
 
-/** The text without what differs between any two members, or two answers of one: numbers, and the order of checks. */
+/**
+ * Normalizes a response by removing what varies between members and calls: numbers, and the order of checks.
+ */
 function shapeOf(path, text) {
   if (path !== "/debug/vars" || !text.startsWith("{")) {
     return text.replace(/\d+/g, "N").split("\n").sort().join("\n");
@@ -166,7 +170,9 @@ function metricsOf(text) {
   return new Map([...metrics].map(([name, type]) => [name, `${type}{${[...labels.get(name)].sort()}}`]));
 }
 
-/** Rows of the table in tools/compare-surface.md that explain differences: patterns in which * stands for any text. */
+/**
+ * Returns the patterns of the explained differences in tools/compare-surface.md, where * matches any text.
+ */
 function explanations() {
   const text = readFileSync(join(ROOT, "tools/compare-surface.md"), "utf8");
   const table = text.split("\n| found by tools/compare-surface.mjs |")[1] ?? "";

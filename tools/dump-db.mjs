@@ -1,9 +1,10 @@
-// Prints a database file: a database (member/snap/db), one of an earlier release (db.lmdb) or a snapshot. Run after `npm run build`:
+// Prints the contents of a member's database (member/snap/db), of an earlier release's database (db.lmdb), or
+// of a snapshot. Run it after `npm run build`:
 //
-//   node tools/dump-db.mjs FILE            what the file is, and the records of each bucket counted
-//   node tools/dump-db.mjs FILE BUCKET     every record of one bucket, "key" for the revisions
+//   node tools/dump-db.mjs FILE            the kind of file, and the number of records in each bucket
+//   node tools/dump-db.mjs FILE BUCKET     every record of one bucket; "key" has the revisions
 //
-// Everything is checked on the way; damage ends the dump with what and where.
+// The file is verified while it is read. Corruption stops the dump with an error that says where it is.
 
 import { printable } from "../dist/base/index.js";
 import { openDatabaseFile } from "../dist/storage/index.js";

@@ -1,10 +1,10 @@
 #!/usr/bin/env node
-// Prints a write-ahead log, one record a line: offset, size of the frame, sum, type and content.
+// Prints a WAL with one record per line: offset, frame size, checksum, type and content. It changes nothing.
 //
-//   node tools/dump-wal.mjs [--values] <directory of the log, or data directory>
+//   node tools/dump-wal.mjs [--values] <WAL directory or data directory>
 //
-// Without --values the data of entries is shown by length only: it holds keys, values and passwords' hashes. Exit 1 when
-// the log is damaged; the reason goes to stderr. Nothing is changed.
+// Without --values, only the length of an entry's data is shown, because it contains keys, values and
+// password hashes. If the WAL is corrupt, the reason goes to stderr and the exit code is 1.
 
 import { existsSync } from "node:fs";
 import { printable } from "../dist/base/index.js";

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// Searches all behaviours of small clusters: `npm run explore -- --help`.
+// The entry point of `npm run explore`, the model checker that searches all behaviours of small clusters. It
+// gives src/sim/explore access to the command line and to files. See `npm run explore -- --help`.
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { main } from "../dist/sim/explore/main.js";

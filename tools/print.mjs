@@ -1,11 +1,11 @@
-// Lines on stdout, for tools that people pipe into `head`: when the other end reads no more, the tool ends, without a word and
-// without going through the rest of a large file.
+// Prints lines to stdout for tools whose output may be piped into `head`. When the reader closes the pipe,
+// the tool exits silently instead of processing the rest of a large file.
 
 process.stdout.on("error", endIfUnread);
 
 export function print(line) {
   console.log(line);
-  // The event comes only once the caller lets go of the thread, and a walk over a file does not.
+  // The "error" event needs the event loop, which a synchronous walk over a file does not return to.
   if (process.stdout.errored) endIfUnread(process.stdout.errored);
 }
 

@@ -1,8 +1,9 @@
-// What each module costs: reads the processor profiles of a folder (`npm run bench -- --cpu-prof FOLDER`, or node --cpu-prof)
-// and prints the time by module. What the engine and the system do for a function counts for the module of its caller; only
-// garbage collection has no caller. A profile covers one thread; the largest one is the member's main thread.
+// Prints the CPU time of each module, from the CPU profiles in a directory (`npm run bench -- --cpu-prof
+// DIRECTORY`, or node --cpu-prof). Time in V8 and in the kernel is attributed to the calling module, except
+// for garbage collection, which has no caller. Each profile covers one thread, and the largest one is the
+// member's main thread.
 //
-//   node tools/profile-modules.mjs FOLDER
+//   node tools/profile-modules.mjs DIRECTORY
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -34,7 +35,7 @@ function roomTimes({ nodes, samples, timeDeltas }) {
   return modules;
 }
 
-/** Gives a node its module: its own file's, or else its caller's. */
+/** Attributes a profile node to the module of its file, or else to that of its caller. */
 function assign(byId, node, callers) {
   const { url, functionName } = node.callFrame;
   if (functionName === "(garbage collector)") node.module = "garbage collection";

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// Simulates clusters from seeds: `npm run sim -- --help`.
+// The entry point of `npm run sim`, which simulates whole clusters from seeds. It gives src/sim access to the
+// command line and to files. See `npm run sim -- --help`.
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { main } from "../dist/sim/index.js";

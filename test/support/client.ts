@@ -1,7 +1,7 @@
-// The tests' own client: grpc-js for the transport, generated messages for the bytes. It shares nothing with src/rpc and
-// src/client, because it is what tests them. Calls never throw on a gRPC error: the outcome is a response or a code and
-// a text. Streams are read one message at a time, each read with a deadline, so a silent server fails a test and does
-// not hang it.
+// An independent gRPC client for tests, built on grpc-js and the generated messages. It shares no code with
+// src/rpc and src/client, so that it can test them. A gRPC error is not thrown: a call returns either a
+// response, or a code and a message. Streams are read one message at a time with a deadline, so a silent
+// server fails a test instead of hanging it.
 
 import { checkServerIdentity } from "node:tls";
 import {
@@ -47,7 +47,7 @@ export function methodPath(method: { parent: { typeName: string }; name: string 
 export class TestClient {
   readonly #client: Client;
 
-  /** @param tls of a server with a certificate, in PEM; without it the connection is in the clear */
+  /** @param tls the CA and the client's certificate, in PEM; without them the connection is not encrypted */
   constructor(endpoint: string, tls?: { ca: string; cert: string; key: string }) {
     const channel =
       tls === undefined
@@ -57,7 +57,8 @@ export class TestClient {
               checkServerIdentity(endpoint.replace(/:\d+$/, ""), certificate),
           });
     this.#client = new Client(endpoint, channel, {
-      // grpc-js asks for the server by its address, which newer Nodes refuse as a name. The certificate is checked for the address all the same.
+      // grpc-js sends the IP address as the TLS server name, which newer versions of Node reject. The
+      // certificate is still checked against the address.
       ...(tls && { "grpc.ssl_target_name_override": "localhost" }),
       "grpc.max_receive_message_length": -1,
       "grpc.max_send_message_length": -1,
@@ -68,7 +69,7 @@ export class TestClient {
     });
   }
 
-  /** Waits until the connection stands. */
+  /** Waits until the connection is established. */
   ready(timeoutMs = 10_000): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#client.waitForReady(Date.now() + timeoutMs, (error) => (error ? reject(error) : resolve()));
@@ -85,7 +86,9 @@ export class TestClient {
     return "response" in outcome ? { response: fromBinary(method.output, outcome.response) } : outcome;
   }
 
-  /** The response, or an error that names the method: for calls that a test needs and does not examine. */
+  /**
+   * Returns the response, or throws an error that names the method. Use it for calls that only set up a test.
+   */
   async must<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
@@ -144,7 +147,7 @@ export class TestClient {
     return new BidiStream(call);
   }
 
-  /** A stream of any kind with the messages given, and got, as bytes, valid or not. */
+  /** Opens a stream of any kind that sends and receives raw bytes, which need not be valid messages. */
   streamBytes(path: string, options: TestCallOptions = {}): BidiStream<Bytes, Buffer> {
     const call = this.#client.makeBidiStreamRequest(
       path,
@@ -188,7 +191,7 @@ export class ReadStream<T> {
   constructor(call: ClientReadableStream<T> | ClientDuplexStream<never, T>) {
     this.#call = call;
     call.on("data", (message: T) => this.#push({ message }));
-    call.on("error", () => {}); // the same is told by "status", which comes in every case
+    call.on("error", () => {}); // the "status" event always follows, and reports the same error
     call.on("status", (status) => this.#push({ status: { code: status.code, message: status.details } }));
   }
 
@@ -207,7 +210,7 @@ export class ReadStream<T> {
     return this.#items.length;
   }
 
-  /** The next item, or undefined when none comes within the time. */
+  /** Returns the next item, or undefined after the timeout. */
   async next(timeoutMs = 60_000): Promise<StreamItem<T> | undefined> {
     if (this.#items.length === 0) {
       await new Promise<void>((resolve) => {

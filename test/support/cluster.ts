@@ -1,5 +1,6 @@
-// A cluster of several members on the loopback, each a process of its own: ours, the reference's, or both kinds mixed. Ports
-// are free ones, data directories temporary ones; `destroy` ends every process and removes every directory.
+// A test cluster whose members are processes on the loopback interface: etcd-ts, the Go etcd, or a mix of
+// both. They use free ports and temporary data directories. `destroy` kills every process and removes every
+// directory.
 
 import { readFileSync } from "node:fs";
 import { Cluster as ClusterService, Maintenance } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";
@@ -12,13 +13,13 @@ const CHANGE_TIMEOUT_MS = 100_000;
 
 export class TestCluster {
   readonly members: ProcessMember[] = [];
-  /** As a client needs them, in PEM; undefined in a cluster without TLS. */
+  /** The contents of the TLS files, as a client needs them. Undefined in a cluster without TLS. */
   readonly tls: TlsFiles | undefined;
   readonly #flags: readonly string[];
   readonly #tlsFiles: TlsFiles | undefined;
   /** `name=peer URL` of every member, as for --initial-cluster. */
   readonly #urls: string[] = [];
-  /** Members whose directories have another owner now. */
+  /** Members that `exchange` has replaced. Their successors still use their directories. */
   readonly #retired: ProcessMember[] = [];
   #named = 0;
 
@@ -28,7 +29,10 @@ export class TestCluster {
     this.tls = tls && { ca: text(tls.ca), cert: text(tls.cert), key: text(tls.key) };
   }
 
-  /** Starts a member of each kind, all at once, and waits until each of them serves clients. @param flags of every member */
+  /**
+   * Starts one member for each entry of `kinds`, all at once, and waits until they serve clients.
+   * @param flags are passed to every member
+   */
   static async start(
     kinds: readonly TargetName[],
     flags: readonly string[] = [],
@@ -59,7 +63,7 @@ export class TestCluster {
     return this.members.map((member) => member.endpoint);
   }
 
-  /** Adds a voter to the running cluster and starts it. @param via the member that is asked */
+  /** Adds a voter to the running cluster and starts it. @param via the member that gets the request */
   async add(kind: TargetName, via: ProcessMember = this.members[0]): Promise<ProcessMember> {
     const place = await this.#newPlace();
     const client = new TestClient(via.endpoint, this.tls);
@@ -82,7 +86,9 @@ export class TestCluster {
     return member;
   }
 
-  /** Stops a member and starts one of another kind in its place, on its data. @param end SIGTERM or SIGKILL */
+  /**
+   * Stops a member and starts one of another kind in its place, on its data. @param end SIGTERM or SIGKILL
+   */
   async exchange(index: number, kind: TargetName, end: "stop" | "kill" = "stop"): Promise<ProcessMember> {
     const old = this.members[index];
     await old[end]();
@@ -93,8 +99,11 @@ export class TestCluster {
     return member;
   }
 
-  /** Removes a member from the running cluster and ends it, unless it has ended. A leader hands over to `via` first, so that no call
-   *  waits for an election. @param via the member that is asked */
+  /**
+   * Removes a member from the running cluster and destroys it. A leader first transfers leadership to `via`,
+   * so that no call waits for an election.
+   * @param via the member that gets the request
+   */
   async remove(index: number, via: ProcessMember): Promise<void> {
     const [old] = this.members.splice(index, 1);
     const client = new TestClient(via.endpoint, this.tls);
@@ -135,7 +144,7 @@ async function moveLeader(client: TestClient, targetID: bigint): Promise<void> {
   client.close();
 }
 
-/** A cluster refuses changes of its members until they have been connected for 5 s. */
+/** Retries a membership change, which a cluster rejects until its members have been connected for 5 s. */
 async function change(attempt: () => Promise<Outcome<unknown>>): Promise<void> {
   const end = Date.now() + CHANGE_TIMEOUT_MS;
   for (;;) {

@@ -1,4 +1,5 @@
-// Runs once before all test files: finds out what this machine lacks and says so, in a line for each.
+// vitest's global setup, which runs once before all test files. It checks which test prerequisites (needs.ts)
+// this machine lacks, and prints a line for each.
 
 import type { TestProject } from "vitest/node";
 import { describeNeed, findMissing, findReferenceRelease } from "./needs.js";

@@ -1,4 +1,4 @@
-// support: members under test and the client that talks to them, for every suite in test/.
+// The helpers that all suites in test/ share: members and clusters under test, and a client for them.
 
 export * from "./client.js";
 export * from "./cluster.js";

@@ -1,8 +1,8 @@
-// A member under test: something that serves etcd's API at an endpoint and can be started, stopped and killed. Tests are
-// written against this and nothing else, so that one suite runs against our process and against the reference etcd.
+// A member under test: a process that serves etcd's API at an endpoint, and can be started, stopped and
+// killed. Tests use only this interface, so that one suite can run against both etcd-ts and the Go etcd.
 //
-// A member keeps its data directory and its ports over restarts; `destroy` removes the directory. Standard error is kept
-// (the last part of it) and becomes part of the message when a start fails.
+// A member keeps its data directory and its ports across restarts, and `destroy` removes the directory. The
+// tail of its standard error is kept, and is included in the error when a start fails.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "./ports.js";
 
-/** What the server says on standard error, as JSON, once clients are served. */
+/** The message that a server logs once it serves clients. */
 const READY = "ready to serve client requests";
 const START_TIMEOUT_MS = 100_000;
 const STOP_TIMEOUT_MS = 100_000;
@@ -23,33 +23,33 @@ export interface Target {
   /** `host:port` for clients. */
   readonly endpoint: string;
   readonly dataDir: string;
-  /** Starts and waits until clients are served. @param flags added to the member's own, for this start only */
+  /** Starts the member and waits until it serves clients. @param flags extra flags for this start only */
   start(flags?: readonly string[]): Promise<void>;
-  /** SIGTERM, and waits for the end of the process. */
+  /** Sends SIGTERM and waits for the process to exit. */
   stop(): Promise<void>;
-  /** SIGKILL, and waits for the end of the process. */
+  /** Sends SIGKILL and waits for the process to exit. */
   kill(): Promise<void>;
   /** Kills if needed and removes the data directory. */
   destroy(): Promise<void>;
 }
 
-/** Files in PEM. The certificate serves for both directions, and everything has to show one. */
+/** PEM files for mTLS. The same certificate is used as a server and as a client certificate. */
 export interface TlsFiles {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
 }
 
-/** Where a member stands in a cluster of several. */
+/** A member's identity in a cluster of several. */
 export interface Place {
   readonly name: string;
   readonly peerPort: number;
-  /** Where the other members find it, if a proxy stands before `peerPort`. */
+  /** The port that the other members connect to, if there is a proxy in front of `peerPort`. */
   readonly advertisedPeerPort?: number;
   /** As for --initial-cluster: `m1=http://127.0.0.1:1,m2=...`. */
   readonly initialCluster: string;
   readonly state: "new" | "existing";
-  /** For clients and members. Without it both speak plain HTTP. */
+  /** Used for both client and peer traffic. Without it, neither is encrypted. */
   readonly tls?: TlsFiles;
 }
 
@@ -65,7 +65,7 @@ function tlsFlags({ ca, cert, key }: TlsFiles): string[] {
   ]);
 }
 
-/** One member in a process of its own: a cluster of one, unless it is given a place in another. */
+/** A member in its own process. Without a `Place`, it forms a cluster of one. */
 export class ProcessMember implements Target {
   readonly dataDir: string;
   readonly #command: readonly string[];
@@ -78,8 +78,11 @@ export class ProcessMember implements Target {
   #exited: Promise<void> = Promise.resolve();
   #log = "";
 
-  /** @param command program and leading arguments; @param flags added at every start; @param dataDir used in place of a
-   *  new one below the system's temporary directory (and then not removed by `destroy`) */
+  /**
+   * @param command the executable and the arguments that precede the flags
+   * @param flags are added at every start
+   * @param dataDir replaces the temporary data directory, and is not removed by `destroy`
+   */
   constructor(
     readonly name: TargetName,
     command: readonly string[],
@@ -102,7 +105,7 @@ export class ProcessMember implements Target {
     return this.#child?.pid ?? 0;
   }
 
-  /** Whether the process has ended by itself. */
+  /** Whether the process has exited by itself. */
   get hasEnded(): boolean {
     const child = this.#child;
     return child !== undefined && (child.exitCode !== null || child.signalCode !== null);

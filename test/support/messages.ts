@@ -1,26 +1,26 @@
-// Between the notation of scenarios and protobuf messages, driven by descriptors, so that every service is covered with
-// no code of its own. What differs from run to run is written in a way that does not: revisions are relative to the
-// revision at which the case began (`r`, `r+2`), ids of this cluster and member by what they are, ids that the server
-// chose by order of appearance (`lease#1`), sizes and log positions as `some`.
+// Converts between the notation of scenarios (notation.ts) and protobuf messages. It works from descriptors,
+// so no service needs code of its own. Values that vary between runs are written in a stable form: revisions
+// relative to the start of the case (`r`, `r+2`), the IDs of this cluster and member as `cluster` and
+// `member`, server-chosen IDs by order of appearance (`lease#1`), and sizes and log positions as `some`.
 
 import { create, type DescField, type DescMessage, type Message, ScalarType } from "@bufbuild/protobuf";
 import { type ReflectList, type ReflectMap, type ReflectMessage, reflect } from "@bufbuild/protobuf/reflect";
 import { quote, type Value } from "./notation.js";
 
-/** What is known of the running member and the case; turns run-dependent numbers into names and back. */
+/** Translates the numbers that vary between runs into stable names, and back. */
 export class Names {
   /** Revision of the store when the case began. */
   base = 0n;
   memberId = 0n;
   clusterId = 0n;
   raftTerm = 0n;
-  /** Print long lists whole: for comparing by machine. */
+  /** Prints long lists in full, for automatic comparisons. */
   wholeLists = false;
-  /** Texts that the run determines and what to write for them, as URLs. */
+  /** Strings that vary between runs, such as URLs, and the name to print for each. */
   readonly texts = new Map<string, string>();
   readonly #labels = new Map<string, bigint>();
 
-  /** The name of a number that the server made up, by order of first appearance. */
+  /** Returns the name of a number that the server has chosen. Names are numbered in order of appearance. */
   label(kind: string, value: bigint): string {
     for (const [name, known] of this.#labels) {
       if (known === value && name.startsWith(`${kind}#`)) return name;
@@ -124,7 +124,9 @@ function print(source: ReflectMessage, names: Names): string {
   return `{${parts.join(", ")}}`;
 }
 
-/** The time that a lease has left depends on the moment; it counts as right when it is a little less than granted. */
+/**
+ * A lease's remaining TTL depends on timing, so it is accepted if it is at most 3 s below the granted one.
+ */
 function isRemaining(source: ReflectMessage, field: DescField): boolean {
   if (field.name !== "TTL" || source.desc.name !== "LeaseTimeToLiveResponse") return false;
   const granted = source.get(source.desc.field["grantedTTL"]) as bigint;
@@ -170,13 +172,13 @@ function printField(source: ReflectMessage, field: DescField, names: Names): str
   return printSingle(field, value, names);
 }
 
-/** Of a long list the ends and the number. */
+/** Abbreviates a long list to its first item, a count, and its last item. */
 function shorten(items: readonly string[]): readonly string[] {
   if (items.length <= 12) return items;
   return [items[0], `... ${items.length - 2} more ...`, items[items.length - 1]];
 }
 
-/** Three or more equal neighbours become one with a count. */
+/** Replaces three or more consecutive equal items with one item and a count. */
 function foldRepeats(items: readonly string[]): string[] {
   const folded: string[] = [];
   for (let first = 0; first < items.length; ) {

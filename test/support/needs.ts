@@ -1,6 +1,7 @@
-// What some tests need and a machine may lack. Each run looks once (global-setup.ts), prints a line for each thing that is missing,
-// and the tests that need it are skipped. `TESTS_NEED=all`, or a list of the names below, makes a missing one a failure:
-// continuous integration skips nothing.
+// The prerequisites of some tests, such as tools and root privileges, which a machine may lack. Each run
+// checks them once (global-setup.ts), and skips the tests whose prerequisite is missing. With
+// `TESTS_NEED=all`, or a list of the names below, a missing one is a failure instead. CI uses that so that it
+// skips nothing.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmdirSync } from "node:fs";
@@ -13,12 +14,12 @@ interface Need {
   readonly what: string;
   /** The command that provides it. */
   readonly get: string;
-  /** The projects of vitest.config.ts that have the tests; all of them without any. */
+  /** The projects of vitest.config.ts whose tests need it. The default is all projects. */
   readonly projects?: readonly string[];
   readonly isThere: () => boolean;
 }
 
-/** Releases of the Go etcd that the suites know the answers of. */
+/** The releases of the Go etcd whose responses the suites know. */
 export type ReferenceRelease = "3.5" | "3.7";
 export type NeedName =
   | "reference"
@@ -231,7 +232,7 @@ export function findReferenceRelease(): ReferenceRelease {
   return stdout?.startsWith("etcd Version: 3.5.") ? "3.5" : "3.7";
 }
 
-/** Of the reference that the tests run against. */
+/** Returns the release of the Go etcd that the tests run against. */
 export function referenceRelease(): ReferenceRelease {
   return inject("referenceRelease");
 }

@@ -1,10 +1,11 @@
-// The notation in which scenarios write messages: JSON made short. Names and simple words need no quotes; bytes are
-// strings in which each character is one byte (`\x00` works); `x * 5` repeats a string inside a value, or an element of
-// a list (and then `%i` in its strings is the index of the copy).
+// Parses the notation in which scenarios write messages, which is an abbreviated JSON. Names and simple words
+// need no quotes. Bytes are strings with one character per byte (`\x00` works). `x * 5` repeats a string, or
+// an element of a list; in the latter case, `%i` in its strings becomes the index of the copy.
 //
-//   {key: a, range_end: "\x00", filters: [NOPUT], value: "x" * 1000, success: [{request_put: {key: "k%i"}} * 3]}
+//   {key: a, range_end: "\x00", value: "x" * 1000, success: [{request_put: {key: "k%i"}} * 3]}
 //
-// Values are kept as text; what a text means (number, bytes, relative revision) is decided by the field it is given to.
+// Values are kept as strings. The field that receives one decides whether it is a number, bytes or a relative
+// revision.
 
 export type Value = TextValue | ListValue | ObjectValue;
 export interface TextValue {
@@ -168,7 +169,9 @@ export function textEntries(value: Value): [string, string][] {
   });
 }
 
-/** How bytes and strings are written: bare when that is unambiguous, otherwise quoted; long runs as a repetition. */
+/**
+ * Quotes bytes or a string. A long run of one character becomes a repetition, and other long values a length.
+ */
 export function quote(text: string): string {
   if (text.length > 40 && text === text[0].repeat(text.length)) return `${quote(text[0])} * ${text.length}`;
   if (text.length > 200) return `(${text.length} bytes)`;

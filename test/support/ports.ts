@@ -1,6 +1,7 @@
-// Free TCP ports on the loopback for members under test. Every port handed out was bound once to show that it is free.
-// Each of vitest's workers has a slice of the range to itself, so that test files running side by side never take a port
-// between another's probing and use; within its slice a worker starts where its process id says.
+// Allocates free TCP ports on the loopback interface for members under test. Each port is bound once to check
+// that it is free. Every vitest worker has its own slice of the port range, so that parallel test files
+// cannot take a port between that check and its use. The process ID decides where a worker starts within its
+// slice.
 
 import { createServer } from "node:net";
 

@@ -1,17 +1,18 @@
-// Where the programs are that tests run.
+// Locates the executables that tests run: ours, the Go etcd's, Chromium, Python and Kubernetes. An
+// environment variable overrides each default.
 
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 
-/** The folder with the reference's etcd, etcdctl and etcdutl, whether or not it is there. */
+/** The directory with the Go etcd, etcdctl and etcdutl, whether or not it exists. */
 export function referenceBin(): string {
   const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
   return process.env.REFERENCE_ETCD_BIN ?? join(cache, "reference-etcd", "usr", "bin");
 }
 
-/** The folder with our launchers: OWN_ETCD_BIN, for another build or an installed package, or this checkout's. */
+/** The directory with our launchers: this checkout's, or OWN_ETCD_BIN for another build or a package. */
 export function ownBin(): string {
   return process.env.OWN_ETCD_BIN ?? join(ROOT, "bin");
 }
@@ -24,7 +25,10 @@ export const S3_MODULES = join(
 );
 
 export const PYTHON = process.env.INTEROP_PYTHON ?? "/usr/bin/python3";
-/** Python's etcd3 has generated code that is older than today's protobuf library allows, hence the first variable. */
+/**
+ * The first variable is needed because Python's etcd3 has generated code that is too old for current
+ * protobuf.
+ */
 export const PYTHON_ENV = { PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION: "python", GRPC_VERBOSITY: "ERROR" };
 
 /** The directory with kubeadm, kubectl and kube-apiserver, whether or not it exists. */

@@ -1,14 +1,15 @@
-// A folder of seeded tests as a command: the seed is printed before anything else, so that a failure can be had again.
+// Runs a directory of seeded tests as a command with options. The seed is printed first, so that a failure
+// can be reproduced.
 
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 
 /**
- * @param folder of the tests, below the root
- * @param prefix of the environment variables that the tests read their options from, as PREFIX_SEED
- * @param defaults option -> its default; `seed` is added
- * @param describe what the run is about to do, from the options' values
+ * @param folder the directory of the tests, relative to the repository's root
+ * @param prefix the prefix of the environment variables that pass the options to the tests, as in PREFIX_SEED
+ * @param defaults the default of each option; `seed` is added
+ * @param describe returns a description of the run, given the options' values
  */
 export function runSeeded(folder, prefix, defaults, describe) {
   const seed = String(Math.floor(Math.random() * 2 ** 31));

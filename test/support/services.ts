@@ -1,4 +1,5 @@
-// Every gRPC service that the schemas know, found by name: `KV.Range`, `Health.Check`, `Maintenance.Status`.
+// Looks up the descriptor of any gRPC method by a short name, such as `KV.Range` or `Health.Check`, for tests
+// and scenarios that name methods as strings.
 
 import type {
   DescMethod,

@@ -1,6 +1,6 @@
-// Which members a suite runs against: `TARGETS=reference,process` (the default is both). The reference is the Go etcd
-// 3.5; it is looked for in REFERENCE_ETCD_BIN and then where scripts/reference-etcd puts it. Where it is missing (needs.ts)
-// the suites run against ours alone.
+// Selects the servers that a suite runs against, from `TARGETS=reference,process` (the default is both).
+// `process` is etcd-ts. `reference` is the Go etcd in REFERENCE_ETCD_BIN, or else where
+// scripts/reference-etcd puts it. If that is missing (needs.ts), the suites run against etcd-ts alone.
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { type Place, ProcessMember, type TargetName } from "./member.js";
 import { have } from "./needs.js";
 import { ownBin, referenceBin } from "./programs.js";
 
-/** The targets asked for that this machine has. */
+/** Returns the requested targets that are available on this machine. */
 export function selectedTargets(): TargetName[] {
   const names = (process.env.TARGETS ?? "reference,process").split(",").map((name) => name.trim());
   return names.filter((name): name is TargetName => {

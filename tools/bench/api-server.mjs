@@ -1,5 +1,5 @@
-// Calls etcd as the API server of Kubernetes does: each write is a transaction on the revision that was read, each resource has one watch,
-// lists come in pages.
+// Generates the load of a Kubernetes API server, for the benchmark's kubernetes section. Each write is a
+// transaction that compares the revision last read, each resource has one watch, and lists are paginated.
 
 import { randomBytes } from "node:crypto";
 import { Client, compare, op } from "etcd-ts";
@@ -9,11 +9,11 @@ const PAGE = 500;
 const RESOURCES = ["pods", "leases", "events", "minions", "configmaps", "secrets"];
 const BASE = randomBytes(2048 * KB);
 
-/** Other bytes each time, at no cost. */
+/** Returns a different slice of random bytes for each `i`, without copying. */
 const value = (bytes, i) => BASE.subarray((i * 64) % (BASE.length - bytes)).subarray(0, bytes);
 
 export const POD_BYTES = 15 * KB;
-/** What runs on one node, and how often each object is written. Writes per second follow from it. */
+/** The objects of one node, and how often each is written. They determine the write rate. */
 const PODS = 30;
 const WRITES = [
   { kind: "leases", each: 1, everySeconds: 10 },
@@ -23,7 +23,7 @@ const WRITES = [
   { kind: "configmaps", each: 1, everySeconds: 60 },
   { kind: "secrets", each: 1 / 100, everySeconds: 60 },
 ];
-/** Bytes of the i-th object of each kind. */
+/** The size of the i-th object of each kind, in bytes. */
 const BYTES = {
   leases: () => 400,
   pods: () => POD_BYTES,
@@ -32,12 +32,12 @@ const BYTES = {
   configmaps: (i) => (4 + (i % 17)) * KB,
   secrets: () => 1000 * KB,
 };
-/** Kinds of which each node has one object from its start. */
+/** The kinds of which each node has exactly one object. */
 const OF_EACH_NODE = ["leases", "minions", "configmaps"];
 const EVENT_SECONDS = 3600;
 
 export class ApiServer {
-  /** @param {import("./members.mjs").Members} members of a cluster over TLS */
+  /** @param {import("./members.mjs").Members} members a cluster that serves TLS */
   constructor(members, ca) {
     const endpoints = members.all.map(({ host, tlsPort }) => `https://${host}:${tlsPort}`);
     this.client = new Client({ endpoints, tls: { ca } });
@@ -63,7 +63,7 @@ export class ApiServer {
     this.client.close();
   }
 
-  /** Creates the object, or writes it anew; once more if another write came first. */
+  /** Creates or updates the object, and retries if another write came first. */
   async write(key, bytes, options) {
     for (;;) {
       const { succeeded, header, responses } = await this.client.kv.txn({
@@ -117,13 +117,16 @@ export class ApiServer {
     });
   }
 
-  /** Writes what so many nodes write, on schedule, answered or not, and lists their config maps meanwhile.
-   *  @returns the latencies in ms, sorted */
+  /**
+   * Sends the writes of this many nodes on schedule, without waiting for responses, and lists their config
+   * maps meanwhile.
+   * @returns the latencies in ms, sorted
+   */
   async serve(nodes, seconds) {
     const latencies = [];
     const pending = [this.list("configmaps")];
     const began = performance.now();
-    // Of each kind, how many writes have left. Objects take turns.
+    // How many writes of each kind have been sent. The objects are written round robin.
     const sent = WRITES.map(() => 0);
     for (let now = began; now < began + seconds * 1000; now = performance.now()) {
       for (const [i, { kind, each, everySeconds }] of WRITES.entries()) {
@@ -150,13 +153,13 @@ export class ApiServer {
   }
 }
 
-/** A write that a cluster refuses or lets time out because it is overloaded. Throws other errors. */
+/** Returns an infinite latency for a write that failed because of overload, and rethrows other errors. */
 function tookForEver(error) {
   if (!/too many requests|timed out/.test(error.message)) throw error;
   return Number.POSITIVE_INFINITY;
 }
 
-/** Calls `work(i)` for i below `count`, this many at a time. */
+/** Calls `work(i)` for every i below `count`, `width` at a time. */
 export async function inParallel(count, work, width = 32) {
   let next = 0;
   const one = async () => {

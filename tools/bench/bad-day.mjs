@@ -1,5 +1,6 @@
-// The bad-day section: what a well-behaved application (bystander.mjs) sees while a disk is slow or hung, or while
-// another client is greedy. Every scenario gets new clusters of three members, each on a file system of its own.
+// The benchmark's bad-day section measures what a well-behaved application (bystander.mjs) sees while a disk
+// is slow or hung, or while another client is greedy. Every scenario gets new clusters of three members, each
+// member on its own file system.
 
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -18,7 +19,7 @@ const run = promisify(execFile);
 const SECONDS = 15;
 /** A greedy client first runs alone for this long, which gives the throughput that it should keep. */
 const ALONE_SECONDS = 5;
-/** The application's latency, as a multiple of that of its writes to the calm cluster. */
+/** The limits on the application's latency, as multiples of its write latency on a calm cluster. */
 const P50_FACTOR_MAX = 3;
 const P99_FACTOR_MAX = 6;
 const KEPT_PERCENT = { text: ">= 80 %", met: ({ ours }) => ours >= 80 };
@@ -45,7 +46,7 @@ export const SCENARIOS = {
   "greedy-watchers": { greedy: floodWatchers },
 };
 
-/** @param {import("./endpoints.mjs").Pair} pair its programs are measured, each in clusters of its own */
+/** @param {import("./endpoints.mjs").Pair} pair the two servers, each of which gets its own clusters */
 export async function measureBadDay(pair, report, { scenarios }, folder, ports) {
   report.begin("Bad day: an application's writes and reads beside a slow disk or a greedy client");
   let calm;
@@ -96,7 +97,7 @@ async function measure({ fault, greedy, keys, isLayered = false }, { name, comma
     members.kill();
     for (const disk of disks.values()) disk.remove();
   };
-  // Before the bench's own handler, which deletes the directories.
+  // This must run before the benchmark's own exit handler, which deletes the directories.
   process.prependListener("exit", cleanUp);
   let bystander;
   try {
@@ -115,7 +116,7 @@ async function measure({ fault, greedy, keys, isLayered = false }, { name, comma
       );
     }
     const rateAlone = await greedy(leader, ALONE_SECONDS, folder);
-    // Lets the cluster finish what the client has left behind.
+    // Lets the cluster work off the greedy client's backlog.
     await bystander.warmUp();
     let rate;
     const seen = await bystander.during(async () => {
@@ -161,13 +162,13 @@ function flooding(method, message, connections, streams) {
       `--data=${bodyFile(join(folder, "body"), message)}`,
       `${member.origin}${method}`,
     ]);
-    // h2load takes a gRPC error for a success, but an error has no data.
+    // h2load counts a gRPC error as a success, but an error has no data.
     const dataBytes = Number(stdout.match(/\((\d+)\) data/)[1]);
     return dataBytes / (await responseBytes(member, method, message)) / seconds;
   };
 }
 
-/** The size of a response with its gRPC header. A member that is still overloaded is asked again. */
+/** Returns the size of a response with its gRPC header. Retries while the member is still overloaded. */
 async function responseBytes(member, method, message, attempts = 10) {
   const client = await member.dial();
   try {

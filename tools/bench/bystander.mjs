@@ -1,6 +1,7 @@
-// The well-behaved application of the bad-day section. Like a Kubernetes API server or a Patroni node, it has one
-// connection to each member. On each it writes and reads ten times a second, and keeps ten leases of five seconds
-// alive. Calls start at a fixed pace, whether or not earlier ones have returned, and fail after five seconds.
+// The well-behaved application of the bad-day section. Like a Kubernetes API server or a Patroni node, it has
+// one connection to each member. On each it writes and reads ten times a second, and keeps ten leases of five
+// seconds alive. Calls start at a fixed pace, whether or not earlier ones have returned, and fail after five
+// seconds.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "../../dist/client/index.js";

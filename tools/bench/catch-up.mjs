@@ -1,5 +1,6 @@
-// The catch-up section: a member of three is down while the others take many writes, and comes back. It has caught up when it
-// answers a linearizable get. What it has missed is beyond the leader's log, so it gets a database image first.
+// The benchmark's catch-up section measures how fast a member recovers after it has missed many writes. The
+// leader's log no longer has them, so the member needs a database snapshot first. It has caught up when it
+// responds to a linearizable get.
 
 import { memory } from "./endpoints.mjs";
 import { numberedPut, putMany } from "./keys.mjs";

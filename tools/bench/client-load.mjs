@@ -1,6 +1,10 @@
-// Calls of one client library from a process of its own: `node client-load.mjs KIND ENDPOINT METHOD IN_FLIGHT MS`. Prints calls per
-// second and the processor time of a call in microseconds, both without the warm-up, which takes half as long. MS is processor time, so
-// that every library has been compiled as far when it is measured, also on a busy machine.
+// Measures the calls of one client library in a separate process, for clients.mjs. It prints the calls per
+// second and the CPU time per call in microseconds.
+//
+//   node client-load.mjs KIND ENDPOINT METHOD IN_FLIGHT MS
+//
+// It measures for MS milliseconds, after a warm-up of half as many. MS is CPU time, so that V8 has optimized
+// every library equally far, even on a busy machine.
 
 import { performance } from "node:perf_hooks";
 import { PUT, putRequest, RANGE, rangeRequest } from "./messages.mjs";
@@ -8,7 +12,7 @@ import { PUT, putRequest, RANGE, rangeRequest } from "./messages.mjs";
 const KEY = "client/key";
 const VALUE = "v".repeat(256);
 
-/** Each returns the two calls, and what closes the client. */
+/** Each function returns the two calls, and a function that closes the client. */
 const LIBRARIES = {
   async ours(endpoint) {
     const { Client } = await import(process.env.CLIENT_MODULE ?? "etcd-ts");
@@ -28,7 +32,7 @@ const LIBRARIES = {
       close: () => client.close(),
     };
   },
-  /** In bytes: without the work of encoding and decoding that every program has to add. */
+  /** Works on raw bytes, so it omits the encoding and decoding that an application would have to add. */
   async "grpc-js"(endpoint) {
     const { Client, credentials } = await import("@grpc/grpc-js");
     const client = new Client(endpoint, credentials.createInsecure());
@@ -47,7 +51,7 @@ const LIBRARIES = {
   },
 };
 
-/** Calls between two looks at the processor time, which cost as much as a part of a call. */
+/** The CPU time is read only once per this many calls, because reading it has a noticeable cost. */
 const LOOK_CALLS = 32;
 
 /** Returns the number of calls. */

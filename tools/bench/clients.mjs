@@ -1,5 +1,5 @@
-// The clients section: calls of this package's client beside those of other libraries for Node, all to our own member. Each library has a
-// process of its own.
+// The benchmark's clients section compares this package's client with other client libraries for Node. All of
+// them call an etcd-ts member, each from its own process (client-load.mjs).
 
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
@@ -14,7 +14,7 @@ const LOADS = [
   ["get", 100],
   ["put", 100],
 ];
-/** Processor time of the client for each measurement. */
+/** The client's CPU time for each measurement. */
 const MEASURE_MS = 8000;
 const run = promisify(execFile);
 

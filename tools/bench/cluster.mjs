@@ -1,5 +1,6 @@
-// The cluster section: three members of each kind on this machine, with the loads of the load section. The clients are spread
-// over the members as those of a balancing client library; a single client talks to the leader.
+// The benchmark's cluster section runs the loads of load.mjs against clusters of three members on this
+// machine. The connections are spread over the members, as by a load-balancing client. A single client talks
+// to the leader.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +9,10 @@ import { bodyFile, h2load } from "./load.mjs";
 import { PUT, putRequest, RANGE, rangeRequest } from "./messages.mjs";
 import { CLUSTER_TARGETS, NO_WORSE } from "./targets.mjs";
 
-/** Name, method, connections to each member, streams on each, requests. One connection: to the leader only. */
+/**
+ * Name, method, connections per member, streams per connection, requests. A single connection goes to the
+ * leader.
+ */
 const LOADS = [
   ["put 1", PUT, 1, 1, 2000],
   ["put 100", PUT, 3, 11, 30_000],
@@ -30,7 +34,7 @@ export async function measureCluster(pair, report, { rounds, valueBytes, loadSha
     for (const [name, method, connections, streams, full] of LOADS) {
       const requests = Math.ceil(full * loadShare);
       const results = [];
-      // The first round is for the compilers.
+      // The first round only warms up the JIT compiler.
       for (let round = 0; round <= rounds; round++) {
         const result = await pair.each((members) =>
           spread(members, method, connections, streams, requests, bodies[method], folder),
@@ -51,7 +55,7 @@ function addRows(report, name, results) {
   row("p99", "ms", "lower", "p99", NO_WORSE);
 }
 
-/** Loads the members at the same time. */
+/** Runs the load against the members concurrently. */
 async function spread(members, method, connections, streams, requests, body, folder) {
   await members.ready();
   const targets = connections === 1 ? [await members.leader()] : members.all;

@@ -1,5 +1,6 @@
-// The cold section: the CPU time of a start, of `etcdctl get` and of a new member's first requests. These figures
-// have no targets, because a program on Node always starts more slowly than a compiled one.
+// The benchmark's cold section measures the CPU time of a start, of `etcdctl get` and of a new member's first
+// requests. These figures have no targets, because a program on Node always starts more slowly than a
+// compiled one.
 
 import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";
@@ -17,13 +18,13 @@ const LOGIN = "login in JSON";
 const PASSWORD = "p";
 const VALUE = "v".repeat(256);
 const PUTS = 1500;
-/** Puts between the first and the warm ones. */
+/** The puts that warm up the cluster between the two measurements. */
 const PUTS_BETWEEN = 6000;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
 export async function measureCold(pair, report) {
   if (!pair.other.owned) throw new Error("the cold section starts both members itself: leave out --other");
-  // With it every Node, the bare one too, reads certificates for longer than the rest of its start takes.
+  // With this variable, every Node process spends most of its startup time on reading certificates.
   delete process.env.NODE_EXTRA_CA_CERTS;
   report.begin("Cold");
   await measureStarts(pair, report);
@@ -54,20 +55,23 @@ async function restart(endpoint) {
   return cpuSeconds(endpoint.pid);
 }
 
-/** The `etcdctl` beside the member's program. */
+/** Measures a get with the `etcdctl` that is in the same directory as the member's executable. */
 function ofGet({ command, host, port }) {
   const [program, ...args] = [...command.slice(0, -1), join(dirname(command.at(-1)), "etcdctl")];
   return ofRuns(program, [...args, `--endpoints=${host}:${port}`, "get", "k"]);
 }
 
-/** Processor seconds of one run of a program, of several. */
+/** Returns the mean CPU time of a command over several runs, in seconds. */
 function ofRuns(program, args) {
   const before = childrenSeconds();
   for (let i = 0; i < RUNS; i++) execFileSync(program, args, { stdio: ["ignore", "ignore", "inherit"] });
   return (childrenSeconds() - before) / RUNS;
 }
 
-/** The first calls of each kind to members that have just started. Hashing a password costs the same every time, so it is made cheap. */
+/**
+ * Measures the first calls of each kind on new members. The bcrypt cost is lowered, because hashing a
+ * password does not depend on warm-up.
+ */
 async function measureCalls(pair, report) {
   const rounds = [];
   for (let round = 0; round < STARTS; round++) rounds.push(await pair.each(firstCalls));
@@ -139,7 +143,7 @@ function kindsOf({ host, port }, client) {
   };
 }
 
-/** A new watch on a stream of its own, until it is told of a put. */
+/** Creates a watch on a new stream, and waits until it reports a put. */
 async function watched(client, key) {
   const watcher = client.watch.create(key, { createdNotify: true, metadata: { key } });
   for await (const { created } of watcher) {
@@ -155,7 +159,7 @@ async function enableAuth(client) {
   await client.auth.enable();
 }
 
-/** One client's puts to clusters of three that have just started, and its puts some thousand later. */
+/** Measures one client's puts on a new cluster of three, and again after several thousand more. */
 async function measureFirstPuts(pair, report) {
   const rounds = [];
   for (let round = 0; round < CLUSTERS; round++) {

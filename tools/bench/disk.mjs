@@ -1,5 +1,6 @@
-// Waits for a calm disk. After gigabytes have been written, or freed, a virtual disk may go on stalling syncs for a minute,
-// which program asks for them; what is measured meanwhile says nothing of the program.
+// Helpers that keep the disk from distorting a benchmark. After gigabytes have been written or freed, a
+// virtual disk may stall every process's fsyncs for a minute, so the benchmark waits until it is calm. This
+// file also reads how many bytes the device has written.
 
 import {
   closeSync,
@@ -18,13 +19,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 const FILE_BYTES = 4 * 1024 * 1024;
 const WRITE_BYTES = 350;
 const PAUSE_MS = 10;
-/** A sync that takes longer is a stall. */
+/** An fsync that takes longer than this counts as a stall. */
 const STALL_MS = 12;
 const CALM_MS = 8_000;
 const PATIENCE_MS = 90_000;
 
-/** Resolves once no sync in `folder` has stalled for some seconds, or when patience is over.
- *  @returns {Promise<string>} how it went, in words */
+/**
+ * Resolves once no fsync in the directory has stalled for several seconds, or after a timeout.
+ * @returns {Promise<string>} a description of the outcome
+ */
 export async function calmDisk(folder) {
   const path = join(folder, "calm-disk");
   const file = openSync(path, "w");
@@ -53,7 +56,10 @@ export async function calmDisk(folder) {
 
 const SECTOR_BYTES = 512;
 
-/** Bytes that the device under `folder` has written, for all programs; NaN for a file system without one device. */
+/**
+ * Returns the bytes that all processes have written to the directory's block device, or NaN if the file
+ * system has no single device.
+ */
 export function bytesWritten(folder) {
   const { dev } = statSync(folder);
   const path = `/sys/dev/block/${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}/stat`;

@@ -1,6 +1,6 @@
-// The two members that are compared: started here as processes with the same flags, on free loopback ports and with
-// their data on the same disk, or given as an address that already listens. Only what was started here is ever
-// stopped, frozen or restarted.
+// Manages the two members that the benchmark compares, and reads their CPU time and memory. Both are started
+// as processes with the same flags, on free loopback ports and with their data on the same disk. The other
+// member can also be given as the address of a running server, which is never stopped, frozen or restarted.
 
 import { execFileSync, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -23,7 +23,7 @@ export function cpuSeconds(pid) {
   return pid === undefined ? Number.NaN : seconds(pid, 11);
 }
 
-/** The same of all children of this process that have ended. */
+/** Returns the CPU time of all child processes that have exited, in seconds. */
 export function childrenSeconds() {
   return seconds("self", 13);
 }
@@ -33,14 +33,14 @@ function seconds(pid, field) {
   return (Number(fields[field]) + Number(fields[field + 1])) / CLOCK_TICKS;
 }
 
-/** Time on a processor of the threads that the process has now, in ms: finer than `cpuSeconds`. */
+/** Returns the CPU time of the process's current threads in ms. This is more precise than `cpuSeconds`. */
 export function threadsMs(pid) {
   const threads = readdirSync(`/proc/${pid}/task`);
   const times = threads.map((id) => readFileSync(`/proc/${pid}/task/${id}/schedstat`, "utf8").split(" ")[0]);
   return times.reduce((sum, time) => sum + Number(time), 0) / 1e6;
 }
 
-/** Resident memory of the process in bytes: in all, and without the pages of mapped files. */
+/** Returns the resident memory of the process in bytes, in total and without mapped files. */
 export function memory(pid) {
   if (pid === undefined) return { rss: Number.NaN, anonymous: Number.NaN };
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
@@ -48,7 +48,7 @@ export function memory(pid) {
   return { rss: kilobytes("VmRSS") * 1024, anonymous: kilobytes("RssAnon") * 1024 };
 }
 
-/** Watches a process's memory; `stop` gives the highest values seen. */
+/** Samples a process's memory periodically. `stop` returns the highest values. */
 export function sampleMemory(pid, everyMs = 20) {
   const before = memory(pid);
   const most = { ...before };
@@ -69,11 +69,14 @@ export function sampleMemory(pid, everyMs = 20) {
   };
 }
 
-/** Hands out free ports: whatever the system gives, or the first free ones from `from` on. */
+/** Allocates free ports: ephemeral ones, or the first free ones starting at `from`. */
 export class Ports {
   constructor(from = 0) {
     this.next = from;
-    /** The system may offer the same free port again before its member listens. @type {Set<number>} */
+    /**
+     * The kernel may offer a port again before its member listens on it.
+     * @type {Set<number>}
+     */
     this.taken = new Set();
   }
 
@@ -99,13 +102,16 @@ function listenOnce(port) {
 }
 
 export class Endpoint {
-  /** @param {string} name as the table has it @param {string[]} command program and arguments ahead of the flags */
+  /**
+   * @param {string} name the name in the report
+   * @param {string[]} command the executable and the arguments that precede the flags
+   */
   constructor(name, command) {
     this.name = name;
     this.command = command;
     this.host = "127.0.0.1";
     this.port = 0;
-    /** Serves TLS; 0 where only `port` is served. */
+    /** The TLS port, or 0 if only `port` is served. */
     this.tlsPort = 0;
     /** @type {number | undefined} */
     this.pid = undefined;
@@ -115,7 +121,7 @@ export class Endpoint {
     this.logFile = "";
   }
 
-  /** An endpoint that runs already. */
+  /** Creates the endpoint of a server that is already running. */
   static given(name, address, pid) {
     const endpoint = new Endpoint(name, []);
     const colon = address.lastIndexOf(":");
@@ -125,26 +131,32 @@ export class Endpoint {
     return endpoint;
   }
 
-  /** Started here, so it may be frozen and restarted. */
+  /** True if the benchmark starts this member, and may therefore freeze and restart it. */
   get owned() {
     return this.command.length > 0;
   }
 
-  /** Scheme, host and port for loads: over TLS once that is served. */
+  /** The scheme, host and port for load generators. It uses TLS if the member serves it. */
   get origin() {
     const { host, port, tlsPort } = this;
     return tlsPort === 0 ? `http://${host}:${port}` : `https://${host}:${tlsPort}`;
   }
 
-  /** Restarts the member with a port for gRPC over TLS beside the other one. @param {{cert: string, key: string}} files in PEM */
+  /**
+   * Restarts the member with an additional port for gRPC over TLS.
+   * @param {{cert: string, key: string}} files in PEM
+   */
   async serveTls(files) {
     await this.stop();
     await this.addTls(files, new Ports());
     await this.start();
   }
 
-  /** Adds that port to the flags of a member that has not started. HTTP gets a port of its own, as etcd recommends: on a common one its gRPC is
-   *  three times as slow. @param {{cert: string, key: string}} files in PEM */
+  /**
+   * Adds a TLS port to the flags of a member that is not running. HTTP gets a separate port, as etcd
+   * recommends, because its gRPC is three times slower on a shared one.
+   * @param {{cert: string, key: string}} files in PEM
+   */
   async addTls({ cert, key }, ports, isForPeers = false) {
     this.tlsPort = await ports.take();
     const urls = `http://${this.host}:${this.port},https://${this.host}:${this.tlsPort}`;
@@ -155,14 +167,17 @@ export class Endpoint {
       this.flags.push(`--peer-cert-file=${cert}`, `--peer-key-file=${key}`, `--peer-trusted-ca-file=${cert}`);
   }
 
-  /** Chooses ports and a folder for a new member and starts it. */
+  /** Chooses the ports and the data directory of a new member, and starts it. */
   async create(folder, ports) {
     if (!this.owned) return;
     await this.place(folder, ports);
     await this.start();
   }
 
-  /** The same without the start. @param {string} name in its cluster */
+  /**
+   * Like `create`, but does not start the member.
+   * @param {string} name the member's name in its cluster
+   */
   async place(folder, ports, name = "bench") {
     const peer = await ports.take();
     this.port = await ports.take();
@@ -197,13 +212,13 @@ export class Endpoint {
     this.mayEnd = false;
     child.once("exit", (code, signal) => {
       this.child = undefined;
-      // The error that this leads to removes the log.
+      // Print the log now, because the benchmark deletes it when it fails.
       if (!this.mayEnd)
         console.error(`${this.name} has ended with ${signal ?? code}; its log ends\n${this.logEnd()}`);
     });
   }
 
-  /** The same. Resolves with the milliseconds from exec to the first answered get. */
+  /** Starts the process, and resolves with the milliseconds from exec to the first successful get. */
   async start() {
     const began = performance.now();
     this.spawn();
@@ -220,7 +235,7 @@ export class Endpoint {
     return readFileSync(this.logFile, "utf8").trimEnd().split("\n").slice(-LOG_LINES_SHOWN).join("\n");
   }
 
-  /** True when a linearizable get is answered. */
+  /** Returns true if a linearizable get succeeds. */
   async answers() {
     let client;
     try {
@@ -234,13 +249,13 @@ export class Endpoint {
     }
   }
 
-  /** Sends a signal after which the end of the process is not reported. */
+  /** Sends a signal, and suppresses the report about the process's exit. */
   signal(name) {
     this.mayEnd = true;
     this.child?.kill(name);
   }
 
-  /** Ends the process and waits for it. */
+  /** Terminates the process and waits for its exit. */
   async stop(signal = "SIGTERM") {
     const { child } = this;
     if (child === undefined) return;
@@ -252,7 +267,10 @@ export class Endpoint {
     clearTimeout(timer);
   }
 
-  /** Lets the process use no processor until `thaw`. A profiled one runs on: its profile would count the pause. */
+  /**
+   * Suspends the process until `thaw`. A profiled one keeps running, because its profile would count the
+   * pause.
+   */
   freeze() {
     if (!this.profiled) this.child?.kill("SIGSTOP");
   }
@@ -261,7 +279,7 @@ export class Endpoint {
     this.child?.kill("SIGCONT");
   }
 
-  /** For the last resort: the bench itself is going away. */
+  /** Kills the process without waiting, for when the benchmark itself exits. */
   kill() {
     this.signal("SIGKILL");
   }
@@ -291,8 +309,12 @@ export class Pair {
     this.both = [ours, other];
   }
 
-  /** Runs `measure(endpoint)` for one and then for the other, each time with the one not measured frozen.
-   *  @template T @param {(endpoint: Endpoint) => Promise<T>} measure @returns {Promise<[T, T]>} ours, other */
+  /**
+   * Runs `measure` on each endpoint in turn, while the other one is frozen.
+   * @template T
+   * @param {(endpoint: Endpoint) => Promise<T>} measure
+   * @returns {Promise<[T, T]>} our result, and the other's
+   */
   async each(measure) {
     const results = [];
     for (const endpoint of this.both) {

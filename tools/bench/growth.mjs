@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Whether ten times the keys cost more than ten times as much: one member of ours is loaded with a tenth of the keys, measured, loaded with
-// the rest, and measured again.
+// Checks that a member's costs grow no faster than its number of keys. It loads an etcd-ts member with a
+// tenth of the keys and measures it, and then loads the rest and measures it again.
 
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -45,7 +45,7 @@ try {
   rmSync(folder, { recursive: true, force: true });
 }
 
-/** Puts the keys [from, to) in an order that is not theirs, and prints what all of them cost then. */
+/** Puts the keys [from, to) in shuffled order, and then prints the member's costs. */
 async function measure(from, to) {
   const seconds = await putMany(member, to - from, (i) => numberedPut(from + shuffled(i, to - from), "l"));
   await sleep(QUIET_MS);

@@ -1,10 +1,11 @@
-// A bare HTTP/2 client for measuring: as little processor time as possible on the client's side, and the same code for
-// both endpoints. It knows no more of the protocol than a well-behaved server asks for: SETTINGS, PING, flow control in
-// both directions, and gRPC's five-byte message heads. It is no use against a hostile server.
+// A minimal gRPC client for benchmarks, which uses as little CPU time as possible and treats both servers
+// alike. It implements only what a well-behaved server requires: SETTINGS, PING, flow control in both
+// directions, and gRPC's five-byte message headers. It is not safe against a hostile server.
 //
-// Header blocks are literals without indexing, so each request of one method is the same bytes. The server is told to
-// keep no dynamic table either: a block then stands for itself, and trailers are only decoded when a call has failed.
-// A call counts as answered when a message came before the end of its stream; gRPC failures have trailers only.
+// Header blocks are literals without indexing, so every request of one method has the same headers. The
+// server's HPACK dynamic table is disabled too. Each block can then be decoded by itself, and trailers are
+// decoded only if a call has failed. A call counts as successful if it has received a message, because a gRPC
+// failure has only trailers.
 
 import { connect } from "node:net";
 
@@ -27,18 +28,22 @@ const EMPTY = Buffer.alloc(0);
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
 /**
- * @typedef {object} Observer what a call tells its owner; `buf` is valid only during the call
+ * @typedef {object} Observer receives the events of a call; `buf` is valid only during the callback
  * @property {(buf: Buffer, start: number, end: number) => void} onMessage
- * @property {(error: Error | undefined) => void} onEnd exactly once
+ * @property {(error: Error | undefined) => void} onEnd is called exactly once
  */
 
-/** Connects. `windowBytes` is the receive window of the connection and of each stream; by default there is no limit.
- *  @param {string} host @param {number} port @param {{windowBytes?: number}} [options]
- *  @returns {Promise<Http2Client>} */
+/**
+ * Connects. `windowBytes` is the receive window of the connection and of each stream, unlimited by default.
+ * @param {string} host
+ * @param {number} port
+ * @param {{windowBytes?: number}} [options]
+ * @returns {Promise<Http2Client>}
+ */
 export function dial(host, port, options = {}) {
   return new Promise((resolve, reject) => {
     let client;
-    // One buffer for all reads: a fresh one for each would cost more than looking at what is in it.
+    // All reads share one buffer, because allocating a new one would cost more than parsing its content.
     const onread = {
       buffer: Buffer.allocUnsafe(READ_BYTES),
       callback(bytes, buf) {
@@ -65,7 +70,9 @@ export class Http2Client {
     this.streams = new Map();
     this.blocks = new Map();
     this.nextId = 1;
-    /** The beginning of a frame that the next chunk goes on with; of DATA only the head is kept back. */
+    /**
+     * The start of a frame that continues in the next chunk. Of a DATA frame, only the header is buffered.
+     */
     this.rest = undefined;
     /** A DATA frame of which `left` bytes are still to come. */
     this.data = { id: 0, flags: 0, left: 0 };
@@ -76,9 +83,9 @@ export class Http2Client {
     this.sendWindow = DEFAULT_WINDOW;
     this.initialSendWindow = DEFAULT_WINDOW;
     this.unacknowledged = 0;
-    /** Streams with request bytes that wait for window. @type {Stream[]} */
+    /** The streams that are blocked by flow control. @type {Stream[]} */
     this.waiting = [];
-    /** Set when the connection is over. @type {Error | undefined} */
+    /** Set once the connection is closed. @type {Error | undefined} */
     this.failure = undefined;
     this.runFlush = () => {
       this.flushScheduled = false;
@@ -89,14 +96,24 @@ export class Http2Client {
     socket.write(this.greeting());
   }
 
-  /** Calls `path` with one message. @param {string} path @param {Uint8Array} message @param {Observer} observer */
+  /**
+   * Calls `path` with one message.
+   * @param {string} path
+   * @param {Uint8Array} message
+   * @param {Observer} observer
+   */
   call(path, message, observer) {
     const stream = this.open(path, observer);
     stream.send(message, true);
     return stream;
   }
 
-  /** The answer to a unary call. @param {string} path @param {Uint8Array} message @returns {Promise<Buffer>} */
+  /**
+   * Makes a unary call and returns its response.
+   * @param {string} path
+   * @param {Uint8Array} message
+   * @returns {Promise<Buffer>}
+   */
   unary(path, message) {
     return new Promise((resolve, reject) => {
       let answer;
@@ -109,7 +126,7 @@ export class Http2Client {
     });
   }
 
-  /** Reads the answers of a server stream to their end. @param {(length: number) => void} onLength */
+  /** Reads all responses of a server stream. @param {(length: number) => void} onLength */
   drain(path, message, onLength = () => {}) {
     return new Promise((resolve, reject) => {
       this.call(path, message, {
@@ -119,7 +136,7 @@ export class Http2Client {
     });
   }
 
-  /** Opens a stream that takes messages until its `send` is told that one is the last. */
+  /** Opens a stream, which accepts messages until `send` is called with `last`. */
   open(path, observer) {
     const stream = new Stream(this, this.nextId, path, observer);
     this.nextId += 2;
@@ -138,7 +155,7 @@ export class Http2Client {
     this.socket.destroy();
   }
 
-  // -- sending ---------------------------------------------------------------------------------------------------------
+  // -- sending ----------------------------------------------------------------------------------------------
 
   greeting() {
     const settings = Buffer.alloc(PREFACE.length + FRAME_HEAD + 18 + FRAME_HEAD + 4);
@@ -169,7 +186,7 @@ export class Http2Client {
     return block;
   }
 
-  /** Writes a frame's head and makes room for its payload. */
+  /** Writes a frame header, and reserves space for the payload. */
   frame(type, flags, id, length) {
     const needed = this.outLength + FRAME_HEAD + length;
     if (needed > this.out.length) {
@@ -195,7 +212,7 @@ export class Http2Client {
     this.outLength = this.out.writeUInt32BE(bytes, this.outLength);
   }
 
-  // -- receiving -------------------------------------------------------------------------------------------------------
+  // -- receiving --------------------------------------------------------------------------------------------
 
   /** `chunk` is valid only during the call. */
   onChunk(chunk) {
@@ -225,7 +242,7 @@ export class Http2Client {
     this.flush();
   }
 
-  /** Takes what there is of the DATA frame being received; returns where it ends. */
+  /** Consumes the available bytes of the current DATA frame, and returns the offset after them. */
   onDataBytes(buf, start) {
     const { data } = this;
     if (data.left === 0) return start;
@@ -312,11 +329,13 @@ export class Stream {
     this.sendWindow = client.initialSendWindow;
     this.unacknowledged = 0;
     this.messages = 0;
-    /** Request bytes, heads included, that are not sent yet. @type {Buffer | undefined} */
+    /** The unsent request bytes, including message headers. @type {Buffer | undefined} */
     this.queued = undefined;
     this.lastQueued = false;
-    /** The message being put together: memory that is used again for the next one, its length when that is known, its
-     *  bytes so far, and its head when that is cut. */
+    /**
+     * The message that is being reassembled: a reused buffer, its length once that is known, the bytes so
+     * far, and its header if that was split.
+     */
     this.partial = EMPTY;
     this.messageLength = -1;
     this.partialLength = 0;
@@ -337,7 +356,7 @@ export class Stream {
     if (!waits) this.pushOut();
   }
 
-  /** Writes what the windows allow, and waits in line with the rest. */
+  /** Writes as much as flow control allows, and queues the stream for the rest. */
   pushOut() {
     const { client } = this;
     while (this.queued !== undefined && !this.over) {
@@ -400,7 +419,7 @@ export class Stream {
     failureText(copy).then((text) => this.finish(new Error(`${this.path}: ${text}`)));
   }
 
-  /** Ends the stream on this side's account too. */
+  /** Cancels the call with RST_STREAM. */
   cancel() {
     if (this.over || this.client.failure !== undefined) return;
     this.client.frame(RST_STREAM, 0, this.id, 4);
@@ -426,7 +445,10 @@ function writeFrameHead(buf, at, length, type, flags, id) {
   return at + FRAME_HEAD;
 }
 
-/** :method POST and :scheme http from the static table, the rest as literals without indexing (RFC 7541 §6.2.2). */
+/**
+ * :method POST and :scheme http from the static table, the rest as literals without indexing (RFC 7541
+ * §6.2.2).
+ */
 function encodeHeaders(path, authority) {
   const bytes = [0x83, 0x86];
   const string = (text) => {
@@ -445,7 +467,7 @@ function encodeHeaders(path, authority) {
   return Buffer.from(bytes);
 }
 
-/** What the trailers of a failed call say. */
+/** Returns the status in the trailers of a failed call. */
 async function failureText(block) {
   const { HpackDecoder } = await import("../../dist/rpc/hpack-decoder.js");
   const fields = new HpackDecoder().decode(block, 0, block.length)?.fields ?? [];

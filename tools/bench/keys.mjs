@@ -1,5 +1,6 @@
-// The keys of the scale section, and how they are written: distinct keys of a fixed length in an order that is not
-// their own, each put a request of its own, many in flight.
+// Generates and writes the keys of the benchmarks that need a large store. The keys are distinct, have a
+// fixed length, and are written in shuffled order. Each is a separate put, and many puts are in flight at
+// once.
 
 import { PUT, putRequest } from "./messages.mjs";
 
@@ -10,17 +11,17 @@ const STREAMS_PER_CONNECTION = 100;
 /** A stride that is prime, so that it visits each number below `count` once. */
 const STRIDE = 514_229;
 const DIGITS = 8;
-/** Among which `interleaved` keys take turns. */
+/** The number of prefixes over which `interleaved` spreads the keys. */
 export const PREFIXES = 100;
 
 export const ALL_KEYS = Buffer.from("bench/");
 
-/** The key with this number: sorted as the numbers are. */
+/** Returns the key with this number. Keys sort in the same order as their numbers. */
 export function numberedKey(number) {
   return Buffer.from(`bench/${String(number).padStart(DIGITS, "0")}`.padEnd(KEY_BYTES, "/"));
 }
 
-/** A prefix that 10 000 keys have (all keys below that many). */
+/** Returns the prefix that this key shares with its block of 10,000 keys. */
 export function prefixOf10000(number) {
   return Buffer.from(
     `bench/${String(number)
@@ -45,8 +46,10 @@ export function numberedPut(number, round, valueBytes = VALUE_BYTES) {
   return putRequest(numberedKey(number), Buffer.alloc(valueBytes, `${round}-${number}-`));
 }
 
-/** Sends the puts that `request(i)` makes for i below `count`, as fast as they are answered with this many in flight.
- *  Resolves with the seconds it took. */
+/**
+ * Sends the puts `request(i)` for every i below `count`, with `inFlight` of them in flight. Resolves with the
+ * elapsed seconds.
+ */
 export async function putMany(endpoint, count, request, inFlight = CONNECTIONS * STREAMS_PER_CONNECTION) {
   const connections = Math.min(CONNECTIONS, inFlight);
   const clients = await Promise.all(Array.from({ length: connections }, () => endpoint.dial()));

@@ -1,5 +1,6 @@
-// The kubernetes section: puts by the size of their value on one member, then what an API server notices of three members over TLS, and how
-// many nodes it can have.
+// The benchmark's kubernetes section. It first measures puts of several value sizes on one member. It then
+// runs the load of an API server (api-server.mjs) against three members over TLS, and finds out how many
+// nodes each cluster can serve.
 
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,7 +26,7 @@ const SIZES = [
 ];
 const IN_FLIGHT = 16;
 const EVENTS = 300;
-/** Between the two measurements: V8 compiles a function fully after some 3000 calls. */
+/** The warm-up between the two measurements. V8 fully optimizes a function after about 3000 calls. */
 const EVENTS_BETWEEN = 3000;
 const PODS = 1000;
 const P99_MS_MAX = 100;
@@ -64,7 +65,7 @@ async function measureSizes(pair, report, rounds, loadShare) {
     const value = Buffer.alloc(size * KB, "v");
     const puts = Math.ceil(full * loadShare);
     const results = [];
-    // The first round is for the compilers.
+    // The first round only warms up the JIT compiler.
     for (let round = 0; round <= rounds; round++) {
       const result = await pair.each(async (endpoint) => {
         const [cpu, disk, began] = [
@@ -87,7 +88,7 @@ async function measureSizes(pair, report, rounds, loadShare) {
     report.addMedian({ name, unit: "req/s", better: "higher", target }, results, "rate");
     const ofProcessor = { name: `${name}: processor`, unit: "ms/req", better: "lower", target: NO_WORSE };
     report.addMedian(ofProcessor, results, "cpu");
-    // A mean, as the database's last commit of a round falls into the next one.
+    // This is a mean, because the last database commit of a round falls into the next one.
     const [ours, other] = [0, 1].map(
       (side) => results.reduce((sum, round) => sum + round[side].disk, 0) / rounds,
     );
@@ -102,7 +103,7 @@ async function measureSizes(pair, report, rounds, loadShare) {
   }
 }
 
-/** Gives `work` an API server on a new cluster of three such members. */
+/** Calls `work` with an API server on a new cluster of three members. */
 async function onCluster({ name, command, dataDir }, certificate, work) {
   const members = new Members(name, command);
   members.certificate = certificate;
@@ -123,7 +124,7 @@ async function onCluster({ name, command, dataDir }, certificate, work) {
   }
 }
 
-/** The same calls twice: on a cluster that has just started, and once it has served for some seconds. */
+/** Measures the same calls twice: on a new cluster, and after it has served for a few seconds. */
 async function asFirstSeen(server) {
   const result = {};
   for (const when of ["new", "warm"]) {
@@ -143,8 +144,10 @@ async function asFirstSeen(server) {
   return result;
 }
 
-/** How many nodes each cluster can have until a hundredth of the writes takes longer than allowed. They take turns at each number, as the speed of a
- *  virtual machine changes from one minute to the next. */
+/**
+ * Returns how many nodes each cluster can serve within the limit on p99 write latency. The clusters take
+ * turns at each size, because the speed of a virtual machine varies from minute to minute.
+ */
 async function nodesOf(servers, seconds) {
   const served = servers.map(() => 0);
   for (let added = 0, nodes = NODES_FIRST; served.includes(added); nodes = Math.round(nodes * NODES_FACTOR)) {
@@ -156,7 +159,7 @@ async function nodesOf(servers, seconds) {
         console.log(`  ${side === 0 ? "ours" : "other"}, ${nodes} nodes: p99 of writes ${p99.toFixed(0)} ms`);
         return p99 < P99_MS_MAX;
       };
-      // More tries, since one stall of a virtual disk is a hundredth of the time.
+      // Retry, because a single stall of a virtual disk is enough to spoil the p99.
       for (let i = 0; i < TRIES && served[side] < nodes; i++) if (await keepsUp()) served[side] = nodes;
     }
     added = nodes;

@@ -1,5 +1,7 @@
-// The large section: a million objects of 15 KB and as much history, 30 GB, and what a member does with them while 200 updates a second go on.
-// The members are measured one after the other, since memory and disk hold only one at work. The other gets a copy of our files.
+// The benchmark's large section stores a million objects of 15 KB and as much history, 30 GB in all. It
+// measures restarts, and operations such as snapshots and compaction while 200 updates per second continue.
+// The members run one after the other, because memory and disk suffice for only one. The other member starts
+// from a copy of our files.
 
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
@@ -23,7 +25,7 @@ const P99_MS_MAX = 50;
 const RESTART_SECONDS_MAX = { SIGTERM: 2, SIGKILL: 5 };
 const MEMORY_MIB_MAX = 1024;
 const MEMORY_LOOK_MS = 200;
-/** Work whose processor time has a target. The other member does only this. */
+/** The operations whose CPU time has a target. The other member runs only these. */
 const COMPARED = ["snapshot", "compaction"];
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
@@ -61,19 +63,19 @@ export async function measureLarge({ ours, other }, report, { objects }) {
   addRows(report, our, their);
 }
 
-/** What one member has shown. */
+/** The measurements of one member. */
 class Trial {
   constructor(endpoint, objects) {
     this.endpoint = endpoint;
     this.objects = objects;
     this.works = new Map();
     this.restarts = {};
-    /** The most resident memory that was seen, without mapped files. */
+    /** The peak resident memory, without mapped files. */
     this.memoryBytes = 0;
     endpoint.flags.push(`--quota-backend-bytes=${QUOTA_BYTES}`);
   }
 
-  /** Measures `work`, which gets a client, and the updates beside it. */
+  /** Measures `work`, which receives a client, and the latency of the concurrent updates. */
   async beside(name, work, waitsForDisk = true) {
     const { endpoint } = this;
     if (waitsForDisk) await calmDisk(dirname(endpoint.dataDir));
@@ -118,7 +120,7 @@ async function list(client, objects) {
   if (bytes < objects * OBJECT_BYTES) throw new Error(`the list has only ${bytes} bytes`);
 }
 
-/** A member that starts with an empty folder for backups saves one at once. */
+/** Measures a backup. A member that starts with an empty backup directory saves one immediately. */
 async function backUp(trial) {
   const { endpoint } = trial;
   const folder = `${endpoint.dataDir}.backups`;
@@ -141,7 +143,7 @@ async function backUp(trial) {
   await endpoint.start();
 }
 
-/** A new member joins as a learner, gets the database and catches up. Then it leaves again. */
+/** Measures how a new learner receives the database and catches up, and then removes it. */
 async function addMember(trial) {
   const { endpoint } = trial;
   const member = new Endpoint("new", endpoint.command);
@@ -177,7 +179,7 @@ async function catchUp(member, leader, client) {
     await sleep(MEMORY_LOOK_MS);
     if (member.child === undefined)
       throw new Error(`the new member has exited; its log ends\n${member.logEnd()}`);
-    // It answers nothing until it has its database.
+    // The member does not respond until it has its database.
     if ((await appliedBy(member).catch(() => 0)) >= goal) return;
   }
 }

@@ -1,6 +1,6 @@
-// A thread that puts at a steady rate and notes how long each put took. Requests leave on schedule whether or not
-// earlier ones were answered, so a stall is seen by every put that falls into it. How late the thread itself was is
-// noted too: latencies are only as good as that.
+// A worker thread that sends puts at a constant rate and records their latencies (see prober.mjs). Requests
+// are sent on schedule without waiting for earlier responses, so a stall affects every put that falls into
+// it. The thread also records its own scheduling delay, which limits the accuracy of the latencies.
 
 import { parentPort, workerData } from "node:worker_threads";
 import { dial } from "./http2.mjs";
@@ -12,7 +12,7 @@ const WARM_UP = 100;
 const client = await dial(host, port);
 const interval = 1000 / perSecond;
 let latencies = [];
-/** Why puts have failed. */
+/** The error messages of failed puts. */
 let failures = [];
 let latenessMs = 0;
 let sent = 0;

@@ -1,5 +1,6 @@
-// The lists section: ranges whose answers are large, as a Kubernetes API server asks for them. A list is 100 keys with
-// values of 50 KB. Beside ten clients that read lists, a watch must go on telling of each put at once.
+// The benchmark's lists section measures ranges with large responses, like the lists of a Kubernetes API
+// server. A list has 100 keys with values of 50 KB. It also measures the latency of watch events while ten
+// clients read lists.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +15,7 @@ import { WatchedPuts } from "./watched-puts.mjs";
 const KEYS = 100;
 const VALUE_BYTES = 50_000;
 const ALL = Buffer.from("list/");
-/** Name, connections, lists on each at a time, lists in all. */
+/** Name, connections, concurrent lists per connection, total number of lists. */
 const LOADS = [
   ["1 client", 1, 1, 300],
   ["10 clients", 10, 1, 600],
@@ -36,7 +37,7 @@ export async function measureLists(pair, report, { rounds, loadShare }) {
       h2load(endpoint, RANGE, connections, streams, Math.ceil(lists * loadShare), body, join(folder, "log"));
     for (const shape of LOADS) {
       const results = [];
-      // The first round is for the compilers.
+      // The first round only warms up the JIT compiler.
       for (let round = 0; round <= rounds; round++) {
         const result = await pair.each((endpoint) => load(endpoint, shape));
         if (round > 0) results.push(result);

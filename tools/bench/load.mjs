@@ -1,6 +1,6 @@
-// The load section: unary puts and ranges of one key, with 1, 100 and 1000 requests in flight, made by h2load (a C
-// program, so that nearly all the processor time is the server's). Rounds alternate between the two endpoints; a
-// figure is the median over the rounds.
+// The benchmark's load section measures puts and ranges of one key, with 1, 100 and 1000 requests in flight.
+// The load comes from h2load, which is written in C and so leaves nearly all CPU time to the server. Rounds
+// alternate between the two endpoints, and each figure is the median of its rounds.
 
 import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { PUT, putRequest, RANGE, rangeRequest } from "./messages.mjs";
 import { percentile } from "./report.mjs";
 import { CPU_TARGETS, NO_WORSE, RATE_TARGETS } from "./targets.mjs";
 
-/** Name, method, connections, streams on each, requests. */
+/** Name, method, connections, streams per connection, requests. */
 const LOADS = [
   ["put 1", PUT, 1, 1, 3000],
   ["put 100", PUT, 10, 10, 40_000],
@@ -22,9 +22,9 @@ const LOADS = [
 ];
 const WARM_UP_REQUESTS = 5000;
 const H2LOAD_TIMEOUT_MS = 120_000;
-/** The shortest answer: the frame's 5 bytes and a header with two 64-bit ids, a revision and a term. */
+/** The shortest response: 5 bytes of gRPC framing, and a header with two IDs, a revision and a term. */
 const ANSWER_BYTES_MIN = 24;
-/** The one cipher that is offered, so that all servers use the same. */
+/** Only this cipher suite is offered, so that all servers use the same one. */
 const TLS_CIPHER = "TLS_AES_128_GCM_SHA256";
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
@@ -33,7 +33,10 @@ export async function measureLoad(pair, report, sizes) {
   await measureLoads(pair, report, sizes, LOADS, RATE_TARGETS);
 }
 
-/** Measures each of `loads`, which are as in LOADS. @param {Record<string, import("./targets.mjs").Target>} rateTargets by load */
+/**
+ * Measures each of `loads`, which have the format of LOADS.
+ * @param {Record<string, import("./targets.mjs").Target>} rateTargets by load
+ */
 export async function measureLoads(pair, report, { rounds, valueBytes, loadShare }, loads, rateTargets) {
   const folder = mkdtempSync(join(tmpdir(), "bench-load-"));
   try {
@@ -70,12 +73,15 @@ function addRows(report, name, results, rateTarget) {
   row("processor", "us/req", "lower", "cpu", CPU_TARGETS[name]);
 }
 
-/** One run against one endpoint: requests per second, p99 in ms, processor time of the server in us per request. */
+/**
+ * Runs h2load once. Returns the requests per second, the p99 in ms, and the server's CPU time per request in
+ * microseconds.
+ */
 export async function h2load(endpoint, method, connections, streams, requests, body, log) {
   rmSync(log, { force: true });
   const before = cpuSeconds(endpoint.pid);
   const text = await run("h2load", [
-    // Windows of 1 GiB: the server decides how much it sends.
+    // With windows of 1 GiB, flow control never limits the server.
     "-w",
     "30",
     "-W",
@@ -101,7 +107,7 @@ export async function h2load(endpoint, method, connections, streams, requests, b
   const done = text.match(/(\d+) succeeded, (\d+) failed, (\d+) errored/);
   if (Number(done?.[1]) !== requests)
     throw new Error(`${endpoint.name} ${method}: not every request succeeded\n${text}`);
-  // h2load does not read gRPC's status: an answer that is an error has no message, so it is missed in the bytes of data.
+  // h2load ignores the gRPC status. An error has no message, so it shows as missing data bytes.
   const data = Number(text.match(/\((\d+)\) data/)?.[1]);
   if (!(data >= requests * ANSWER_BYTES_MIN))
     throw new Error(`${endpoint.name} ${method}: some answers are errors\n${text}`);
@@ -121,7 +127,7 @@ export function bodyFile(path, message) {
   return path;
 }
 
-/** What the program prints. */
+/** Runs a command and returns its output. */
 function run(program, args) {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, { timeout: H2LOAD_TIMEOUT_MS });

@@ -1,7 +1,8 @@
 #!/usr/bin/env node
-// Measures our member beside another endpoint, by default the Go etcd, and says for each figure whether it reaches its
-// target. Both run at the same time on the same machine and disk, with every write synced, and are measured in turn;
-// what counts is the ratio within one run. README.md tells how each figure is measured.
+// The entry point of `npm run bench`. It compares an etcd-ts member with another server, by default the Go
+// etcd, and reports whether each figure reaches its target. Both run on the same machine and disk, fsync
+// every write, and are measured in turn. Only the ratio within one run is meaningful. README.md describes how
+// each figure is measured.
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
@@ -175,7 +176,7 @@ function endpoints(given) {
   return new Pair(ours, new Endpoint("other", [join(folder, "etcd")]));
 }
 
-/** The same two programs, each with three members. */
+/** Returns a pair of three-member clusters with the same two executables. */
 function clustersOf(pair) {
   if (!pair.other.owned)
     throw new Error("the sections of clusters start both clusters themselves: leave out --other");
@@ -203,7 +204,7 @@ async function main() {
     ...(process.argv.length > 2 ? ["--", ...process.argv.slice(2)] : []),
   ].join(" ");
   const report = new Report({ command, sizes: given.sizes, versions: { ours: "", other: "" } });
-  // Asked once: the figures that are written into a document on the way are not what is measured.
+  // Read this only once, because writing the figures into a document makes the checkout dirty.
   const measured = commit(root);
   for (const section of given.sections) {
     pair = OF_CLUSTERS.includes(section) ? clustersOf(single) : single;

@@ -1,7 +1,8 @@
-// What clients notice of compaction, snapshots and defragmentation while they put at a steady rate.
+// Measures the latency of a steady stream of puts during compaction, snapshots and defragmentation, for the
+// benchmark's scale section.
 //
-// Everything is measured in rounds, and a figure is the median of its rounds: a virtual disk stalls now and then for a tenth
-// of a second without any load, and what happens to fall into such a moment says nothing of the program.
+// Each figure is the median of several rounds, because even an idle virtual disk sometimes stalls for a tenth
+// of a second, which says nothing about the server.
 
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -23,7 +24,7 @@ import { atMost, BUSY_P99_FACTOR_MAX, NO_WORSE, STALL_MS_MAX } from "./targets.m
 /** A p99 needs this many puts during the operation; a short operation is repeated. */
 const BUSY_SAMPLES_MIN = 400;
 const BUSY_REPEATS_MAX = 5;
-/** Probing goes on this long after an operation was answered, to see what it left behind. */
+/** Probing continues for this long after an operation has returned, to catch its background work. */
 const AFTERMATH_MS = 500;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
@@ -46,8 +47,10 @@ async function rewrite(pair, { keys, revisions, settleMs }) {
   await sleep(settleMs);
 }
 
-/** @param operation gets a client; how often it did its work is its result, unless that is once
- *  @returns {Promise<[object[], object[]]>} what the rounds gave, of ours and of the other */
+/**
+ * @param operation receives a client, and returns how often it did its work if that was more than once
+ * @returns {Promise<[object[], object[]]>} the results of all rounds, ours and the other's
+ */
 async function inRounds(pair, { keys, maintenanceRounds }, operation, prepare = () => {}) {
   const rounds = [[], []];
   for (let round = 0; round < maintenanceRounds; round++) {
@@ -96,7 +99,7 @@ export function snapshot(client) {
   return client.drain(SNAPSHOT, Buffer.alloc(0));
 }
 
-/** Once more until there are enough puts; tells how often. */
+/** Repeats an operation until there are enough puts for a p99, and returns how often it ran. */
 function repeated(operation) {
   return async (client) => {
     const enoughAt = performance.now() + (BUSY_SAMPLES_MIN / PUTS_PER_SECOND) * 1000;

@@ -1,4 +1,5 @@
-// Clusters of several members for the benches: processes on free loopback ports, with their data on the same disk.
+// Starts and manages a cluster for the benchmarks. Its members are processes on free loopback ports, by
+// default with their data on the same disk.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -9,15 +10,21 @@ import { findField, STATUS } from "./messages.mjs";
 const MEMBERS = 3;
 const LEADER_MS_MAX = 30_000;
 
-/** Has the methods of an `Endpoint` that the sections' surroundings use. */
+/** A cluster. It has the methods of `Endpoint` that main.mjs and `Pair` use, so it can stand in for one. */
 export class Members {
-  /** @param {string} name as the table has it @param {string[]} command program and arguments ahead of the flags */
+  /**
+   * @param {string} name the name in the report
+   * @param {string[]} command the executable and the arguments that precede the flags
+   */
   constructor(name, command) {
     this.name = name;
     this.command = command;
     /** @type {Endpoint[]} */
     this.all = [];
-    /** Serves clients over TLS too, and connects the members by it. @type {{cert: string, key: string} | undefined} in PEM */
+    /**
+     * If set, the members also serve clients over TLS, and use TLS between peers.
+     * @type {{cert: string, key: string} | undefined} PEM files
+     */
     this.certificate = undefined;
   }
 
@@ -62,14 +69,14 @@ export class Members {
     return this.all.map(({ host, port }) => `${host}:${port}`);
   }
 
-  /** The member that leads. */
+  /** Returns the current leader, and waits for one if necessary. */
   async leader() {
     for (const until = performance.now() + LEADER_MS_MAX; performance.now() < until; await sleep(50))
       for (const endpoint of this.all) if (await leads(endpoint)) return endpoint;
     throw new Error(`${this.name}: no leader for ${LEADER_MS_MAX} ms`);
   }
 
-  /** Waits until every member answers: after a pause their connections may have to be made anew. */
+  /** Waits until every member responds. After being frozen, they may have to reconnect to each other. */
   async ready() {
     for (const endpoint of this.all) while (!(await endpoint.answers())) await sleep(20);
   }

@@ -1,5 +1,6 @@
-// The few messages of etcd's API that the bench sends, and the few fields it looks at. Written by hand so that the
-// client costs little; numbers are those of rpc.proto and kv.proto.
+// Encodes the few etcd requests that the benchmarks send, and decodes the few response fields that they read.
+// The codecs are written by hand to keep the client's CPU time low. Field numbers are from rpc.proto and
+// kv.proto.
 
 export const PUT = "/etcdserverpb.KV/Put";
 export const RANGE = "/etcdserverpb.KV/Range";
@@ -56,7 +57,7 @@ export function prefixEnd(prefix) {
   return end;
 }
 
-/** Compaction that answers when the old revisions are gone. */
+/** A physical compaction, which returns only after the old revisions are deleted. */
 export function compactionRequest(revision) {
   return Buffer.concat([numberField(1, revision), numberField(2, 1)]);
 }
@@ -73,7 +74,7 @@ export function leaseKeepAliveRequest(id) {
   return numberField(1, id);
 }
 
-/** Reads varints where the last one began; one cursor, so that nothing is allocated. */
+/** A position in a buffer from which varints are read. Cursors are reused, so decoding allocates nothing. */
 class Cursor {
   at = 0;
 
@@ -89,7 +90,7 @@ class Cursor {
     return value;
   }
 
-  /** Passes the value of a field with this tag. */
+  /** Skips the value of a field with this tag. */
   skip(buf, tag) {
     const type = tag & 7;
     if (type === 0) this.varint(buf);
@@ -126,7 +127,7 @@ export function headerRevision(buf) {
   return header === undefined ? 0 : (findField(buf, 3, header.start, header.end)?.value ?? 0);
 }
 
-/** What a watch response brought; reused, so read it before the next call. */
+/** A decoded watch response. The object is reused, so read its fields before the next `read`. */
 export class WatchResponse {
   watchId = 0;
   created = false;

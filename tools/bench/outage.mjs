@@ -1,8 +1,9 @@
 #!/usr/bin/env node
-// How long a cluster of three takes no writes when its leader ends, and whether a rolling restart fails a call.
+// Measures how long a cluster of three accepts no writes after its leader is terminated, and whether calls
+// fail during a rolling restart.
 //
-// The outage of one end lasts from the signal to the first acknowledgement, by a member that is left, of a put that was sent
-// after the signal. Such puts are sent every 20 ms.
+// An outage lasts from the signal until a surviving member acknowledges a put that was sent after it. Such
+// puts are sent every 20 ms.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
@@ -98,7 +99,7 @@ async function firstWrite(clients) {
   return outage;
 }
 
-/** Restarts one member after another while clients write. A client tries a failed call again, as often as it takes. */
+/** Restarts one member after another while clients write. Each failed call is retried until it succeeds. */
 async function restartAll(rounds) {
   if (rounds === 0) return;
   const client = new Client({ endpoints: members.endpoints });

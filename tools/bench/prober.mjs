@@ -1,4 +1,5 @@
-// Starts and ends the thread that puts at a steady rate (latency-worker.mjs).
+// Starts and stops the worker thread (latency-worker.mjs) that measures put latency while a benchmark runs
+// another operation.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";

@@ -1,6 +1,10 @@
-// Jobs through one library from a process of its own: `node queue-load.mjs LIBRARY ENDPOINT JOBS`. First adds all jobs, 100 at a time, and does them
-// with 50 places; prints jobs per second of both. Then adds single jobs to the idle worker, and prints how many ms after the call each began.
-// Jobs that warm up the compiler come first.
+// Measures one work queue library in a separate process, for queue.mjs.
+//
+//   node queue-load.mjs LIBRARY ENDPOINT JOBS
+//
+// After a warm-up, it enqueues all jobs, 100 at a time, and runs them with a concurrency of 50. It then gives
+// single jobs to the idle worker. It prints both throughputs, and the latency from enqueuing a job to its
+// start.
 
 import { performance } from "node:perf_hooks";
 import { percentile } from "./report.mjs";
@@ -9,11 +13,14 @@ const QUEUE = "bench";
 const PLACES = 50;
 const ADDING = 100;
 const SINGLE_JOBS = 500;
-/** In this time a worker finds that there is nothing more to do. */
+/** The time that a worker needs to become idle. */
 const IDLE_MS = 20;
 const TEXT = "x".repeat(200);
 
-/** Each returns `add`, and `work`, which calls `done` for each job and returns what ends the worker. */
+/**
+ * Each function returns `add` and `work`. `work` calls `done` for each job, and returns a function that stops
+ * the worker.
+ */
 const LIBRARIES = {
   async ours(endpoint) {
     const { Client } = await import(process.env.CLIENT_MODULE ?? "etcd-ts");

@@ -1,4 +1,5 @@
-// The queue section: our work queue on our member beside BullMQ on Redis. Both sync every write before they answer it, to the same disk.
+// The benchmark's queue section compares our work queue on etcd-ts with BullMQ on Redis. Both servers fsync
+// every write to the same disk before they respond.
 
 import { execFile, spawn } from "node:child_process";
 import { mkdirSync, readFileSync } from "node:fs";

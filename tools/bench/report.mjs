@@ -1,5 +1,6 @@
-// What the bench has found: rows of figures with a verdict each, printed as they come, kept as JSON, and as a Markdown
-// table for the documents. A ratio is always such that above 1 means that ours is better, whatever the unit.
+// Collects the benchmark's figures and checks each against its target. They are printed as they arrive, saved
+// as JSON, and written as a Markdown table for the docs. A ratio above 1 always means that etcd-ts is better,
+// whatever the unit.
 
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -45,7 +46,7 @@ export class Report {
     this.others = new Map();
   }
 
-  /** @param {string} [other] what is measured beside ours, if not another member */
+  /** @param {string} [other] the name of what etcd-ts is compared with, if that is not an etcd */
   begin(section, other) {
     this.section = section;
     if (other !== undefined) this.others.set(section, other);
@@ -81,8 +82,11 @@ export class Report {
     console.log(`${label}${numbers}${verdict}${note === "" ? "" : `  (${note})`}`);
   }
 
-  /** Adds a row for a field of the results: the medians over the rounds. @param {object} row as for `add` @param {object[][]} rounds
-   *  a pair of results each */
+  /**
+   * Adds a row with the medians of one field over the rounds.
+   * @param {object} row as for `add`
+   * @param {object[][]} rounds a pair of results for each round
+   */
   addMedian(row, rounds, field) {
     const [ours, other] = [0, 1].map((side) => median(rounds.map((round) => round[side][field])));
     this.add({ ...row, ours, other, raw: rounds.map((round) => round.map((side) => side[field])) });
@@ -101,8 +105,10 @@ export class Report {
     );
   }
 
-  /** Puts the measured sections into the table at the end of a document, each in the place of an earlier one of its name. What is
-   *  above the heading "Figures" stays as it is. */
+  /**
+   * Writes the measured sections into the table at the end of a document, replacing earlier sections with the
+   * same names. Everything above the heading "Figures" is left unchanged.
+   */
   writeMarkdown(path) {
     const text = existsSync(path) ? readFileSync(path, "utf8") : "# Benchmarks\n";
     const [above, below = ""] = text.split(/^## Figures$/m);
@@ -118,7 +124,7 @@ export class Report {
     writeFileSync(path, `${above.trimEnd()}\n\n## Figures\n\n${table.join("\n")}\n`);
   }
 
-  /** A row that tells what was measured when and where, then the figures. */
+  /** Returns a section's rows: one with the date, the CPU and the versions, followed by the figures. */
   markdownOf(section) {
     const { machine: m, versions, started } = this.about;
     const processor = m.processor.replace(/\((R|TM)\)| Processor| CPU| @/g, "");
@@ -137,7 +143,10 @@ export class Report {
   }
 }
 
-/** Documents show rates, memory and starts that have a target, and every missed target. The JSON file has all figures. */
+/**
+ * The docs show throughput, memory and startup figures that have a target, and every missed target. The JSON
+ * file has all figures.
+ */
 function isOnPage({ name, better, target, verdict, isShown }) {
   if (isShown) return true;
   if (target === "") return false;

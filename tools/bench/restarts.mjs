@@ -1,5 +1,6 @@
-// What a restart takes and what memory it leaves: part of the scale section, and a section of its own for keys that were loaded
-// interleaved over many prefixes, as programs write that have an object of each kind in hand.
+// Measures the duration of a restart, and the memory use after it. The scale section uses this. It is also a
+// section of its own, whose keys are loaded interleaved over many prefixes, as by an application that writes
+// objects of many kinds in turn.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { memory } from "./endpoints.mjs";
@@ -43,7 +44,7 @@ export async function restarted(pair, report, settleMs) {
   await settled(pair, report, settleMs, "after a restart");
 }
 
-/** Memory after some quiet. */
+/** Measures the memory after an idle period. */
 export async function settled(pair, report, settleMs, when) {
   await sleep(settleMs);
   const [ours, other] = [memory(pair.ours.pid), memory(pair.other.pid)];

@@ -1,5 +1,6 @@
-// The scale section: what a million keys cost. Memory after loading and after a restart, the time a restart takes, big
-// reads, and what clients notice of maintenance (maintenance.mjs).
+// The benchmark's scale section measures a member with a million keys: its memory after loading and after a
+// restart, the duration of a restart, large reads, and the latency of puts during maintenance
+// (maintenance.mjs).
 
 import { sampleMemory } from "./endpoints.mjs";
 import { ALL_KEYS, numberedPut, prefixOf10000, putMany, shuffled } from "./keys.mjs";
@@ -80,7 +81,7 @@ function countOf(answer) {
   return findField(answer, 4)?.value ?? 0;
 }
 
-/** RangeStream came with etcd 3.7, so an older reference is not asked. */
+/** Measures only etcd-ts, because etcd before 3.7 has no RangeStream. */
 async function fullScan(pair, report, keys) {
   const { ours, other } = pair;
   other.freeze();

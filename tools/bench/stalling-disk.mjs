@@ -1,14 +1,17 @@
-// A file system on a loop device that the bench can stall. Linux only, as root.
+// A file system on a loop device that the benchmark's bad-day section can stall. It needs root on Linux.
 //
-// Freezing the file system itself makes a write wait before it begins. A layered disk has its image on a second
-// file system, and freezing that one makes the block device slow instead: the delay is in the I/O itself.
+// Freezing the file system itself makes a write wait before it begins. A layered disk has its image on a
+// second file system, and freezing that one makes the block device slow instead: the delay is in the I/O
+// itself.
 
 import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, rmSync } from "node:fs";
 import { promisify } from "node:util";
 
 const MOUNT = 'truncate -s "$2" "$1" && mkfs.ext4 -qF "$1" && mount -o loop "$1" "$0"';
-/** A process that waits for a frozen file system cannot be killed, so this shell thaws it whatever happens. */
+/**
+ * A process that waits for a frozen file system cannot be killed, so this shell thaws it whatever happens.
+ */
 const STALL = 'trap "" HUP INT TERM; fsfreeze --freeze "$0" || exit; sleep "$1"; fsfreeze --unfreeze "$0"';
 
 export class StallingDisk {

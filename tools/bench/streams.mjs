@@ -1,5 +1,5 @@
-// The streams section: what clients with a single connection feel (creating watches, an event, a renewed lease), and
-// how fast watchers that start at an old revision catch up.
+// The benchmark's streams section measures gRPC streams: creating watches, the latency of an event and of a
+// lease renewal, and how fast watchers that start at an old revision catch up.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { putMany } from "./keys.mjs";
@@ -18,7 +18,7 @@ import { NO_WORSE } from "./targets.mjs";
 import { WatchedPuts } from "./watched-puts.mjs";
 
 const WATCHES = 5000;
-/** Enough for the compilers, which a new stream of one client keeps busy for some seconds. */
+/** This many are needed to outlast the JIT compiler's warm-up, which takes a few seconds. */
 const WATCHES_IN_TURN = 20_000;
 const RENEWALS = 3000;
 const LEASE_ID = 77;
@@ -28,8 +28,9 @@ const LAGGING_CONNECTIONS = 10;
 const WATCHED_PUTS_PER_SECOND = 200;
 const WATCHED_MS = 5000;
 /**
- * Rounds that are not counted. At 200 puts a second the compilers of a fresh member are busy for some 20 seconds, and their
- * threads compete with server and client for the processors; a fresh member's 99th percentile is a few ms higher for that time.
+ * Warm-up rounds, which are not counted. At 200 puts per second, a new member's JIT compiler is busy for
+ * about 20 seconds. Its threads compete with the server and the client for the CPUs, which adds a few ms to
+ * the p99.
  */
 const WARM_UP_ROUNDS = 1;
 const WARM_UP_ROUNDS_EVENTS = 5;
@@ -75,7 +76,7 @@ export async function measureStreams(pair, report, { watchRounds, watchersShare 
   }
 }
 
-/** Creates watches on one stream, each when the one before is confirmed: watches per second. */
+/** Creates watches on one stream, each after the previous one is confirmed. Returns watches per second. */
 async function createInTurn(endpoint, count) {
   const client = await endpoint.dial();
   const response = new WatchResponse();
@@ -99,7 +100,7 @@ async function createInTurn(endpoint, count) {
   return count / seconds;
 }
 
-/** Opens a stream for each watch on ten connections: watches per second. */
+/** Opens a stream for each watch, on ten connections. Returns watches per second. */
 async function createStreams(endpoint, count) {
   const connections = 10;
   const clients = await Promise.all(Array.from({ length: connections }, () => endpoint.dial()));
@@ -130,7 +131,7 @@ async function createStreams(endpoint, count) {
   return count / seconds;
 }
 
-/** Renews one lease over and over on one stream: the 99th percentile in ms. */
+/** Renews one lease repeatedly on one stream. Returns the p99 latency in ms. */
 async function renew(endpoint, count) {
   const client = await endpoint.dial();
   // A lease of this id may be left over from the last round.
@@ -166,7 +167,10 @@ async function eventDelay(endpoint, ms) {
 
 let runs = 0;
 
-/** Puts first, then watches them from the first revision: events per second, from the first request to the last event. */
+/**
+ * Puts keys, and then watches them from revision 1. Returns events per second, measured from the first watch
+ * request to the last event.
+ */
 async function catchUp(endpoint, watchers) {
   const prefix = `behind/${runs++}/`;
   const keys = Array.from({ length: watchers }, (_, i) => Buffer.from(`${prefix}${i}`));

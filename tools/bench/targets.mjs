@@ -1,7 +1,11 @@
-// What each figure has to reach. A target is a sentence and a test on the finished figure.
+// The targets that the benchmark's figures must reach. Each has a text for the report, and a predicate that
+// decides whether a figure meets it.
 
-/** `relative`: a statement about the other too, so there is no verdict without it.
- *  @typedef {{text: string, relative?: boolean, met: (figure: import("./report.mjs").Figure) => boolean}} Target */
+/**
+ * A `relative` target compares with the other server, so there is no verdict without the other's figure.
+ * @typedef {{text: string, relative?: boolean, met: (figure: import("./report.mjs").Figure) => boolean}}
+ *   Target
+ */
 
 /** At least this many times as good as the other. @param {number} factor @returns {Target} */
 export const atLeast = (factor) => ({
@@ -13,7 +17,7 @@ export const atLeast = (factor) => ({
 /** No worse than the other. @type {Target} */
 export const NO_WORSE = { text: "no worse", relative: true, met: ({ ratio }) => ratio >= 1 };
 
-/** At most this part of the other's. @param {number} part @returns {Target} */
+/** At most this fraction of the other's figure. @param {number} part @returns {Target} */
 export const atMostPart = (part) => ({
   text: `<= ${part}x`,
   relative: true,
@@ -38,7 +42,7 @@ export const RATE_TARGETS = {
   "range 1000": atLeast(2),
 };
 
-/** The same of three members on one machine. */
+/** Requests per second of three members on one machine. */
 export const CLUSTER_TARGETS = {
   "put 1": atLeast(1),
   "put 100": atLeast(1.5),
@@ -47,13 +51,13 @@ export const CLUSTER_TARGETS = {
   "range 1000": atLeast(1.5),
 };
 
-/** Answers of megabytes per second. */
+/** Lists of several megabytes, per second. */
 export const LIST_TARGET = atLeast(1.2);
 
-/** The same over TLS. */
+/** Requests per second over TLS. */
 export const TLS_TARGETS = { "put 100": atLeast(1.5), "range 100": atLeast(1.5) };
 
-/** Processor time per request. */
+/** CPU time per request. */
 export const CPU_TARGETS = {
   "put 1000": { text: "<= half", relative: true, met: ({ ratio }) => ratio >= 2 },
 };
@@ -68,9 +72,13 @@ export const DELIVERY_TARGET = atLeast(2);
 /** Growth of resident memory while everything is read by RangeStream. */
 export const SCAN_GROWTH_MIB_MAX = 100;
 
-/** How much slower the slowest hundredth of the puts may get while the store is at work, and the longest stall. */
+/**
+ * The factor by which maintenance may raise the p99 latency of puts, and the longest stall that is allowed.
+ */
 export const BUSY_P99_FACTOR_MAX = 2;
 export const STALL_MS_MAX = 50;
 
-/** What 100 watchers that do not read may add to resident memory, beyond what the same puts cost without them. */
+/**
+ * What 100 watchers that do not read may add to resident memory, beyond what the same puts cost without them.
+ */
 export const STALLED_GROWTH_MIB_MAX = 256;

@@ -1,5 +1,5 @@
-// The TLS section: puts and ranges with 100 requests in flight over TLS 1.3. Both members have the same certificate, and the client
-// offers one cipher suite.
+// The benchmark's TLS section measures puts and ranges with 100 requests in flight over TLS 1.3. Both members
+// have the same certificate, and the client offers one cipher suite.
 
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -9,7 +9,7 @@ import { measureLoads } from "./load.mjs";
 import { PUT, RANGE } from "./messages.mjs";
 import { TLS_TARGETS } from "./targets.mjs";
 
-/** Name, method, connections, streams on each, requests. */
+/** Name, method, connections, streams per connection, requests. */
 const LOADS = [
   ["put 100", PUT, 10, 10, 40_000],
   ["range 100", RANGE, 10, 10, 80_000],
@@ -29,7 +29,7 @@ export async function measureTls(pair, report, sizes) {
   }
 }
 
-/** A self-signed certificate with a key on the curve P-256, by the program openssl. */
+/** Creates a self-signed certificate with a P-256 key, using the openssl command. */
 export function makeCertificate(folder) {
   const files = { cert: join(folder, "cert.pem"), key: join(folder, "key.pem") };
   const kind = ["req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"];

@@ -1,6 +1,8 @@
-// A thread of watch clients that count. Each connection has one Watch stream with its share of the watchers, as etcd's
-// own clients do it. Every event is checked against the last one of its watcher: revisions must rise, and the version
-// of a key counts its puts, so a version that is not the last one plus one is an event lost, repeated or out of order.
+// A worker thread that runs the watchers of the benchmark's watch section (watch.mjs) and counts their
+// events. Each connection has one Watch stream for its share of the watchers, as in etcd's own clients.
+//
+// Every event is checked against the previous one of its watcher. The revision must increase, and the key's
+// version must increase by exactly one. Otherwise an event was lost, duplicated or reordered.
 
 import { parentPort, workerData } from "node:worker_threads";
 import { dial } from "./http2.mjs";
@@ -8,7 +10,7 @@ import { WATCH, WatchResponse, watchCreateRequest } from "./messages.mjs";
 
 const { host, port, connections, windowBytes } = workerData;
 
-/** Events that stay away this long will not come. */
+/** If no event arrives for this long, the remaining ones count as lost. */
 const PATIENCE_MS = 30_000;
 
 const totals = { events: 0, lost: 0, disordered: 0 };
@@ -53,7 +55,7 @@ class WatchConnection {
 
 let closing = false;
 let busyFrom = performance.eventLoopUtilization();
-/** Gives up when nothing comes any more. @type {NodeJS.Timeout | undefined} */
+/** Gives up when no more events arrive. @type {NodeJS.Timeout | undefined} */
 let patience;
 
 function finish() {
@@ -74,7 +76,7 @@ function beginPatience() {
 }
 
 const orders = {
-  /** Counts from here on; `events` more are expected. */
+  /** Starts a measurement in which `events` more events are expected. */
   expect({ events }) {
     expected = totals.events + events;
     lastAt = 0;
@@ -82,13 +84,13 @@ const orders = {
     beginPatience();
     parentPort.postMessage("expecting");
   },
-  /** Reads nothing more from any connection. */
+  /** Stops reading from all connections. */
   stall() {
     clearInterval(patience);
     for (const connection of all) connection.client.socket.pause();
     parentPort.postMessage("stalled");
   },
-  /** Goes on reading from the first `count` connections. */
+  /** Resumes reading from the first `count` connections. */
   resume({ count }) {
     beginPatience();
     for (const connection of all.slice(0, count)) connection.client.socket.resume();

@@ -1,6 +1,6 @@
-// The watch section: how many events per second reach the watchers, whether all of them do and in order, and what
-// watchers that do not read cost the server. The workload of a figure is fixed (so many puts, so many watchers), and it
-// is over when the last watcher has the last event.
+// The benchmark's watch section measures how many events per second reach the watchers, checks that all
+// arrive in order, and measures the server's memory for watchers that do not read. Each figure has a fixed
+// number of puts and watchers, and its measurement ends when the last watcher has the last event.
 
 import { once } from "node:events";
 import { availableParallelism } from "node:os";
@@ -14,13 +14,13 @@ import { atMost, DELIVERY_TARGET, NO_WORSE, NONE, STALLED_GROWTH_MIB_MAX } from 
 
 const VALUE = Buffer.alloc(256, "w");
 const PUTS_IN_FLIGHT = 100;
-/** Above this share of its time the thread that counts is what limits the figure. */
+/** Above this event-loop utilization, the counting thread is the bottleneck. */
 const SATURATED = 0.95;
 /** The window of a gRPC client that does not tune it. */
 const STALLED_WINDOW_BYTES = 65_535;
 const STALLED_WATCHERS = 100;
 const ROUND_PAUSE_MS = 300;
-/** Before the rounds of a shape this part of its puts runs uncounted. */
+/** The warm-up before each workload sends its number of puts divided by this. */
 const WARM_UP_PART = 4;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
@@ -48,7 +48,7 @@ export async function measureWatch(pair, report, options) {
 
 let runs = 0;
 
-/** Puts while all of them watch. */
+/** Sends the puts, and measures their delivery to all watchers. */
 async function deliver(endpoint, shape) {
   const { watchers, keys, puts, connections } = shape;
   const prefix = `watch/${runs++}/`;
@@ -112,7 +112,7 @@ function addDelivery(report, name, rounds) {
     });
 }
 
-/** Memory while no client reads; then one connection reads on, and must get everything. */
+/** Measures memory growth while no client reads. Then one connection resumes, and must get every event. */
 async function stallWatchers(endpoint, puts) {
   const key = `watch/stalled/${runs++}`;
   const request = putRequest(Buffer.from(key), VALUE);
@@ -135,7 +135,7 @@ async function stallWatchers(endpoint, puts) {
   return { without, growth, missing: missingOf(events, result), disordered: result.disordered };
 }
 
-/** Events that never came: seen by their number, or by a gap in the versions of a key. */
+/** Returns the number of lost events, from their count or from gaps in a key's versions. */
 function missingOf(expected, result) {
   return Math.max(expected - result.events, result.lost);
 }
@@ -165,7 +165,7 @@ function addStalled(report, puts, [ours, other]) {
   row("a stalled watcher that reads on: out of order", "disordered", NONE, "events");
 }
 
-/** Watchers spread over connections, the connections over threads. */
+/** Many watchers, spread over connections, which are spread over threads. */
 class Crowd {
   constructor(workers, shares) {
     this.workers = workers;
@@ -189,7 +189,7 @@ class Crowd {
     return new Crowd(workers, shares);
   }
 
-  /** Tells each thread how many events it will get, a function of its number of watchers. @returns their sum */
+  /** Tells each thread how many events to expect, given its number of watchers. Returns the total. */
   async expect(eventsOf) {
     const answers = this.answers();
     const events = this.shares.map(eventsOf);
@@ -217,7 +217,7 @@ class Crowd {
     );
   }
 
-  /** Resolves when everything expected has come, or when nothing more does. Call it before the puts. */
+  /** Resolves when all expected events have arrived, or after a timeout. Call it before the puts. */
   async finished() {
     const results = await this.answers();
     const sum = (field) => results.reduce((total, result) => total + result[field], 0);

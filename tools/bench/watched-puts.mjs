@@ -1,4 +1,5 @@
-// Puts one key at a steady rate and times how long each put takes to arrive at a watch of it.
+// Measures watch latency for the benchmarks. It puts one key at a constant rate, and records how long each
+// put takes to arrive as a watch event.
 
 import { PUT, putRequest, WATCH, WatchResponse, watchCreateRequest } from "./messages.mjs";
 
@@ -8,7 +9,7 @@ export class WatchedPuts {
   /** @param {import("./http2.mjs").Http2Client} client */
   constructor(client) {
     this.client = client;
-    /** When the put of each version left. @type {number[]} */
+    /** When each put was sent. @type {number[]} */
     this.sent = [];
     this.answered = 0;
     /** Milliseconds, one for each event. @type {number[]} */
@@ -51,7 +52,10 @@ export class WatchedPuts {
 
   onEnd() {}
 
-  /** The delays in ascending order, once the last put is answered and its event is here. @returns {Promise<number[]>} */
+  /**
+   * Waits for the response and the event of the last put.
+   * @returns {Promise<number[]>} the latencies in ascending order
+   */
   async stop() {
     clearInterval(this.timer);
     while (Math.min(this.delays.length, this.answered) < this.sent.length)

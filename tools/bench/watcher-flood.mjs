@@ -1,6 +1,6 @@
-// A greedy client of the bad-day section, in a process of its own. Each of its connections opens a stream with
-// many watchers of one key, drops the stream when all are created, and begins again. It prints how many watchers
-// it has created per second.
+// A greedy client of the bad-day section, in a process of its own. Each of its connections opens a stream
+// with many watchers of one key, drops the stream when all are created, and begins again. It prints how many
+// watchers it has created per second.
 //
 //   node watcher-flood.mjs HOST PORT KEY SECONDS
 
