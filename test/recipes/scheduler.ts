@@ -142,5 +142,8 @@ export class Scheduler {
     Date.now = () => EPOCH_MS + Math.floor(this.now);
     performance.now = () => this.now;
     Math.random = () => random.float();
+    // The client of a killed process is never closed. Its finalizer refers to the simulated network, and
+    // would keep the whole run in memory.
+    FinalizationRegistry.prototype.register = () => {};
   }
 }
