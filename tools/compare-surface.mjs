@@ -97,14 +97,14 @@ function freePort() {
 
 /** Starts a member, hands its URL to `use`, and stops it. */
 async function withMember(side, use) {
-  const folder = mkdtempSync(join(tmpdir(), "compare-surface-"));
+  const directory = mkdtempSync(join(tmpdir(), "compare-surface-"));
   const [client, peer] = [await freePort(), await freePort()].map((port) => `http://127.0.0.1:${port}`);
   const [program, ...rest] = side.command("etcd");
   // biome-ignore format: one flag a line
   const child = spawn(program, [
     ...rest,
     "--name", "m",
-    "--data-dir", join(folder, "data"),
+    "--data-dir", join(directory, "data"),
     "--listen-client-urls", client,
     "--advertise-client-urls", client,
     "--listen-peer-urls", peer,
@@ -125,7 +125,7 @@ async function withMember(side, use) {
   } finally {
     child.kill("SIGKILL");
     await gone;
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
@@ -182,12 +182,12 @@ function explanations() {
   });
 }
 
-const answers = await both(answersOf);
+const responses = await both(answersOf);
 const found = [
   ...compare("flag", ...(await both(flagsOf))),
   ...compare("command", ...(await both((side) => commandsOf(side)))),
-  ...compare("metric", ...answers.map(({ metrics }) => metrics)),
-  ...compare("GET", ...answers.map(({ pages }) => pages)),
+  ...compare("metric", ...responses.map(({ metrics }) => metrics)),
+  ...compare("GET", ...responses.map(({ pages }) => pages)),
 ];
 const known = explanations();
 const unexplained = found.filter((line) => !known.some((pattern) => pattern.test(line)));

@@ -8,23 +8,23 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-const folder = process.argv[2];
-if (folder === undefined) {
+const directory = process.argv[2];
+if (directory === undefined) {
   console.error("usage: node tools/profile-modules.mjs FOLDER");
   process.exit(2);
 }
 
-const profiles = readdirSync(folder)
+const profiles = readdirSync(directory)
   .filter((name) => name.endsWith(".cpuprofile"))
-  .map((name) => ({ name, profile: JSON.parse(readFileSync(join(folder, name), "utf8")) }));
+  .map((name) => ({ name, profile: JSON.parse(readFileSync(join(directory, name), "utf8")) }));
 if (profiles.length === 0) {
-  console.error(`no .cpuprofile file in ${folder}`);
+  console.error(`no .cpuprofile file in ${directory}`);
   process.exit(1);
 }
-for (const { name, profile } of profiles) print(name, roomTimes(profile));
+for (const { name, profile } of profiles) print(name, moduleTimes(profile));
 
 /** Microseconds by module. */
-function roomTimes({ nodes, samples, timeDeltas }) {
+function moduleTimes({ nodes, samples, timeDeltas }) {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const modules = new Map();
   assign(byId, nodes[0], "node");

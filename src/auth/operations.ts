@@ -117,16 +117,16 @@ function writeStatus(auth: Auth, out: WireWriter | undefined): undefined {
 
 /** Root may get any user. Other users may get only themselves. */
 function getUser(auth: Auth, name: string, { identity, out }: AuthEntry): RpcError | undefined {
-  const refusal = auth.checkRoot(identity);
-  if (refusal !== undefined && name !== identity.user) return refusal;
+  const rejection = auth.checkRoot(identity);
+  if (rejection !== undefined && name !== identity.user) return rejection;
   const user = auth.users.get(name);
   return user === undefined ? ErrUserNotFound : writeNames(user.roles, out);
 }
 
 /** Root may get any role. Other users may get only their own roles. */
 function getRole(auth: Auth, name: string, { identity, out }: AuthEntry): RpcError | undefined {
-  const refusal = auth.checkRoot(identity);
-  if (refusal !== undefined && !auth.users.get(identity.user)?.roles.includes(name)) return refusal;
+  const rejection = auth.checkRoot(identity);
+  if (rejection !== undefined && !auth.users.get(identity.user)?.roles.includes(name)) return rejection;
   const role = auth.roles.get(name);
   if (role === undefined) return ErrRoleNotFound;
   for (const permission of name === ROOT ? [EVERYTHING] : role.permissions)

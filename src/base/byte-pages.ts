@@ -4,7 +4,7 @@
 
 const PAGE_BYTES = 64 * 1024;
 /** Larger allocations get a buffer of their own. */
-const PIECE_BYTES_MAX = 8 * 1024;
+const ALLOCATION_BYTES_MAX = 8 * 1024;
 
 export class BytePages {
   /** The buffer that contains the latest reservation. It starts at offset 0 of its ArrayBuffer. */
@@ -14,7 +14,7 @@ export class BytePages {
 
   /** Reserves `size` uninitialized bytes, and returns their offset in `buf`. */
   reserve(size: number): number {
-    if (size > PIECE_BYTES_MAX) {
+    if (size > ALLOCATION_BYTES_MAX) {
       this.buf = fresh(size);
       return 0;
     }

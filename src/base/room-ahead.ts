@@ -3,29 +3,32 @@
 // request. Copying into new memory is slow, mostly because of page faults.
 
 /** Enough for the header of an entry whose user name has a typical length. */
-const ROOM_BYTES = 128;
+const HEADROOM_BYTES = 128;
 
 /** The buffers whose headroom is still unused. */
 const roomy = new WeakSet<ArrayBufferLike>();
 
 /** Allocates an uninitialized buffer with headroom. */
-export function allocateWithRoom(bytes: number): Buffer<ArrayBuffer> {
-  const memory = Buffer.allocUnsafeSlow(ROOM_BYTES + bytes);
+export function allocateWithHeadroom(bytes: number): Buffer<ArrayBuffer> {
+  const memory = Buffer.allocUnsafeSlow(HEADROOM_BYTES + bytes);
   roomy.add(memory.buffer);
-  return memory.subarray(ROOM_BYTES);
+  return memory.subarray(HEADROOM_BYTES);
 }
 
 /** Returns true if the bytes are in a buffer with unused headroom, and fill nearly all of it. */
 export function isAlone({ buffer, length }: Uint8Array): boolean {
-  return buffer.byteLength - length <= 2 * ROOM_BYTES && roomy.has(buffer);
+  return buffer.byteLength - length <= 2 * HEADROOM_BYTES && roomy.has(buffer);
 }
 
 /**
  * Claims the headroom in front of bytes for which `isAlone` is true. This can be done only once per buffer.
  * @returns a view that starts `count` bytes earlier, or undefined if the headroom is too small
  */
-export function takeRoom({ buffer, byteOffset, length }: Uint8Array, count: number): Uint8Array | undefined {
-  if (count > ROOM_BYTES) return undefined;
+export function takeHeadroom(
+  { buffer, byteOffset, length }: Uint8Array,
+  count: number,
+): Uint8Array | undefined {
+  if (count > HEADROOM_BYTES) return undefined;
   roomy.delete(buffer);
   return new Uint8Array(buffer, byteOffset - count, count + length);
 }

@@ -174,7 +174,7 @@ export class Caller {
     request: Uint8Array,
     options: CallOptions = {},
   ): AsyncGenerator<Uint8Array, void> {
-    for (let refusals = 0, hasResponded = false; ; refusals++) {
+    for (let rejections = 0, hasResponded = false; ; rejections++) {
       try {
         for await (const message of this.responses(path, request, options)) {
           hasResponded = true;
@@ -187,7 +187,7 @@ export class Caller {
         if (options.signal?.aborted || this.balancer.isClosed) throw canceled(options.signal);
         const isRefused =
           this.credentials.isRefusal(error.text, options.metadata) || this.isForOthers(error.text, options);
-        if (hasResponded || !isRefused || refusals >= TOKEN_REFUSALS_MAX) throw error;
+        if (hasResponded || !isRefused || rejections >= TOKEN_REFUSALS_MAX) throw error;
       }
     }
   }
@@ -213,10 +213,10 @@ export class Caller {
    * Whether another endpoint may accept a call that was rejected by a learner or by a member without a
    * leader.
    */
-  isForOthers(refusal: string, { endpoint }: Pick<CallOptions, "endpoint"> = {}): boolean {
+  isForOthers(rejection: string, { endpoint }: Pick<CallOptions, "endpoint"> = {}): boolean {
     if (endpoint !== undefined) return false;
-    if (refusal === ErrNoLeader.message) return this.balancer.isReady;
-    return refusal === ErrNotSupportedForLearner.message && this.balancer.endpointCount > 1;
+    if (rejection === ErrNoLeader.message) return this.balancer.isReady;
+    return rejection === ErrNotSupportedForLearner.message && this.balancer.endpointCount > 1;
   }
 
   close(): void {

@@ -41,7 +41,7 @@ export function dialFailure(error: unknown, target: Target, hasIdentity: boolean
   const cause =
     dialCause(socketError, target) ??
     tlsCause(socketError, hasIdentity) ??
-    refusal(error) ??
+    rejection(error) ??
     silentCause(error, target);
   if (cause === undefined) return new CallFailure(StatusCode.Unavailable, error.status.message, true);
   const detail = `connection error: desc = ${JSON.stringify(`transport: ${cause.go}`)}`;
@@ -89,7 +89,7 @@ function tlsCause(error: SocketError | undefined, hasIdentity: boolean): Cause |
  * Recognizes a server that stated why it rejects the connection. A rejected certificate is not a permanent
  * failure, because the server's trusted CAs can change.
  */
-function refusal({ status }: RpcStatusError): Cause | undefined {
+function rejection({ status }: RpcStatusError): Cause | undefined {
   const text = /INADEQUATE_SECURITY: ([^"]+)/.exec(status.message)?.[1];
   if (text === undefined) return undefined;
   const go = `authentication handshake failed: ${text}`;

@@ -87,8 +87,8 @@ export class FakeCluster implements Connector {
       unary: (path, request, settings) => {
         this.calls.push(`${port} ${path.replace(/.*\//, "")}`);
         if (this.frozen.has(port)) return new Promise(() => {});
-        const answer = this.handler(port, path, settings, request);
-        return answer instanceof CallFailure ? Promise.reject(answer) : Promise.resolve(answer);
+        const response = this.handler(port, path, settings, request);
+        return response instanceof CallFailure ? Promise.reject(response) : Promise.resolve(response);
       },
       stream: (_path, settings, observer) => {
         const stream = new FakeStream(port, settings, observer);

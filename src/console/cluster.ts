@@ -1,7 +1,7 @@
 // Polls the server's samples of every member while the page is open. The result also tells the rest of the
 // page whether the server is reachable, and whether the cluster has a leader.
 
-import { type Answer, figureOf } from "#diagnosis";
+import { type EndpointResponse, figureOf } from "#diagnosis";
 import { events } from "./api.js";
 
 /**
@@ -19,7 +19,7 @@ export interface Sample {
 }
 
 /** A member that has stopped responding keeps the metrics of its last response. */
-export interface Sampled extends Answer {
+export interface Sampled extends EndpointResponse {
   readonly samples: readonly Sample[];
 }
 
@@ -65,8 +65,8 @@ class Cluster extends EventTarget {
   /** Undefined if no member reports it. */
   get hasLeader(): boolean | undefined {
     const responding = this.members.filter(({ failure }) => failure === "");
-    const answers = responding.flatMap((one) => figureOf(one, "etcd_server_has_leader") ?? []);
-    return answers.length === 0 ? undefined : answers.includes(1);
+    const values = responding.flatMap((one) => figureOf(one, "etcd_server_has_leader") ?? []);
+    return values.length === 0 ? undefined : values.includes(1);
   }
 }
 

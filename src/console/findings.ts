@@ -34,13 +34,13 @@ export interface Diagnosis extends Judged {
 /** Diagnoses the result of the last poll. @param listed undefined if the member list cannot be read */
 export function diagnoseNow(listed: readonly Listed[] | undefined): Diagnosis {
   // The old metrics of a member that no longer responds serve only to identify it.
-  const answers = cluster.members.map((one) =>
+  const responses = cluster.members.map((one) =>
     withRead({ ...one, id: idOf(one), metrics: one.failure === "" ? one.metrics : {} }, one.readFailure),
   );
-  const members = listed === undefined ? unlistedMembers(answers) : listedMembers(listed, answers);
+  const members = listed === undefined ? unlistedMembers(responses) : listedMembers(listed, responses);
   const facts = { nowMs: Date.now(), members };
-  const judged = patience.judge(answers.length === 0 ? [] : diagnose(facts), facts.nowMs);
-  const gaps = gapsIn(answers.length === 0 ? { ...facts, members: [] } : facts);
+  const judged = patience.judge(responses.length === 0 ? [] : diagnose(facts), facts.nowMs);
+  const gaps = gapsIn(responses.length === 0 ? { ...facts, members: [] } : facts);
   return { ...judged, facts, gaps, health: healthOf(judged, gaps) };
 }
 

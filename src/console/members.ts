@@ -1,7 +1,7 @@
 // The Members view, which is the start page: the cluster's health, its findings, a table of the members, and
 // plots of the last few hours.
 
-import { duration, figureOf, gapTexts, type Health, type Listed, noAnswer, size } from "#diagnosis";
+import { duration, figureOf, gapTexts, type Health, type Listed, noResponse, size } from "#diagnosis";
 import { ApiError, call } from "./api.js";
 import { cluster, rates, type Sampled, syncTimes, writesOf } from "./cluster.js";
 import { fill, h } from "./dom.js";
@@ -18,7 +18,7 @@ interface Member {
   readonly isLearner?: boolean;
 }
 
-const NO_SAMPLES: Sampled = { ...noAnswer("", "its endpoint is unknown"), samples: [] };
+const NO_SAMPLES: Sampled = { ...noResponse("", "its endpoint is unknown"), samples: [] };
 
 const HEADLINES: Readonly<Record<Health, readonly [style: string, text: string]>> = {
   critical: ["bad", "Needs attention"],

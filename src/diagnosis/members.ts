@@ -6,7 +6,7 @@ import { type MemberFacts, samplesOf } from "./facts.js";
 import { tlsFailureOf } from "./tls-failures.js";
 
 /** An endpoint's response, or the reason why there was none. */
-export interface Answer extends Omit<MemberFacts, keyof Listed | "isUnstarted" | "hash"> {
+export interface EndpointResponse extends Omit<MemberFacts, keyof Listed | "isUnstarted" | "hash"> {
   /** The hexadecimal id of the member at this endpoint, if it is known from another source. */
   readonly id?: string;
 }
@@ -14,7 +14,7 @@ export interface Answer extends Omit<MemberFacts, keyof Listed | "isUnstarted" |
 /** An entry of the member list. A member without a name has never started. */
 export type Listed = Pick<MemberFacts, "id" | "name" | "clientUrls" | "peerUrls" | "isLearner">;
 
-export function noAnswer(endpoint: string, failure: string): Answer {
+export function noResponse(endpoint: string, failure: string): EndpointResponse {
   return { endpoint, failure, metrics: {}, clockAheadMs: 0 };
 }
 
@@ -22,38 +22,46 @@ export function noAnswer(endpoint: string, failure: string): Answer {
  * Adds the result of a linearizable read. A member that served it counts as responding, even without metrics.
  * A TLS failure is the exception: the read may have used an older connection, but no new client can connect.
  */
-export function withRead<T extends Answer>(answer: T, readFailure: string | undefined): T {
-  if (answer.failure === "" || readFailure !== "" || tlsFailureOf(answer) !== undefined)
-    return { ...answer, readFailure };
-  return { ...answer, readFailure, failure: "", metricsFailure: answer.failure };
+export function withRead<T extends EndpointResponse>(response: T, readFailure: string | undefined): T {
+  if (response.failure === "" || readFailure !== "" || tlsFailureOf(response) !== undefined)
+    return { ...response, readFailure };
+  return { ...response, readFailure, failure: "", metricsFailure: response.failure };
 }
 
-export function idOf({ id, metrics }: Answer): string {
+export function idOf({ id, metrics }: EndpointResponse): string {
   return id || (metrics.etcd_server_id?.[0]?.labels.server_id ?? "");
 }
 
 /** The response of a listed member; undefined if none of its endpoints was contacted. */
-export function answerOf({ id, clientUrls }: Listed, answers: readonly Answer[]): Answer | undefined {
+export function responseOf(
+  { id, clientUrls }: Listed,
+  responses: readonly EndpointResponse[],
+): EndpointResponse | undefined {
   const addresses = clientUrls.map(withoutScheme);
   return (
-    answers.find((answer) => idOf(answer) === id && answer.failure === "") ??
-    answers.find((answer) => idOf(answer) === id) ??
-    answers.find((answer) => idOf(answer) === "" && addresses.includes(withoutScheme(answer.endpoint)))
+    responses.find((response) => idOf(response) === id && response.failure === "") ??
+    responses.find((response) => idOf(response) === id) ??
+    responses.find(
+      (response) => idOf(response) === "" && addresses.includes(withoutScheme(response.endpoint)),
+    )
   );
 }
 
-export function listedMembers(listed: readonly Listed[], answers: readonly Answer[]): MemberFacts[] {
+export function listedMembers(
+  listed: readonly Listed[],
+  responses: readonly EndpointResponse[],
+): MemberFacts[] {
   return listed.map((one) => {
-    const answer = answerOf(one, answers) ?? noAnswer("", "its endpoint is unknown");
-    return { ...answer, ...one, isUnstarted: one.name === "" };
+    const response = responseOf(one, responses) ?? noResponse("", "its endpoint is unknown");
+    return { ...response, ...one, isUnstarted: one.name === "" };
   });
 }
 
 /** Infers the members without a member list. They have ids, but no names. */
-export function unlistedMembers(answers: readonly Answer[]): MemberFacts[] {
-  const asked = answers.map((answer): MemberFacts => {
-    const isLearner = answer.metrics.etcd_server_is_learner?.[0]?.value === 1;
-    return { ...UNKNOWN, ...answer, id: idOf(answer), isLearner };
+export function unlistedMembers(responses: readonly EndpointResponse[]): MemberFacts[] {
+  const asked = responses.map((response): MemberFacts => {
+    const isLearner = response.metrics.etcd_server_is_learner?.[0]?.value === 1;
+    return { ...UNKNOWN, ...response, id: idOf(response), isLearner };
   });
   const peers = asked.flatMap((one) => samplesOf(one, "etcd_network_known_peers"));
   const known = [...new Set(peers.map(({ labels }) => labels.Remote))];
@@ -68,7 +76,7 @@ export function unlistedMembers(answers: readonly Answer[]): MemberFacts[] {
 }
 
 const UNKNOWN: MemberFacts = {
-  ...noAnswer("", "its endpoint is unknown"),
+  ...noResponse("", "its endpoint is unknown"),
   id: "",
   name: "",
   clientUrls: [],

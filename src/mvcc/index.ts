@@ -8,7 +8,7 @@ export type { HashReader, RevisionHash } from "./hash.js";
 export { txnPartsMax, WRITE_KEYS_MAX } from "./limits.js";
 export type { EventSink, Leases } from "./ports.js";
 export type { RangeReader, RangeSource } from "./range.js";
-export { rangeStreamRefusal } from "./range-stream.js";
+export { rangeStreamRejection } from "./range-stream.js";
 export { keyOfRecord } from "./record.js";
 export type { StoreCounters } from "./state.js";
 export { ApplyResult, Store, type StoreOptions } from "./store.js";

@@ -19,7 +19,7 @@ export const PUT_COST = 50;
  */
 const TXN_PARTS_MAX = 10_000;
 /** The maximum size of a write's response. */
-export const WRITE_ANSWER_BYTES_MAX = 64 * 1024 * 1024;
+export const WRITE_RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 /**
  * A transaction with at most this many single-key operations is far below the limits, so it is not measured.
  */
@@ -38,7 +38,7 @@ export interface WriteLimits {
   readonly answerBytes: number;
 }
 
-export const WRITE_LIMITS: WriteLimits = { keys: WRITE_KEYS_MAX, answerBytes: WRITE_ANSWER_BYTES_MAX };
+export const WRITE_LIMITS: WriteLimits = { keys: WRITE_KEYS_MAX, answerBytes: WRITE_RESPONSE_BYTES_MAX };
 
 assert(
   UNMEASURED_OPS * RECORD_COST < WRITE_KEYS_MAX,

@@ -35,7 +35,7 @@ const TAG_KVS = 0x12;
  * Returns the message for an Unimplemented status if RangeStream does not support the request, otherwise
  * undefined.
  */
-export function rangeStreamRefusal(req: RangeRequest): string | undefined {
+export function rangeStreamRejection(req: RangeRequest): string | undefined {
   const byKey =
     req.sortOrder === SortOrder.None ||
     (req.sortOrder === SortOrder.Ascend && req.sortTarget === SortTarget.Key);
@@ -59,7 +59,7 @@ export class RangeStream implements RangeSource {
   private more = false;
 
   /**
-   * @param req a validated request in key order that `rangeStreamRefusal` accepts. It is copied.
+   * @param req a validated request in key order that `rangeStreamRejection` accepts. It is copied.
    * @param chunkBytes the target message size, which is --max-request-bytes
    */
   constructor(

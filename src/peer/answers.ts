@@ -104,7 +104,7 @@ export async function timeToLive(host: PeerHost, request: IncomingMessage): Prom
   const outcome = await host.leaseTimeToLive(question.ID, question.keys);
   if (!outcome.ok) return refuse(outcome.error);
   const { ttl, grantedTtl, keys } = outcome.value;
-  const answer = messageBytes(leasepb.LeaseInternalResponseSchema, {
+  const response = messageBytes(leasepb.LeaseInternalResponseSchema, {
     LeaseTimeToLiveResponse: {
       header: {},
       ID: question.ID,
@@ -113,7 +113,7 @@ export async function timeToLive(host: PeerHost, request: IncomingMessage): Prom
       keys: keys.slice(),
     },
   });
-  return okReply(PROTOBUF_TYPE, answer);
+  return okReply(PROTOBUF_TYPE, response);
 }
 
 /** Returns the result of `decode`, or undefined if the input is malformed and it throws. */

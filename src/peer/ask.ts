@@ -6,7 +6,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, type Logger, utf8, utf8Text } from "#base";
 import { ErrTimeout, leasepb, type MemberId, messageBytes, type Outcome, rpcpb } from "#proto";
 import { decoded } from "./answers.js";
-import type { Answer, PeerHttpClient, PeerRequest } from "./http-client.js";
+import type { PeerHttpClient, PeerRequest, PeerResponse } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
 import { ASK_MS_MAX, STANDING_MS_MAX } from "./limits.js";
 import type { HashKv, LeaseTimeToLive, PeerVersions, Standing } from "./ports.js";
@@ -19,7 +19,7 @@ export interface MembersAnswer {
 }
 
 /** Parses a successful response. Returns undefined if it is malformed. */
-type Read<T> = (answer: Answer) => T | undefined;
+type Read<T> = (answer: PeerResponse) => T | undefined;
 
 export class Ask {
   constructor(

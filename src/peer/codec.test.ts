@@ -9,7 +9,7 @@ import { Entry, MESSAGE_TYPE_NAMES, MessageType, RaftMessage } from "#proto";
 import { cases } from "#testing";
 import { MESSAGE_FRAMER, type MessageReader, MessageStreamReader } from "./message-stream.js";
 import { AppendFramer, AppendReader } from "./msgapp.js";
-import { refusalOf } from "./screen.js";
+import { rejectionOf } from "./screen.js";
 import { LinkCodec } from "./streams.js";
 
 const M1 = 0x3d2582ed70d99dffn;
@@ -107,7 +107,7 @@ describe("bytes of real members", () => {
       expect(`Msg${MESSAGE_TYPE_NAMES[messages[0].type]}`).toBe(message?.type);
       expect(messages[0].to.toString(16)).toBe(message?.to);
       expect(messages[0].from.toString(16)).toBe(message?.from);
-      expect(refusalOf(messages[0], messages[0].to)).toBeUndefined();
+      expect(rejectionOf(messages[0], messages[0].to)).toBeUndefined();
       const again = hexOf(framed(MESSAGE_FRAMER, messages[0]));
       expect(again.slice(16)).toBe(frame.slice(16).replace("4a0a12080a02280010001800", ""));
     }
@@ -309,6 +309,6 @@ test("messages that must not reach raft", () => {
     message(MessageType.Heartbeat, M1),
     gap,
   ];
-  expect(refused.filter((m) => refusalOf(m, M1) === undefined)).toEqual([]);
-  expect(refusalOf(message(MessageType.Prop, M1), M1)).toBeUndefined();
+  expect(refused.filter((m) => rejectionOf(m, M1) === undefined)).toEqual([]);
+  expect(rejectionOf(message(MessageType.Prop, M1), M1)).toBeUndefined();
 });

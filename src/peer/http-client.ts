@@ -30,7 +30,7 @@ export interface PeerRequest {
 }
 
 /** A peer's response. Status 0 means that there was none, and `text` gives the reason. */
-export interface Answer {
+export interface PeerResponse {
   readonly status: number;
   readonly clusterId: string;
   readonly body: Uint8Array;
@@ -105,11 +105,11 @@ export class PeerHttpClient {
   }
 
   /** Sends `body` and waits for the complete response. It never rejects. */
-  exchange(baseUrl: string, request: PeerRequest, body: Uint8Array): Promise<Answer> {
+  exchange(baseUrl: string, request: PeerRequest, body: Uint8Array): Promise<PeerResponse> {
     // Set the length even for a GET, because `/members/hashkv` has its parameters in the body.
     const headers = { ...request.headers, "Content-Length": body.length };
     const sent = this.begin(baseUrl, { ...request, headers });
-    const answer = answerTo(sent);
+    const answer = responseTo(sent);
     sent.end(body);
     return answer;
   }
@@ -165,21 +165,21 @@ function fail(error: unknown): never {
 }
 
 /** Waits for the complete response to a request. It never rejects. */
-export function answerTo(request: ClientRequest): Promise<Answer> {
+export function responseTo(request: ClientRequest): Promise<PeerResponse> {
   return new Promise((resolve) => {
-    const fail = (error: Error): void => resolve(noAnswer(reasonOf(error)));
+    const fail = (error: Error): void => resolve(noResponse(reasonOf(error)));
     request.on("error", fail);
     request.once("response", (response) => {
-      readBody(response, BODY_BYTES_MAX).then((body) => resolve(answerOf(response, body)), fail);
+      readBody(response, BODY_BYTES_MAX).then((body) => resolve(peerResponseOf(response, body)), fail);
     });
   });
 }
 
-export function noAnswer(text: string): Answer {
+export function noResponse(text: string): PeerResponse {
   return { status: 0, clusterId: "", body: EMPTY_BYTES, text };
 }
 
-function answerOf(response: IncomingMessage, body: Buffer): Answer {
+function peerResponseOf(response: IncomingMessage, body: Buffer): PeerResponse {
   const clusterId = response.headers["x-etcd-cluster-id"];
   return {
     status: response.statusCode ?? 0,

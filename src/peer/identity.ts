@@ -43,7 +43,7 @@ export class Identity {
   }
 
   /** Returns etcd's error message if a request with these headers must be rejected, otherwise undefined. */
-  refusalOf(headers: IncomingHttpHeaders): string | undefined {
+  rejectionOf(headers: IncomingHttpHeaders): string | undefined {
     const version = minorOf(textOf(headers["x-server-version"]) || UNNAMED_VERSION);
     const least = minorOf(textOf(headers["x-min-cluster-version"]) || UNNAMED_VERSION);
     if (version === undefined || least === undefined) return "incompatible version";

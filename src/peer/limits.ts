@@ -22,7 +22,7 @@ export const FRAME_ENTRIES_MAX = 1 << 20;
 /** The maximum size of a request or response body that is neither a Raft message nor a snapshot. */
 export const BODY_BYTES_MAX = 16 * MIB;
 /** The maximum size of the status line and headers of a stream's response. */
-export const ANSWER_HEAD_BYTES_MAX = 16 * KIB;
+export const RESPONSE_HEADER_BYTES_MAX = 16 * KIB;
 /** The maximum size of a lease request. */
 export const LEASE_BODY_BYTES_MAX = 64 * KIB;
 

@@ -6,14 +6,14 @@ import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { type MemberId, MessageType, type RaftMessage, type SnapshotTransfer } from "#proto";
 import { Activity } from "./activity.js";
-import type { Answer } from "./http-client.js";
+import type { PeerResponse } from "./http-client.js";
 import { POSTED_PROPOSAL_BYTES, PROPOSAL_QUEUE_MAX } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
 import { PeerUrls } from "./peer-urls.js";
 import { Pipeline } from "./pipeline.js";
 import type { PeerAddress } from "./ports.js";
 import { Prober } from "./probing.js";
-import { refusalOf } from "./screen.js";
+import { rejectionOf } from "./screen.js";
 import { closeTransfer, SnapshotSender } from "./snapshot-sender.js";
 import { PeerStatistics } from "./statistics.js";
 import { StreamReader } from "./stream-reader.js";
@@ -56,7 +56,7 @@ export class Peer {
     this.statistics = new PeerStatistics(parts.clock.wallTime());
     const { urls, statistics } = this;
     this.activity = new Activity(this.idText, parts, statistics);
-    const onPosted = (answer: Answer, bytes: number): void => this.onPosted(answer, bytes);
+    const onPosted = (answer: PeerResponse, bytes: number): void => this.onPosted(answer, bytes);
     this.pipeline = new Pipeline(urls, parts, onPosted);
     this.proposals = new Pipeline(urls, parts, onPosted, PROPOSAL_QUEUE_MAX);
     this.snapshots = new SnapshotSender(urls, statistics, parts);
@@ -192,9 +192,9 @@ export class Peer {
 
   onMessage(message: RaftMessage): void {
     if (this.isClosed) return;
-    const refusal = refusalOf(message, this.parts.identity.id);
-    if (refusal === undefined) this.parts.host.receive(message);
-    else this.reportRejected(message, refusal);
+    const rejection = rejectionOf(message, this.parts.identity.id);
+    if (rejection === undefined) this.parts.host.receive(message);
+    else this.reportRejected(message, rejection);
   }
 
   /** Called when the peer reports that this member has been removed from the cluster. */
@@ -212,7 +212,7 @@ export class Peer {
     }));
   }
 
-  private onPosted(answer: Answer, bytes: number): void {
+  private onPosted(answer: PeerResponse, bytes: number): void {
     if (this.isClosed) return;
     if (answer.status === 204) {
       this.statistics.sentBytes += bytes;

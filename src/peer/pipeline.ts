@@ -4,7 +4,7 @@
 
 import { Ring, WireWriter } from "#base";
 import { encodeMessage, type RaftMessage } from "#proto";
-import { type Answer, noAnswer } from "./http-client.js";
+import { noResponse, type PeerResponse } from "./http-client.js";
 import { POST_MS_MAX, POST_QUEUE_MAX, POSTS_IN_FLIGHT_MAX } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerUrls } from "./peer-urls.js";
@@ -17,7 +17,7 @@ export class Pipeline {
     private readonly urls: PeerUrls,
     private readonly parts: Pick<PeerParts, "identity" | "client">,
     /** Called with the response to each message, and the message's encoded size. */
-    private readonly onAnswer: (answer: Answer, bytes: number) => void,
+    private readonly onResponse: (response: PeerResponse, bytes: number) => void,
     private readonly queueMax = POST_QUEUE_MAX,
   ) {}
 
@@ -38,22 +38,22 @@ export class Pipeline {
     this.inFlight++;
     const w = new WireWriter(256);
     encodeMessage(w, message);
-    this.exchange(w.view()).then((answer) => {
+    this.exchange(w.view()).then((response) => {
       this.inFlight--;
       const next = this.queue.shift();
       if (next !== undefined) this.post(next);
-      this.onAnswer(answer, w.length);
+      this.onResponse(response, w.length);
     });
   }
 
-  private async exchange(body: Uint8Array): Promise<Answer> {
+  private async exchange(body: Uint8Array): Promise<PeerResponse> {
     const { identity, client } = this.parts;
     const url = this.urls.current;
-    if (url === undefined) return noAnswer("the member has no peer URL");
+    if (url === undefined) return noResponse("the member has no peer URL");
     const headers = { ...identity.headers, "Content-Type": "application/protobuf" };
     const request = { method: "POST", path: "/raft", headers, silenceMs: POST_MS_MAX } as const;
-    const answer = await client.exchange(url, request, body);
-    if (answer.status !== 204) this.urls.failed(url);
-    return answer;
+    const response = await client.exchange(url, request, body);
+    if (response.status !== 204) this.urls.failed(url);
+    return response;
   }
 }

@@ -35,14 +35,14 @@ export class Prober {
     this.isRunning = true;
     const began = this.parts.clock.now();
     const request = { method: "GET", path: "/raft/probing", silenceMs: POST_MS_MAX } as const;
-    const answer = await this.parts.client.exchange(url, request, new Uint8Array(0));
+    const response = await this.parts.client.exchange(url, request, new Uint8Array(0));
     this.isRunning = false;
-    this.statistics.hasCertificateMismatch = answer.status !== 200 && UNTRUSTED.test(answer.text);
-    if (answer.status !== 200) return this.onFailure(url, answer.text);
+    this.statistics.hasCertificateMismatch = response.status !== 200 && UNTRUSTED.test(response.text);
+    if (response.status !== 200) return this.onFailure(url, response.text);
     this.failures = 0;
     const roundTripMs = this.parts.clock.now() - began;
     this.statistics.roundTripSeconds.observe(roundTripMs / 1000);
-    this.checkClock(url, utf8Text(answer.body), roundTripMs);
+    this.checkClock(url, utf8Text(response.body), roundTripMs);
   }
 
   private onFailure(url: string, error: string): void {

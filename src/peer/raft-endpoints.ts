@@ -13,7 +13,7 @@ import type { Peer } from "./peer.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerAddress } from "./ports.js";
 import { NO_CONTENT, type Reply, textReply } from "./reply.js";
-import { refusalOf } from "./screen.js";
+import { rejectionOf } from "./screen.js";
 import { type ReceivedSnapshot, readSnapshot } from "./snapshot-receiver.js";
 import { STREAM_KINDS } from "./streams.js";
 
@@ -34,8 +34,8 @@ export class RaftEndpoints {
 
   /** `POST /raft`: one message. */
   async message(request: IncomingMessage): Promise<Reply> {
-    const refusal = this.refuse(request);
-    if (refusal !== undefined) return refusal;
+    const rejection = this.refuse(request);
+    if (rejection !== undefined) return rejection;
     const sender = this.senderOf(request);
     const body = await readBody(request, MESSAGE_BYTES_MAX);
     sender?.onBytes(body.length);
@@ -54,8 +54,8 @@ export class RaftEndpoints {
 
   /** `POST /raft/snapshot`: a database snapshot. */
   async snapshot(request: IncomingMessage): Promise<Reply> {
-    const refusal = this.refuse(request);
-    if (refusal !== undefined) return refusal;
+    const rejection = this.refuse(request);
+    if (rejection !== undefined) return rejection;
     const sender = this.senderOf(request);
     if (this.snapshotsInFlight >= SNAPSHOTS_RECEIVED_MAX) {
       return textReply(500, "failed to save KV snapshot (too many at a time)", CLOSE_CONNECTION);
@@ -74,8 +74,8 @@ export class RaftEndpoints {
    */
   stream(request: IncomingMessage, response: ServerResponse, path: string): Reply | undefined {
     const headers = { "X-Server-Version": this.parts.identity.version };
-    const refusal = this.refuse(request);
-    if (refusal !== undefined) return { ...refusal, headers: { ...refusal.headers, ...headers } };
+    const rejection = this.refuse(request);
+    if (rejection !== undefined) return { ...rejection, headers: { ...rejection.headers, ...headers } };
     const [name, idText = "", ...rest] = path.split("/");
     const kind = STREAM_KINDS.find((known) => known.name === name);
     if (kind === undefined || rest.length > 0) return textReply(404, "invalid path", headers);
@@ -97,7 +97,7 @@ export class RaftEndpoints {
   }
 
   private refuse(request: IncomingMessage): Reply | undefined {
-    const reason = this.parts.identity.refusalOf(request.headers);
+    const reason = this.parts.identity.rejectionOf(request.headers);
     if (reason === undefined) return undefined;
     this.parts.logger.warn("request sent was ignored by this member", {
       reason,
@@ -120,7 +120,7 @@ export class RaftEndpoints {
 
   private screen(message: RaftMessage): string | undefined {
     if (this.parts.host.isRemoved(message.from)) return "the sender was removed from the cluster";
-    return refusalOf(message, this.parts.identity.id);
+    return rejectionOf(message, this.parts.identity.id);
   }
 
   private reportRejected(sender: Peer | undefined, message: RaftMessage, reason: string): void {

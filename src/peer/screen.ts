@@ -11,7 +11,7 @@ const LAST_MEMBER_ID = 2n ** 64n - 3n;
  * Returns the reason why member `self` must reject the message, or undefined if it is acceptable. Snap
  * messages are rejected here, because they must arrive with a database snapshot.
  */
-export function refusalOf(message: RaftMessage, self: MemberId): string | undefined {
+export function rejectionOf(message: RaftMessage, self: MemberId): string | undefined {
   const { type, from } = message;
   if (LOCAL_MESSAGES.has(type)) return "the message is of a kind that does not travel";
   if (type === MessageType.Snap) return "a snapshot came without its database";

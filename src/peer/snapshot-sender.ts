@@ -9,7 +9,7 @@
 import { Readable } from "node:stream";
 import { copyBytes, type Logger, WireWriter } from "#base";
 import type { DatabaseSnapshot, RaftMessage, SnapshotTransfer } from "#proto";
-import { type Answer, answerTo, noAnswer, reasonOf } from "./http-client.js";
+import { noResponse, type PeerResponse, reasonOf, responseTo } from "./http-client.js";
 import { SNAPSHOT_SILENCE_MS, SNAPSHOT_STORED_BYTES_PER_MS, SNAPSHOT_STORED_MS_MAX } from "./limits.js";
 import { writeMessageFrame } from "./message-stream.js";
 import type { PeerParts } from "./peer-parts.js";
@@ -36,13 +36,15 @@ export class SnapshotSender {
     const began = clock.now();
     this.isSending = true;
     snapshotsSent.inFlight++;
-    const answer = await this.upload(transfer, fields).catch((error: unknown) => noAnswer(reasonOf(error)));
+    const response = await this.upload(transfer, fields).catch((error: unknown) =>
+      noResponse(reasonOf(error)),
+    );
     await closeTransfer(transfer, logger, fields);
     this.isSending = false;
-    const isDelivered = answer.status === 204;
+    const isDelivered = response.status === 204;
     snapshotsSent.finish(isDelivered, (clock.now() - began) / 1000);
     if (isDelivered) logger.info("sent database snapshot", fields);
-    else logger.warn("failed to send database snapshot", { ...fields, error: describe(answer) });
+    else logger.warn("failed to send database snapshot", { ...fields, error: describe(response) });
     return isDelivered;
   }
 
@@ -52,16 +54,16 @@ export class SnapshotSender {
     this.body?.destroy(new Error("the connection to the member was closed"));
   }
 
-  private async upload(transfer: SnapshotTransfer, fields: object): Promise<Answer> {
+  private async upload(transfer: SnapshotTransfer, fields: object): Promise<PeerResponse> {
     const bbolt = await transfer.open();
     this.parts.logger.info("sending database snapshot", { ...fields, "total-size": bbolt.size });
     return this.post(transfer.message, bbolt);
   }
 
-  private async post(message: RaftMessage, snapshot: DatabaseSnapshot): Promise<Answer> {
+  private async post(message: RaftMessage, snapshot: DatabaseSnapshot): Promise<PeerResponse> {
     const url = this.urls.current;
-    if (url === undefined) return noAnswer("the member has no peer URL");
-    if (this.isClosed) return noAnswer("the connection to the member was closed");
+    if (url === undefined) return noResponse("the member has no peer URL");
+    if (this.isClosed) return noResponse("the connection to the member was closed");
     const request = this.parts.client.begin(url, {
       method: "POST",
       path: "/raft/snapshot",
@@ -75,13 +77,13 @@ export class SnapshotSender {
     this.body = body;
     body.on("error", (error) => request.destroy(error));
     body.pipe(request);
-    const answer = await answerTo(request);
-    if (answer.status !== 204) {
+    const response = await responseTo(request);
+    if (response.status !== 204) {
       this.urls.failed(url);
       request.destroy();
     }
     await closed(body);
-    return answer;
+    return response;
   }
 }
 
@@ -129,6 +131,6 @@ function closed(body: Readable): Promise<void> {
   });
 }
 
-function describe(answer: Answer): string {
-  return answer.status === 0 ? answer.text : `${answer.status} ${answer.text}`;
+function describe(response: PeerResponse): string {
+  return response.status === 0 ? response.text : `${response.status} ${response.text}`;
 }

@@ -9,7 +9,7 @@ import { DIAL_MS_MAX, REDIAL_MS_MAX, REDIAL_MS_MIN } from "./limits.js";
 import type { MessageReader } from "./message-stream.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerUrls } from "./peer-urls.js";
-import { StreamAnswer } from "./stream-answer.js";
+import { StreamResponse } from "./stream-response.js";
 import type { StreamKind } from "./streams.js";
 
 /** How much of an error response is retained for the log line. */
@@ -30,7 +30,7 @@ export interface StreamListener {
 export class StreamReader {
   /** The connection of the current stream request, if there is one. */
   private socket: Socket | undefined;
-  private answer = new StreamAnswer();
+  private answer = new StreamResponse();
   /** The URL that was dialled last. */
   private url = "";
   /** Undefined until the peer has accepted the stream request. */
@@ -163,7 +163,7 @@ export class StreamReader {
     };
     socket.on("error", end).on("close", () => end(new Error("unexpected EOF")));
     this.socket = socket;
-    this.answer = new StreamAnswer();
+    this.answer = new StreamResponse();
   }
 
   private endRequest(): void {

@@ -1,7 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { allocateWithRoom } from "#base";
+import { allocateWithHeadroom } from "#base";
 import { internalpb } from "./generated.js";
 import { Operation } from "./operations.js";
 import { encodeCaller, ParsedRequest, parseRequest, wrapRequest } from "./raft-request.js";
@@ -39,7 +39,7 @@ describe("InternalRaftRequest", () => {
   });
 
   test("writes the header of a long request in front of it, the first time, and copies it the next", () => {
-    const body = allocateWithRoom(70_000).fill(7);
+    const body = allocateWithHeadroom(70_000).fill(7);
     const wrap = (counter: number) =>
       wrapRequest(0x4001, counter, new Uint8Array(0), Operation.Put.field, body, 0, body.length);
     const [first, second] = [wrap(1), wrap(2)];

@@ -15,7 +15,7 @@ import {
   BytePages,
   EMPTY_BYTES,
   isAlone,
-  takeRoom,
+  takeHeadroom,
   utf8Text,
   varintSize,
   WireReader,
@@ -98,7 +98,7 @@ export function wrapRequest(
   const size = HEADER_BYTES + varintSize(headerLength) - 1 + caller.length + proposer.length;
   const head = size + varintSize(tag) + varintSize(length);
   const isWhole = start === 0 && end === buf.length;
-  const taken = isWhole && isAlone(buf) ? takeRoom(buf, head) : undefined;
+  const taken = isWhole && isAlone(buf) ? takeHeadroom(buf, head) : undefined;
   const begin = taken === undefined ? pages.reserve(head + length) : 0;
   const out = taken ?? pages.buf;
   out[begin] = 0xa2;

@@ -82,7 +82,7 @@ export function answer<C extends ProxyCall>(
 }
 
 /** Responds to a call with a stream of messages, respecting the client's backpressure. */
-export class StreamAnswer<C extends ProxyStreamCall> implements CallObserver {
+export class StreamReply<C extends ProxyStreamCall> implements CallObserver {
   private readonly controller = new AbortController();
   private wake: (() => void) | undefined;
 
@@ -92,7 +92,7 @@ export class StreamAnswer<C extends ProxyStreamCall> implements CallObserver {
    */
   constructor(
     private readonly call: C,
-    work: (answer: StreamAnswer<C>) => Promise<void>,
+    work: (answer: StreamReply<C>) => Promise<void>,
     fail: (call: C, error: unknown) => void = failWith,
   ) {
     work(this).catch((error: unknown) => fail(call, error));

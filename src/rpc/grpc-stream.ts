@@ -11,7 +11,7 @@
 // that spans frames is copied, into a PartialMessage. Its length is checked against the limit before any
 // memory is allocated.
 
-import { allocateWithRoom, copyInto, EMPTY_BYTES, readUint32, writeUint32 } from "#base";
+import { allocateWithHeadroom, copyInto, EMPTY_BYTES, readUint32, writeUint32 } from "#base";
 import { StatusCode } from "#proto";
 import { BUDGETS } from "./budgets.js";
 import type { Http2Connection } from "./connection.js";
@@ -231,7 +231,8 @@ export class PartialMessage {
       this.need,
       Math.max(newLength, this.bytes.length * GROWTH, BUDGETS.assemblyFirstBytes),
     );
-    const grown = size > BUDGETS.assemblyFirstBytes ? allocateWithRoom(size) : Buffer.allocUnsafeSlow(size);
+    const grown =
+      size > BUDGETS.assemblyFirstBytes ? allocateWithHeadroom(size) : Buffer.allocUnsafeSlow(size);
     this.bytes.copy(grown, 0, 0, this.length);
     this.bytes = grown;
   }

@@ -77,11 +77,11 @@ export class Leader implements BackgroundTask {
   }
 
   /** Resolves to the response, or to undefined as soon as the leadership changes. */
-  private whileItLeads<T>(answer: Promise<T>): Promise<T | undefined> {
+  private whileItLeads<T>(response: Promise<T>): Promise<T | undefined> {
     return new Promise((resolve, reject) => {
       const end = (): void => resolve(undefined);
       this.endings.add(end);
-      answer.then(resolve, reject).finally(() => this.endings.delete(end));
+      response.then(resolve, reject).finally(() => this.endings.delete(end));
     });
   }
 }

@@ -36,14 +36,14 @@ export const RANGE_SLICE_KEYS = 2000;
 export const RANGE_SLICE_BYTES = 256 * 1024;
 /** How many long ranges are read at the same time. More would only share the CPU, and each needs a buffer. */
 export const RANGES_AT_ONCE = 3;
-/** How many response buffers, each of up to WHOLE_ANSWER_BYTES, may be lent to the transport. */
-export const ANSWER_BUFFERS_MAX = 16;
+/** How many response buffers, each of up to WHOLE_REPLY_BYTES, may be lent to the transport. */
+export const REPLY_BUFFERS_MAX = 16;
 /** A response up to this size is built in memory; a longer one is sent in chunks. */
-export const WHOLE_ANSWER_BYTES = 8 * 1024 * 1024;
+export const WHOLE_REPLY_BYTES = 8 * 1024 * 1024;
 /** How long a compaction waits for the client of such a longer response. */
 export const RANGE_HOLDS_COMPACTION_MS = 10_000;
 /** The size of such a chunk. Every long response that is being sent holds at most one. */
-export const RANGE_PIECE_BYTES = 256 * 1024;
+export const RANGE_CHUNK_BYTES = 256 * 1024;
 /**
  * A member with at least this many keys saves its key index when it stops. A smaller index is rebuilt in a
  * few tenths of a second.
@@ -75,7 +75,7 @@ export const SNAPSHOT_BLOB_BYTES = 32 * 1024;
 export const SNAPSHOT_TURN_BLOBS = 8;
 export const SNAPSHOT_PAUSE_MS = 1;
 /** How long the calls that share a snapshot wait for one whose client has stopped reading. */
-export const SNAPSHOT_PATIENCE_MS = 500;
+export const SNAPSHOT_STALL_TIMEOUT_MS = 500;
 /**
  * How many responses a watch client may leave unread while it keeps sending requests. Events alone never
  * reach this limit.
@@ -91,5 +91,5 @@ export const WATCH_QUANTUM = 512;
 export const WATCH_STREAM_COST = 32;
 export const WATCH_BYTES_PER_COST = 1024;
 
-assert(RANGE_SLICE_BYTES <= WHOLE_ANSWER_BYTES, "an answer that is sent in pieces took more than one slice");
+assert(RANGE_SLICE_BYTES <= WHOLE_REPLY_BYTES, "an answer that is sent in pieces took more than one slice");
 assert(RANGE_SLICE_KEYS >= 1, "a range must make progress");

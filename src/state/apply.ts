@@ -146,8 +146,8 @@ function grant(
   { ID, TTL }: rpcpb.LeaseGrantRequest,
   { nowMs, out }: Applying,
 ): RpcError | undefined {
-  const refusal = state.alarms.refusal(true);
-  if (refusal !== undefined) return refusal;
+  const rejection = state.alarms.refusal(true);
+  if (rejection !== undefined) return rejection;
   const granted = state.leases.grant(ID, clamp(TTL), nowMs);
   if (!granted.ok) return granted.error;
   if (out !== undefined) {
@@ -165,8 +165,9 @@ function revoke(
   { from, outcome }: Applying,
 ): RpcError | undefined {
   const { alarms, auth, leases, store } = state;
-  const refusal = alarms.refusal(false) ?? (auth.enabled ? auth.checkLease(identityOf(from), ID) : undefined);
-  if (refusal !== undefined) return refusal;
+  const rejection =
+    alarms.refusal(false) ?? (auth.enabled ? auth.checkLease(identityOf(from), ID) : undefined);
+  if (rejection !== undefined) return rejection;
   const keys = ID === NO_LEASE ? undefined : leases.revoke(ID);
   if (keys === undefined) return ErrLeaseNotFound;
   const { error, revision } = store.applyDeleteKeys(keys);

@@ -22,7 +22,7 @@ import { KeptFile } from "./kept-file.js";
 const MAGIC = 0x7379656b64637465n;
 const SUM_AT = 528;
 const HEAD_BYTES = 536;
-const PIECE_HEAD_BYTES = 16;
+const CHUNK_HEADER_BYTES = 16;
 
 export class KeptIndex {
   private readonly file: KeptFile;
@@ -43,9 +43,9 @@ export class KeptIndex {
       let count = 0;
       for (const { buffer, byteOffset, byteLength } of pieces) {
         const content = new Uint8Array(buffer, byteOffset, byteLength);
-        await file.write(position, pieceHead(content));
-        await file.write(position + PIECE_HEAD_BYTES, content);
-        position += PIECE_HEAD_BYTES + byteLength;
+        await file.write(position, chunkHeader(content));
+        await file.write(position + CHUNK_HEADER_BYTES, content);
+        position += CHUNK_HEADER_BYTES + byteLength;
         count++;
       }
       const id = await this.databaseId();
@@ -71,16 +71,16 @@ export class KeptIndex {
     if (id === undefined || Buffer.compare(found, head(count, id)) !== 0) return undefined;
     const pieces: ArrayBuffer[] = [];
     for (let position = HEAD_BYTES; pieces.length < count; ) {
-      const start = await file.read(position, PIECE_HEAD_BYTES);
-      if (start.length < PIECE_HEAD_BYTES) return undefined;
+      const start = await file.read(position, CHUNK_HEADER_BYTES);
+      if (start.length < CHUNK_HEADER_BYTES) return undefined;
       const length = readUint64LE(viewOf(start), 0);
       if (position + length > (await file.size())) return undefined;
       const memory = new ArrayBuffer(length);
       const content = new Uint8Array(memory);
-      await file.read(position + PIECE_HEAD_BYTES, length, content);
-      if (Buffer.compare(start, pieceHead(content)) !== 0) return undefined;
+      await file.read(position + CHUNK_HEADER_BYTES, length, content);
+      if (Buffer.compare(start, chunkHeader(content)) !== 0) return undefined;
       pieces.push(memory);
-      position += PIECE_HEAD_BYTES + length;
+      position += CHUNK_HEADER_BYTES + length;
     }
     return pieces;
   }
@@ -105,8 +105,8 @@ function head(count: number, databaseId: Uint8Array): Uint8Array {
   return bytes;
 }
 
-function pieceHead(content: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(PIECE_HEAD_BYTES);
+function chunkHeader(content: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(CHUNK_HEADER_BYTES);
   const view = viewOf(bytes);
   writeUint64LE(view, 0, content.length);
   view.setUint32(8, crc32(content), true);

@@ -27,9 +27,9 @@ const ADVISORIES: readonly Advisory<Victim>[] = [
     mistake: "a watch of everything from a key on is checked as one of that key",
     patch: {
       file: "server/api/watch.js",
-      find: "return authorizer.rangeRefusal(identity, key, rangeEnd);",
+      find: "return authorizer.rangeRejection(identity, key, rangeEnd);",
       replace:
-        "return authorizer.rangeRefusal(identity, key, rangeEnd.length === 1 ? new Uint8Array(0) : rangeEnd);",
+        "return authorizer.rangeRejection(identity, key, rangeEnd.length === 1 ? new Uint8Array(0) : rangeEnd);",
     },
     mistaken: ["permitted", "permitted"],
     expected: ["permitted", `rpc error: code = PermissionDenied desc = ${DENIED}`],
@@ -90,7 +90,7 @@ const ADVISORIES: readonly Advisory<Victim>[] = [
     mistake: "some methods may be called without a user",
     patch: {
       file: "server/api/admission.js",
-      find: "return this.authorizer.refusal(call, method.access);",
+      find: "return this.authorizer.rejection(call, method.access);",
       replace: "return undefined;",
     },
     mistaken: ["permitted", "permitted", "permitted", "permitted"],

@@ -191,11 +191,11 @@ declare module "vitest" {
 }
 
 function canMount(): boolean {
-  const folder = mkdtempSync(join(tmpdir(), "etcd-test-mount-"));
+  const directory = mkdtempSync(join(tmpdir(), "etcd-test-mount-"));
   try {
-    return runs("mount", ["-t", "tmpfs", "none", folder]) && runs("umount", [folder]);
+    return runs("mount", ["-t", "tmpfs", "none", directory]) && runs("umount", [directory]);
   } finally {
-    rmdirSync(folder);
+    rmdirSync(directory);
   }
 }
 

@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 
 /**
- * @param folder the directory of the tests, relative to the repository's root
+ * @param directory the directory of the tests, relative to the repository's root
  * @param prefix the prefix of the environment variables that pass the options to the tests, as in PREFIX_SEED
  * @param defaults the default of each option; `seed` is added
  * @param describe returns a description of the run, given the options' values
  */
-export function runSeeded(folder, prefix, defaults, describe) {
+export function runSeeded(directory, prefix, defaults, describe) {
   const seed = String(Math.floor(Math.random() * 2 ** 31));
   const all = Object.entries({ seed, ...defaults });
   const { values } = parseArgs({
@@ -23,7 +23,7 @@ export function runSeeded(folder, prefix, defaults, describe) {
   if (Object.values(values).some((value) => value.includes("reference"))) env.TESTS_NEED = "reference";
   for (const [name, value] of Object.entries(values)) env[`${prefix}_${name.toUpperCase()}`] = value;
   const vitest = join(root, "node_modules/vitest/vitest.mjs");
-  const { status } = spawnSync(process.execPath, [vitest, "run", folder], {
+  const { status } = spawnSync(process.execPath, [vitest, "run", directory], {
     cwd: root,
     env,
     stdio: "inherit",

@@ -47,12 +47,12 @@ export const SCENARIOS = {
 };
 
 /** @param {import("./endpoints.mjs").Pair} pair the two servers, each of which gets its own clusters */
-export async function measureBadDay(pair, report, { scenarios }, folder, ports) {
+export async function measureBadDay(pair, report, { scenarios }, directory, ports) {
   report.begin("Bad day: an application's writes and reads beside a slow disk or a greedy client");
   let calm;
   for (const name of new Set(["calm", ...scenarios])) {
     const results = await pair.each((program) =>
-      measure(SCENARIOS[name], program, join(folder, name), ports),
+      measure(SCENARIOS[name], program, join(directory, name), ports),
     );
     calm ??= results[0].writes;
     addRows(report, name, results, calm);
@@ -90,7 +90,7 @@ function addRows(report, name, results, calm) {
   row("greedy client keeps", "%", kept, KEPT_PERCENT, { better: "higher" });
 }
 
-async function measure({ fault, greedy, keys, isLayered = false }, { name, command }, folder, ports) {
+async function measure({ fault, greedy, keys, isLayered = false }, { name, command }, directory, ports) {
   const members = new Members(name, command);
   const disks = new Map();
   const cleanUp = () => {
@@ -101,8 +101,8 @@ async function measure({ fault, greedy, keys, isLayered = false }, { name, comma
   process.prependListener("exit", cleanUp);
   let bystander;
   try {
-    await members.start(3, folder, ports, (member) => {
-      disks.set(member, new StallingDisk(join(folder, member.name), isLayered));
+    await members.start(3, directory, ports, (member) => {
+      disks.set(member, new StallingDisk(join(directory, member.name), isLayered));
       return disks.get(member).path;
     });
     bystander = new Bystander(members.endpoints);
@@ -115,12 +115,12 @@ async function measure({ fault, greedy, keys, isLayered = false }, { name, comma
         fault({ leader: disks.get(leader), follower, all: [...disks.values()] }),
       );
     }
-    const rateAlone = await greedy(leader, ALONE_SECONDS, folder);
+    const rateAlone = await greedy(leader, ALONE_SECONDS, directory);
     // Lets the cluster work off the greedy client's backlog.
     await bystander.warmUp();
     let rate;
     const seen = await bystander.during(async () => {
-      rate = await greedy(leader, SECONDS, folder);
+      rate = await greedy(leader, SECONDS, directory);
     });
     return { ...seen, rate, rateAlone };
   } finally {
@@ -154,12 +154,12 @@ async function fill(member, count, valueBytes) {
 
 /** Returns a greedy client, which resolves to its successful requests per second. */
 function flooding(method, message, connections, streams) {
-  return async (member, seconds, folder) => {
+  return async (member, seconds, directory) => {
     const { stdout } = await run("h2load", [
       ...`-D ${seconds} -c ${connections} -m ${streams} -H content-type:application/grpc -H te:trailers`.split(
         " ",
       ),
-      `--data=${bodyFile(join(folder, "body"), message)}`,
+      `--data=${bodyFile(join(directory, "body"), message)}`,
       `${member.origin}${method}`,
     ]);
     // h2load counts a gRPC error as a success, but an error has no data.

@@ -39,8 +39,8 @@ const LIBRARIES = {
     const same = (bytes) => bytes;
     const call = (path, request) => () =>
       new Promise((resolve, reject) => {
-        client.makeUnaryRequest(path, same, same, request, (error, answer) =>
-          error === null ? resolve(answer) : reject(error),
+        client.makeUnaryRequest(path, same, same, request, (error, response) =>
+          error === null ? resolve(response) : reject(error),
         );
       });
     return {
@@ -52,7 +52,7 @@ const LIBRARIES = {
 };
 
 /** The CPU time is read only once per this many calls, because reading it has a noticeable cost. */
-const LOOK_CALLS = 32;
+const CALLS_PER_SAMPLE = 32;
 
 /** Returns the number of calls. */
 async function drive(call, inFlight, ms) {
@@ -62,7 +62,7 @@ async function drive(call, inFlight, ms) {
   const worker = async () => {
     while (!isOver) {
       await call();
-      if (++calls % LOOK_CALLS > 0) continue;
+      if (++calls % CALLS_PER_SAMPLE > 0) continue;
       const { user, system } = process.cpuUsage(before);
       isOver = (user + system) / 1000 >= ms;
     }

@@ -24,11 +24,11 @@ const LOADS = [
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
 export async function measureCluster(pair, report, { rounds, valueBytes, loadShare }) {
   report.begin("Cluster: three members on one machine");
-  const folder = mkdtempSync(join(tmpdir(), "bench-cluster-"));
+  const directory = mkdtempSync(join(tmpdir(), "bench-cluster-"));
   const key = Buffer.from("side0001");
   const bodies = {
-    [PUT]: bodyFile(join(folder, "put"), putRequest(key, Buffer.alloc(valueBytes, "v"))),
-    [RANGE]: bodyFile(join(folder, "range"), rangeRequest(key)),
+    [PUT]: bodyFile(join(directory, "put"), putRequest(key, Buffer.alloc(valueBytes, "v"))),
+    [RANGE]: bodyFile(join(directory, "range"), rangeRequest(key)),
   };
   try {
     for (const [name, method, connections, streams, full] of LOADS) {
@@ -37,14 +37,14 @@ export async function measureCluster(pair, report, { rounds, valueBytes, loadSha
       // The first round only warms up the JIT compiler.
       for (let round = 0; round <= rounds; round++) {
         const result = await pair.each((members) =>
-          spread(members, method, connections, streams, requests, bodies[method], folder),
+          spread(members, method, connections, streams, requests, bodies[method], directory),
         );
         if (round > 0) results.push(result);
       }
       addRows(report, name, results);
     }
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 
@@ -56,13 +56,13 @@ function addRows(report, name, results) {
 }
 
 /** Runs the load against the members concurrently. */
-async function spread(members, method, connections, streams, requests, body, folder) {
+async function spread(members, method, connections, streams, requests, body, directory) {
   await members.ready();
   const targets = connections === 1 ? [await members.leader()] : members.all;
   const share = Math.ceil(requests / targets.length);
   const results = await Promise.all(
     targets.map((member) =>
-      h2load(member, method, connections, streams, share, body, join(folder, `log-${member.name}`)),
+      h2load(member, method, connections, streams, share, body, join(directory, `log-${member.name}`)),
     ),
   );
   return {

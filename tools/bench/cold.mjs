@@ -119,12 +119,12 @@ async function firstCalls(endpoint) {
 
 function kindsOf({ host, port }, client) {
   const json = async (path, body) => {
-    const answer = await fetch(`http://${host}:${port}/v3/${path}`, {
+    const response = await fetch(`http://${host}:${port}/v3/${path}`, {
       method: "POST",
       body: JSON.stringify(body),
     });
-    if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`);
-    await answer.arrayBuffer();
+    if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
+    await response.arrayBuffer();
   };
   return {
     put: (i) => client.kv.put(`k${i}`, "v"),
@@ -168,11 +168,11 @@ async function measureFirstPuts(pair, report) {
       for (const cluster of clusters) cluster.kill();
     };
     process.once("exit", killAll); // the bench may be interrupted
-    const folders = pair.both.map(({ dataDir }, i) => join(dirname(dataDir), `first-puts-${i}-${round}`));
+    const directories = pair.both.map(({ dataDir }, i) => join(dirname(dataDir), `first-puts-${i}-${round}`));
     try {
       const rates = [];
       for (const [i, cluster] of clusters.entries()) {
-        await cluster.create(folders[i], new Ports());
+        await cluster.create(directories[i], new Ports());
         rates.push(await putRates(cluster));
         await cluster.stop();
       }

@@ -22,14 +22,14 @@ const PAUSE_MS = 10;
 /** An fsync that takes longer than this counts as a stall. */
 const STALL_MS = 12;
 const CALM_MS = 8_000;
-const PATIENCE_MS = 90_000;
+const TIMEOUT_MS = 90_000;
 
 /**
  * Resolves once no fsync in the directory has stalled for several seconds, or after a timeout.
  * @returns {Promise<string>} a description of the outcome
  */
-export async function calmDisk(folder) {
-  const path = join(folder, "calm-disk");
+export async function calmDisk(directory) {
+  const path = join(directory, "calm-disk");
   const file = openSync(path, "w");
   try {
     writeSync(file, Buffer.alloc(FILE_BYTES, 1));
@@ -45,7 +45,7 @@ export async function calmDisk(folder) {
       if (now - start > STALL_MS) calmSince = now;
       const waited = `${((now - began) / 1000).toFixed(0)} s`;
       if (now - calmSince > CALM_MS) return `the disk was calm after ${waited}`;
-      if (now - began > PATIENCE_MS) return `the disk was not calm within ${waited}`;
+      if (now - began > TIMEOUT_MS) return `the disk was not calm within ${waited}`;
       await sleep(PAUSE_MS);
     }
   } finally {
@@ -60,8 +60,8 @@ const SECTOR_BYTES = 512;
  * Returns the bytes that all processes have written to the directory's block device, or NaN if the file
  * system has no single device.
  */
-export function bytesWritten(folder) {
-  const { dev } = statSync(folder);
+export function bytesWritten(directory) {
+  const { dev } = statSync(directory);
   const path = `/sys/dev/block/${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}/stat`;
   if (!existsSync(path)) return Number.NaN;
   return Number(readFileSync(path, "utf8").trim().split(/\s+/)[6]) * SECTOR_BYTES;

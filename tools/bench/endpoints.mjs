@@ -168,9 +168,9 @@ export class Endpoint {
   }
 
   /** Chooses the ports and the data directory of a new member, and starts it. */
-  async create(folder, ports) {
+  async create(directory, ports) {
     if (!this.owned) return;
-    await this.place(folder, ports);
+    await this.place(directory, ports);
     await this.start();
   }
 
@@ -178,16 +178,16 @@ export class Endpoint {
    * Like `create`, but does not start the member.
    * @param {string} name the member's name in its cluster
    */
-  async place(folder, ports, name = "bench") {
+  async place(directory, ports, name = "bench") {
     const peer = await ports.take();
     this.port = await ports.take();
     this.tlsPort = 0;
-    mkdirSync(folder, { recursive: true });
-    this.logFile = join(folder, `${this.name}.log`);
+    mkdirSync(directory, { recursive: true });
+    this.logFile = join(directory, `${this.name}.log`);
     const clientUrl = `http://127.0.0.1:${this.port}`;
     const peerUrl = `http://127.0.0.1:${peer}`;
     this.peerUrl = peerUrl;
-    this.dataDir = join(folder, `${this.name}.etcd`);
+    this.dataDir = join(directory, `${this.name}.etcd`);
     this.flags = [
       `--name=${name}`,
       `--data-dir=${this.dataDir}`,
@@ -294,10 +294,10 @@ export class Endpoint {
 
   async version() {
     const client = await this.dial();
-    const answer = await client.unary(STATUS, Buffer.alloc(0));
+    const response = await client.unary(STATUS, Buffer.alloc(0));
     client.close();
-    const field = findField(answer, 2);
-    return answer.toString("latin1", field.start, field.end);
+    const field = findField(response, 2);
+    return response.toString("latin1", field.start, field.end);
   }
 }
 

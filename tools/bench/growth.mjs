@@ -33,16 +33,16 @@ if (values.help) {
 }
 
 const keys = Number(values.keys);
-const folder = mkdtempSync(join(values.dir, "bench-growth-"));
+const directory = mkdtempSync(join(values.dir, "bench-growth-"));
 const member = new Endpoint("ours", [process.execPath, resolve(import.meta.dirname, "../../bin/etcd")]);
 process.once("exit", () => member.kill());
 try {
-  await member.create(folder, new Ports());
+  await member.create(directory, new Ports());
   await measure(0, keys / 10);
   await measure(keys / 10, keys);
 } finally {
   await member.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }
 
 /** Puts the keys [from, to) in shuffled order, and then prints the member's costs. */

@@ -116,12 +116,12 @@ export class Http2Client {
    */
   unary(path, message) {
     return new Promise((resolve, reject) => {
-      let answer;
+      let response;
       this.call(path, message, {
         onMessage: (buf, start, end) => {
-          answer = Buffer.from(buf.subarray(start, end));
+          response = Buffer.from(buf.subarray(start, end));
         },
-        onEnd: (error) => (error === undefined ? resolve(answer) : reject(error)),
+        onEnd: (error) => (error === undefined ? resolve(response) : reject(error)),
       });
     });
   }

@@ -41,9 +41,9 @@ export async function measureKubernetes(pair, report, { rounds, loadShare }) {
     throw new Error("the kubernetes section starts all members itself: leave out --other");
   report.begin("Kubernetes");
   await measureSizes(pair, report, rounds, loadShare);
-  const folder = mkdtempSync(join(tmpdir(), "bench-kubernetes-"));
+  const directory = mkdtempSync(join(tmpdir(), "bench-kubernetes-"));
   try {
-    const certificate = makeCertificate(folder);
+    const certificate = makeCertificate(directory);
     const results = [];
     for (let round = 0; round < rounds; round++) {
       console.log(`  (${await calmDisk(dirname(pair.ours.dataDir))})`);
@@ -56,7 +56,7 @@ export async function measureKubernetes(pair, report, { rounds, loadShare }) {
     );
     addRows(report, results, nodes);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 

@@ -24,7 +24,7 @@ const QUOTA_BYTES = 64 * 1024 ** 3;
 const P99_MS_MAX = 50;
 const RESTART_SECONDS_MAX = { SIGTERM: 2, SIGKILL: 5 };
 const MEMORY_MIB_MAX = 1024;
-const MEMORY_LOOK_MS = 200;
+const POLL_MS = 200;
 /** The operations whose CPU time has a target. The other member runs only these. */
 const COMPARED = ["snapshot", "compaction"];
 
@@ -81,7 +81,7 @@ class Trial {
     if (waitsForDisk) await calmDisk(dirname(endpoint.dataDir));
     const client = await endpoint.dial();
     const prober = await Prober.start(endpoint, this.objects, OBJECT_BYTES);
-    const memory = sampleMemory(endpoint.pid, MEMORY_LOOK_MS);
+    const memory = sampleMemory(endpoint.pid, POLL_MS);
     const [cpu, began] = [cpuSeconds(endpoint.pid), performance.now()];
     await work(client);
     const result = { seconds: (performance.now() - began) / 1000, cpu: cpuSeconds(endpoint.pid) - cpu };
@@ -123,23 +123,23 @@ async function list(client, objects) {
 /** Measures a backup. A member that starts with an empty backup directory saves one immediately. */
 async function backUp(trial) {
   const { endpoint } = trial;
-  const folder = `${endpoint.dataDir}.backups`;
-  mkdirSync(folder);
+  const directory = `${endpoint.dataDir}.backups`;
+  mkdirSync(directory);
   await endpoint.stop();
-  await calmDisk(folder);
-  endpoint.flags.push(`--backup-dir=${folder}`);
+  await calmDisk(directory);
+  endpoint.flags.push(`--backup-dir=${directory}`);
   await endpoint.start();
   endpoint.flags.pop();
   const isSaved = () => {
     if (endpoint.logEnd().includes("failed to save a backup")) throw new Error(endpoint.logEnd());
-    return readdirSync(folder).some((name) => name.endsWith(".db"));
+    return readdirSync(directory).some((name) => name.endsWith(".db"));
   };
   const waiting = async () => {
-    while (!isSaved()) await sleep(MEMORY_LOOK_MS);
+    while (!isSaved()) await sleep(POLL_MS);
   };
   await trial.beside("backup", waiting, false);
   await endpoint.stop();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
   await endpoint.start();
 }
 
@@ -176,7 +176,7 @@ async function catchUp(member, leader, client) {
   member.spawn();
   for (;;) {
     const goal = await appliedBy(leader);
-    await sleep(MEMORY_LOOK_MS);
+    await sleep(POLL_MS);
     if (member.child === undefined)
       throw new Error(`the new member has exited; its log ends\n${member.logEnd()}`);
     // The member does not respond until it has its database.

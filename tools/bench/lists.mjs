@@ -27,14 +27,22 @@ const WATCH_DELAY_MS_MAX = 60;
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
 export async function measureLists(pair, report, { rounds, loadShare }) {
   report.begin(`Lists: ${KEYS} keys of ${VALUE_BYTES / 1000} KB`);
-  const folder = mkdtempSync(join(tmpdir(), "bench-lists-"));
+  const directory = mkdtempSync(join(tmpdir(), "bench-lists-"));
   try {
     const value = Buffer.alloc(VALUE_BYTES, "l");
     const key = (i) => Buffer.concat([ALL, Buffer.from(String(i).padStart(3, "0"))]);
     await pair.each((endpoint) => putMany(endpoint, KEYS, (i) => putRequest(key(i), value), 10));
-    const body = bodyFile(join(folder, "range"), rangeRequest(ALL, { end: prefixEnd(ALL) }));
+    const body = bodyFile(join(directory, "range"), rangeRequest(ALL, { end: prefixEnd(ALL) }));
     const load = (endpoint, [, connections, streams, lists]) =>
-      h2load(endpoint, RANGE, connections, streams, Math.ceil(lists * loadShare), body, join(folder, "log"));
+      h2load(
+        endpoint,
+        RANGE,
+        connections,
+        streams,
+        Math.ceil(lists * loadShare),
+        body,
+        join(directory, "log"),
+      );
     for (const shape of LOADS) {
       const results = [];
       // The first round only warms up the JIT compiler.
@@ -49,7 +57,7 @@ export async function measureLists(pair, report, { rounds, loadShare }) {
       delays.push(await pair.each((endpoint) => delayBeside(endpoint, () => load(endpoint, LOADS[1]))));
     addDelay(report, delays);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 

@@ -23,7 +23,7 @@ const LOADS = [
 const WARM_UP_REQUESTS = 5000;
 const H2LOAD_TIMEOUT_MS = 120_000;
 /** The shortest response: 5 bytes of gRPC framing, and a header with two IDs, a revision and a term. */
-const ANSWER_BYTES_MIN = 24;
+const RESPONSE_BYTES_MIN = 24;
 /** Only this cipher suite is offered, so that all servers use the same one. */
 const TLS_CIPHER = "TLS_AES_128_GCM_SHA256";
 
@@ -38,14 +38,14 @@ export async function measureLoad(pair, report, sizes) {
  * @param {Record<string, import("./targets.mjs").Target>} rateTargets by load
  */
 export async function measureLoads(pair, report, { rounds, valueBytes, loadShare }, loads, rateTargets) {
-  const folder = mkdtempSync(join(tmpdir(), "bench-load-"));
+  const directory = mkdtempSync(join(tmpdir(), "bench-load-"));
   try {
     const key = Buffer.from("side0001");
     const bodies = {
-      [PUT]: bodyFile(join(folder, "put"), putRequest(key, Buffer.alloc(valueBytes, "v"))),
-      [RANGE]: bodyFile(join(folder, "range"), rangeRequest(key)),
+      [PUT]: bodyFile(join(directory, "put"), putRequest(key, Buffer.alloc(valueBytes, "v"))),
+      [RANGE]: bodyFile(join(directory, "range"), rangeRequest(key)),
     };
-    const log = join(folder, "log");
+    const log = join(directory, "log");
     for (const method of [PUT, RANGE])
       await pair.each((endpoint) => h2load(endpoint, method, 10, 10, WARM_UP_REQUESTS, bodies[method], log));
     for (const [name, method, connections, streams, full] of loads) {
@@ -61,7 +61,7 @@ export async function measureLoads(pair, report, { rounds, valueBytes, loadShare
       addRows(report, name, results, rateTargets[name]);
     }
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 
@@ -109,7 +109,7 @@ export async function h2load(endpoint, method, connections, streams, requests, b
     throw new Error(`${endpoint.name} ${method}: not every request succeeded\n${text}`);
   // h2load ignores the gRPC status. An error has no message, so it shows as missing data bytes.
   const data = Number(text.match(/\((\d+)\) data/)?.[1]);
-  if (!(data >= requests * ANSWER_BYTES_MIN))
+  if (!(data >= requests * RESPONSE_BYTES_MIN))
     throw new Error(`${endpoint.name} ${method}: some answers are errors\n${text}`);
   const rate = Number(text.match(/finished in [^,]*, ([\d.]+) req\/s/)[1]);
   const times = readFileSync(log, "utf8")

@@ -172,8 +172,8 @@ function endpoints(given) {
     const pid = given["other-pid"];
     return new Pair(ours, Endpoint.given("other", given.other, pid === undefined ? undefined : count(pid)));
   }
-  const folder = process.env.REFERENCE_ETCD_BIN ?? join(homedir(), ".cache/reference-etcd/usr/bin");
-  return new Pair(ours, new Endpoint("other", [join(folder, "etcd")]));
+  const directory = process.env.REFERENCE_ETCD_BIN ?? join(homedir(), ".cache/reference-etcd/usr/bin");
+  return new Pair(ours, new Endpoint("other", [join(directory, "etcd")]));
 }
 
 /** Returns a pair of three-member clusters with the same two executables. */
@@ -188,13 +188,13 @@ async function main() {
   if (given.help) return console.log(USAGE);
   const base = resolve(given.dir ?? ".cache");
   mkdirSync(base, { recursive: true });
-  const folder = mkdtempSync(join(base, "bench-"));
+  const directory = mkdtempSync(join(base, "bench-"));
   const single = endpoints(given);
   let pair = single;
   const ports = new Ports(given.ports === undefined ? 0 : count(given.ports));
   const goAway = () => {
     for (const endpoint of pair.both) endpoint.kill();
-    if (!given.keep) rmSync(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
+    if (!given.keep) rmSync(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
   };
   process.once("exit", goAway);
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
@@ -209,13 +209,13 @@ async function main() {
   for (const section of given.sections) {
     pair = OF_CLUSTERS.includes(section) ? clustersOf(single) : single;
     // Each section starts on fresh members, so that none measures what another has left behind.
-    for (const endpoint of pair.both) await endpoint.create(join(folder, section), ports);
+    for (const endpoint of pair.both) await endpoint.create(join(directory, section), ports);
     report.about.versions = {
       ours: `etcd-ts ${measured}, etcd ${await pair.ours.version()}`,
       other: `etcd ${await pair.other.version()}`,
     };
-    console.log(`\n(${await calmDisk(folder)})`);
-    await SECTIONS[section](pair, report, given.sizes, join(folder, section), ports);
+    console.log(`\n(${await calmDisk(directory)})`);
+    await SECTIONS[section](pair, report, given.sizes, join(directory, section), ports);
     for (const endpoint of pair.both) {
       await endpoint.stop();
       if (!given.keep) endpoint.removeData();

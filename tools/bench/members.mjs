@@ -109,11 +109,11 @@ export class Members {
 async function leads(endpoint) {
   try {
     const client = await endpoint.dial();
-    const answer = await client.unary(STATUS, Buffer.alloc(0));
+    const response = await client.unary(STATUS, Buffer.alloc(0));
     client.close();
-    const header = findField(answer, 1);
-    const own = findField(answer, 2, header.start, header.end)?.value;
-    return own !== undefined && own === findField(answer, 4)?.value;
+    const header = findField(response, 1);
+    const own = findField(response, 2, header.start, header.end)?.value;
+    return own !== undefined && own === findField(response, 4)?.value;
   } catch {
     return false; // not up: the caller asks the others, and again
   }

@@ -42,16 +42,16 @@ if (values.help) {
   process.exit(0);
 }
 
-const folder = mkdtempSync(join(tmpdir(), "bench-outage-"));
+const directory = mkdtempSync(join(tmpdir(), "bench-outage-"));
 const members = new Members("outage", command());
 process.once("exit", () => members.kill());
 try {
-  await members.start(3, folder, new Ports());
+  await members.start(3, directory, new Ports());
   for (const signal of values.signals.split(",")) await measureOutages(signal, Number(values.kills));
   await restartAll(Number(values.restarts));
 } finally {
   await members.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }
 
 function command() {

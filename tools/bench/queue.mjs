@@ -47,12 +47,12 @@ function versionOf(name) {
     .version;
 }
 
-async function startRedis(port, folder) {
-  mkdirSync(folder);
+async function startRedis(port, directory) {
+  mkdirSync(directory);
   const settings = {
     port,
     bind: "127.0.0.1",
-    dir: folder,
+    dir: directory,
     appendonly: "yes",
     appendfsync: "always",
     save: "",
@@ -64,12 +64,12 @@ async function startRedis(port, folder) {
     redis.once("exit", (code) => reject(new Error(`redis-server ended with ${code}`)));
   });
   failed.catch(() => {});
-  while (!(await Promise.race([answers(port), failed])))
+  while (!(await Promise.race([responses(port), failed])))
     await new Promise((resolve) => setTimeout(resolve, 50));
   return redis;
 }
 
-function answers(port) {
+function responses(port) {
   return new Promise((resolve) => {
     const socket = connect(port, "127.0.0.1", () => {
       socket.destroy();

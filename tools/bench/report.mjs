@@ -169,9 +169,9 @@ function machine() {
 }
 
 /** The commit that is measured, or an empty string outside a checkout. */
-export function commit(folder) {
+export function commit(directory) {
   try {
-    return execFileSync("git", ["-C", folder, "describe", "--always", "--dirty"], {
+    return execFileSync("git", ["-C", directory, "describe", "--always", "--dirty"], {
       encoding: "utf8",
     }).trim();
   } catch {

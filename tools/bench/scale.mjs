@@ -57,9 +57,9 @@ async function timedRange(pair, report, name, request, count) {
     const times = [];
     for (let i = 0; i <= READ_ROUNDS; i++) {
       const began = performance.now();
-      const answer = await client.unary(RANGE, request);
+      const response = await client.unary(RANGE, request);
       times.push(performance.now() - began);
-      const counted = countOf(answer);
+      const counted = countOf(response);
       if (counted !== count) throw new Error(`${endpoint.name}: ${name} counted ${counted}, not ${count}`);
     }
     client.close();
@@ -77,8 +77,8 @@ async function timedRange(pair, report, name, request, count) {
 }
 
 /** RangeResponse.count. */
-function countOf(answer) {
-  return findField(answer, 4)?.value ?? 0;
+function countOf(response) {
+  return findField(response, 4)?.value ?? 0;
 }
 
 /** Measures only etcd-ts, because etcd before 3.7 has no RangeStream. */

@@ -19,19 +19,19 @@ const LOADS = [
 export async function measureTls(pair, report, sizes) {
   if (!pair.other.owned) throw new Error("the tls section starts both members itself: leave out --other");
   report.begin("TLS");
-  const folder = mkdtempSync(join(tmpdir(), "bench-tls-"));
+  const directory = mkdtempSync(join(tmpdir(), "bench-tls-"));
   try {
-    const certificate = makeCertificate(folder);
+    const certificate = makeCertificate(directory);
     for (const endpoint of pair.both) await endpoint.serveTls(certificate);
     await measureLoads(pair, report, sizes, LOADS, TLS_TARGETS);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 
 /** Creates a self-signed certificate with a P-256 key, using the openssl command. */
-export function makeCertificate(folder) {
-  const files = { cert: join(folder, "cert.pem"), key: join(folder, "key.pem") };
+export function makeCertificate(directory) {
+  const files = { cert: join(directory, "cert.pem"), key: join(directory, "key.pem") };
   const kind = ["req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"];
   const subject = ["-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1"];
   execFileSync("openssl", [...kind, ...subject, "-keyout", files.key, "-out", files.cert], { stdio: "pipe" });

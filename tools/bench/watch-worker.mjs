@@ -11,7 +11,7 @@ import { WATCH, WatchResponse, watchCreateRequest } from "./messages.mjs";
 const { host, port, connections, windowBytes } = workerData;
 
 /** If no event arrives for this long, the remaining ones count as lost. */
-const PATIENCE_MS = 30_000;
+const IDLE_TIMEOUT_MS = 30_000;
 
 const totals = { events: 0, lost: 0, disordered: 0 };
 let created = 0;
@@ -56,23 +56,23 @@ class WatchConnection {
 let closing = false;
 let busyFrom = performance.eventLoopUtilization();
 /** Gives up when no more events arrive. @type {NodeJS.Timeout | undefined} */
-let patience;
+let idleTimer;
 
 function finish() {
   if (lastAt !== 0) return;
-  clearInterval(patience);
+  clearInterval(idleTimer);
   lastAt = performance.timeOrigin + performance.now();
   const { utilization } = performance.eventLoopUtilization(busyFrom);
   parentPort.postMessage({ ...totals, lastAt, utilization });
 }
 
-function beginPatience() {
+function restartIdleTimer() {
   let seen = totals.events;
-  clearInterval(patience);
-  patience = setInterval(() => {
+  clearInterval(idleTimer);
+  idleTimer = setInterval(() => {
     if (totals.events === seen) finish();
     seen = totals.events;
-  }, PATIENCE_MS);
+  }, IDLE_TIMEOUT_MS);
 }
 
 const orders = {
@@ -81,23 +81,23 @@ const orders = {
     expected = totals.events + events;
     lastAt = 0;
     busyFrom = performance.eventLoopUtilization();
-    beginPatience();
+    restartIdleTimer();
     parentPort.postMessage("expecting");
   },
   /** Stops reading from all connections. */
   stall() {
-    clearInterval(patience);
+    clearInterval(idleTimer);
     for (const connection of all) connection.client.socket.pause();
     parentPort.postMessage("stalled");
   },
   /** Resumes reading from the first `count` connections. */
   resume({ count }) {
-    beginPatience();
+    restartIdleTimer();
     for (const connection of all.slice(0, count)) connection.client.socket.resume();
   },
   close() {
     closing = true;
-    clearInterval(patience);
+    clearInterval(idleTimer);
     for (const connection of all) connection.client.close();
     parentPort.close();
   },

@@ -191,12 +191,12 @@ class Crowd {
 
   /** Tells each thread how many events to expect, given its number of watchers. Returns the total. */
   async expect(eventsOf) {
-    const answers = this.answers();
+    const responses = this.answers();
     const events = this.shares.map(eventsOf);
     this.workers.forEach((worker, i) => {
       worker.postMessage({ name: "expect", events: events[i] });
     });
-    await answers;
+    await responses;
     return events.reduce((total, share) => total + share, 0);
   }
 
@@ -205,15 +205,15 @@ class Crowd {
   }
 
   async order(order) {
-    const answers = this.answers();
+    const responses = this.answers();
     this.tell(order);
-    await answers;
+    await responses;
   }
 
   /** The next message of each thread. */
   async answers() {
     return (await Promise.all(this.workers.map((worker) => once(worker, "message")))).map(
-      ([answer]) => answer,
+      ([response]) => response,
     );
   }
 

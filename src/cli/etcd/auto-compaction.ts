@@ -14,7 +14,7 @@ export function applyAutoCompaction(config: EtcdConfig, mode: string, retention:
     config.autoCompactionRetention = Number(retention) * (mode === "periodic" ? HOUR_MS : 1);
     return;
   }
-  const refusal = (reason: string) => new ConfigError(`error parsing CompactionRetention: ${reason}`);
-  const ns = parsed(retention, parseDuration, refusal);
+  const rejection = (reason: string) => new ConfigError(`error parsing CompactionRetention: ${reason}`);
+  const ns = parsed(retention, parseDuration, rejection);
   config.autoCompactionRetention = Math.max(0, mode === "periodic" ? ns / 1e6 : ns);
 }

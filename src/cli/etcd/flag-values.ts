@@ -80,8 +80,8 @@ export function readGates(value: FlagValue): Record<string, boolean> {
     if (at < 0) throw new ValueError(`missing bool value for ${gate}`);
     if (!(gate in FEATURE_GATES)) throw new ValueError(`unrecognized feature gate: ${gate}`);
     const text = part.slice(at + 1).trim();
-    const refusal = (reason: string) => new ValueError(`invalid value of ${gate}=${text}, err: ${reason}`);
-    gates[gate] = parsed(text, parseBool, refusal);
+    const rejection = (reason: string) => new ValueError(`invalid value of ${gate}=${text}, err: ${reason}`);
+    gates[gate] = parsed(text, parseBool, rejection);
   }
   return gates;
 }

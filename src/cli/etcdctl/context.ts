@@ -58,16 +58,16 @@ export class Context {
 
   /**
    * Returns the arguments, of which there must be exactly `count`.
-   * @param refusal the error message otherwise
+   * @param rejection the error message otherwise
    */
-  exactly(count: number, refusal: string): readonly string[] {
-    if (this.args.length !== count) throw badArgs(refusal);
+  exactly(count: number, rejection: string): readonly string[] {
+    if (this.args.length !== count) throw badArgs(rejection);
     return this.args;
   }
 
-  /** Returns the only argument, or fails with the message `refusal`. */
-  only(refusal: string): string {
-    return this.exactly(1, refusal)[0];
+  /** Returns the only argument, or fails with the message `rejection`. */
+  only(rejection: string): string {
+    return this.exactly(1, rejection)[0];
   }
 
   printer(): Promise<Printer> {

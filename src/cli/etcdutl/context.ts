@@ -46,13 +46,13 @@ export class Context {
   async print(...columns: readonly Column[]): Promise<undefined> {
     const printer = await printerFor(this.flags.text("write-out"), false);
     const cells = columns.map(({ value, text }) => text ?? String(value));
-    const answer = {
+    const response = {
       kind: "answer",
       table: { header: columns.map(({ header }) => header), rows: [cells] },
       fields: columns.map((one) => field(one.field, one.value)),
       json: () => Object.fromEntries(columns.map(({ json, value }) => [json, value])),
     } as const;
-    printer?.(answer, this.streams);
+    printer?.(response, this.streams);
   }
 
   /** Rejects a missing file or an unknown output format before any work is done. */

@@ -119,6 +119,6 @@ function parseTarget(text: string): { major: number; minor: number; patch: numbe
 }
 
 function versionPart(text: string): number {
-  const refusal = (reason: string) => badArgs(`failed to parse target version: ${reason}`);
-  return Number(parsed(text, parseInt64, refusal));
+  const rejection = (reason: string) => badArgs(`failed to parse target version: ${reason}`);
+  return Number(parsed(text, parseInt64, rejection));
 }

@@ -14,12 +14,12 @@ export function parseBool(text: string): boolean {
   throw new ValueError(`strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
 }
 
-/** Calls `parse`, and converts its ValueError to the error that `refusal` builds from the reason. */
-export function parsed<T>(text: string, parse: (text: string) => T, refusal: (reason: string) => Error): T {
+/** Calls `parse`, and converts its ValueError to the error that `rejection` builds from the reason. */
+export function parsed<T>(text: string, parse: (text: string) => T, rejection: (reason: string) => Error): T {
   try {
     return parse(text);
   } catch (error) {
-    throw error instanceof ValueError ? refusal(error.message) : error;
+    throw error instanceof ValueError ? rejection(error.message) : error;
   }
 }
 

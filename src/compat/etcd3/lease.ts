@@ -39,7 +39,7 @@ export interface LeaseEvents {
   lost: [error: Error];
   keepaliveFired: [];
   keepaliveEstablished: [];
-  keepaliveSucceeded: [answer: ILeaseKeepAliveResponse];
+  keepaliveSucceeded: [response: ILeaseKeepAliveResponse];
   /** No server is reachable. The lease may still be renewed before it expires. */
   // biome-ignore lint/suspicious/noExplicitAny: etcd3 declares a response, but passes an error
   keepaliveFailed: [error: any];
@@ -168,10 +168,10 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
       if (isOutage && !this.revoked())
         this.emit("keepaliveFailed", castGrpcError(cause ?? new Error("the connection was lost")));
     });
-    for await (const answer of this.kept) {
+    for await (const response of this.kept) {
       this.emit(isEstablished ? "keepaliveFired" : "keepaliveEstablished");
       isEstablished = true;
-      this.emit("keepaliveSucceeded", plainAnswer(answer));
+      this.emit("keepaliveSucceeded", plainAnswer(response));
     }
     stopFollowing();
     if ((await this.kept.ended) !== undefined) this.lose(new EtcdLeaseInvalidError(id));

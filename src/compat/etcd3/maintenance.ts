@@ -21,11 +21,11 @@ export class MaintenanceClient extends serviceClient("Maintenance") {
   /** Streams a snapshot of a member's database in chunks. */
   async snapshot(options?: GrpcCallOptions): Promise<IResponseStream<ISnapshotResponse>> {
     if (!(this.calls instanceof Calls)) throw new ClientRuntimeError("only a client has snapshots");
-    return Readable.from(pieces(this.calls, options));
+    return Readable.from(chunks(this.calls, options));
   }
 }
 
-async function* pieces(calls: Calls, options: GrpcCallOptions | undefined): AsyncGenerator<unknown> {
+async function* chunks(calls: Calls, options: GrpcCallOptions | undefined): AsyncGenerator<unknown> {
   const context = { service: "Maintenance", method: "snapshot", isStream: true } as const;
   const settings = calls.settingsOf(context, options);
   try {

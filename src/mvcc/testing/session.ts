@@ -10,7 +10,7 @@ import { putCost, txnCost } from "../cost.js";
 import { WRITE_LIMITS, type WriteLimits } from "../limits.js";
 import type { EventSink, Leases } from "../ports.js";
 import type { RangeReader } from "../range.js";
-import { type RangeStream, rangeStreamRefusal } from "../range-stream.js";
+import { type RangeStream, rangeStreamRejection } from "../range-stream.js";
 import { Store } from "../store.js";
 import { checkDelete, checkPut, checkRange, checkTxn } from "../validate.js";
 import type { EventBatch } from "../watch/events.js";
@@ -162,7 +162,7 @@ export class Session implements EventSink {
   private check(what: string, args: string[], below: string[]): string {
     if (what === "txn") return resultText(checkTxn(parseTxn(below), this.opsMax)) || "ok\n";
     if (what === "size") return resultText(this.store.writeRefusal(parseWrite(args, below))) || "ok\n";
-    if (what === "stream") return `${rangeStreamRefusal(parseRange(args)) ?? "ok"}\n`;
+    if (what === "stream") return `${rangeStreamRejection(parseRange(args)) ?? "ok"}\n`;
     const req = parseRange(args);
     return resultText(checkRange(req)) || "ok\n";
   }

@@ -4,7 +4,14 @@
 
 import { errorText } from "#base";
 import type { Page } from "#client";
-import { type Answer, clockAhead, figureOf, metricsIn, noAnswer, readFailureOf } from "#diagnosis";
+import {
+  clockAhead,
+  type EndpointResponse,
+  figureOf,
+  metricsIn,
+  noResponse,
+  readFailureOf,
+} from "#diagnosis";
 
 /** The interval between two stored samples. */
 const ROUND_MS = 10_000;
@@ -46,7 +53,7 @@ interface MemberRecord {
   /**
    * The result of the last scrape. After a failure it keeps the earlier metrics, which identify the member.
    */
-  answer: Answer;
+  answer: EndpointResponse;
   /** The result of the last read that has finished; see `MemberFacts.readFailure`. */
   readFailure?: string | undefined;
   /** The read in flight. */
@@ -54,7 +61,7 @@ interface MemberRecord {
   readonly samples: Sample[];
 }
 
-export interface SampledMember extends Answer {
+export interface SampledMember extends EndpointResponse {
   readonly samples: readonly Sample[];
 }
 
@@ -114,7 +121,7 @@ export class MemberSamples {
     const known = this.records;
     const records = sources.map(
       ({ endpoint }): MemberRecord =>
-        known.get(endpoint) ?? { answer: noAnswer(endpoint, "no response yet"), samples: [] },
+        known.get(endpoint) ?? { answer: noResponse(endpoint, "no response yet"), samples: [] },
     );
     this.records = new Map(records.map((record) => [record.answer.endpoint, record]));
     // All samples of a round get the same time, so that the page can plot them on one axis.

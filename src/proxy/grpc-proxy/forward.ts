@@ -5,7 +5,7 @@ import type { DescService } from "@bufbuild/protobuf";
 import { type Client, EtcdError, pathOf } from "#client";
 import { rpcpb, STATUS_NAMES, StatusCode } from "#proto";
 import type { Handler, RpcServer, ServerCall } from "#rpc";
-import { answer, decode, forwarded, StreamAnswer } from "../call.js";
+import { answer, decode, forwarded, StreamReply } from "../call.js";
 
 const MEMBER_LIST = pathOf(rpcpb.Cluster.method.memberList);
 
@@ -47,13 +47,13 @@ function forwardStream(server: RpcServer, client: Client, service: string, name:
   const path = `/${service}/${name}`;
   server.register(service, name, "serverStream", (call, message) => {
     const request = Buffer.from(message);
-    const copy = async (answer: StreamAnswer<ServerCall>): Promise<void> => {
+    const copy = async (answer: StreamReply<ServerCall>): Promise<void> => {
       const { signal } = answer;
       const options = { metadata: forwarded(call.metadata), signal };
       for await (const response of client.forwardStream(path, request, options)) await answer.send(response);
       if (!signal.aborted) call.end();
     };
-    return new StreamAnswer(call, copy, failAlike);
+    return new StreamReply(call, copy, failAlike);
   });
 }
 

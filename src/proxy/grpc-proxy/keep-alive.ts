@@ -30,7 +30,7 @@ export class KeepAliveStream implements CallObserver {
 
   private async renew(request: Uint8Array): Promise<void> {
     const options = { metadata: forwarded(this.call.metadata) };
-    for await (const answer of this.client.forwardStream(PATH, request, options)) this.call.send(answer);
+    for await (const response of this.client.forwardStream(PATH, request, options)) this.call.send(response);
     this.unanswered--;
     if (this.isHalfClosed && this.unanswered === 0) this.call.end();
   }

@@ -100,9 +100,9 @@ export class Admission {
     call: Call,
     message: Uint8Array,
   ): CallObserver | undefined {
-    const refusal = this.check(call, method);
-    if (refusal === undefined) return handler(call, message);
-    failWith(call, refusal);
+    const rejection = this.check(call, method);
+    if (rejection === undefined) return handler(call, message);
+    failWith(call, rejection);
     return undefined;
   }
 
@@ -142,7 +142,7 @@ export class Admission {
     else count.streams++;
     if (client.requiresLeader && !replica.hasLeader && !replica.isChangingLeader) return ErrNoLeader;
     if (method.access === "open" || method.access === "request") return undefined;
-    return this.authorizer.refusal(call, method.access);
+    return this.authorizer.rejection(call, method.access);
   }
 
   private newCount(version: string): VersionCount {

@@ -54,7 +54,7 @@ export class Authorizer {
   }
 
   /** Returns an error if permissions have changed since a response was authorized at `epoch`. */
-  epochRefusal(epoch: number): RpcError | undefined {
+  epochRejection(epoch: number): RpcError | undefined {
     return epoch === 0 || epoch === this.auth.revision ? undefined : ErrAuthOldRevision;
   }
 
@@ -64,13 +64,13 @@ export class Authorizer {
   }
 
   /** Returns an error if the user may not read or watch the range. */
-  rangeRefusal(identity: Identity, key: Uint8Array, rangeEnd: Uint8Array): RpcError | undefined {
+  rangeRejection(identity: Identity, key: Uint8Array, rangeEnd: Uint8Array): RpcError | undefined {
     if (this.auth.permitsAll(identity)) return undefined;
     return this.auth.check(identity, [new Access(key, rangeEnd, false)]);
   }
 
   /** Returns an error unless the caller is a valid user or, for "root", has the root role. */
-  refusal(caller: Caller, access: "user" | "root"): RpcError | undefined {
+  rejection(caller: Caller, access: "user" | "root"): RpcError | undefined {
     if (!this.auth.enabled) return undefined;
     return this.judge(caller, (user) =>
       access === "root" ? this.auth.checkRoot(user) : this.auth.checkKnown(user),
@@ -78,7 +78,7 @@ export class Authorizer {
   }
 
   /** Returns an error if the caller may not renew the lease. */
-  renewalRefusal(caller: Caller, id: LeaseId): RpcError | undefined {
+  renewalRejection(caller: Caller, id: LeaseId): RpcError | undefined {
     if (!this.auth.enabled) return undefined;
     return this.judge(caller, (user) => this.auth.checkKnown(user) ?? this.auth.checkLease(user, id));
   }
@@ -97,7 +97,7 @@ export class Authorizer {
 
   /** Like `authorize`, for a request that needs only a valid user, or the root role. */
   authorizeAs<Call>(call: Unauthorized<Call>, access: "user" | "root"): Call | undefined {
-    return settle(call, this.refusal(call, access));
+    return settle(call, this.rejection(call, access));
   }
 
   /** Like `authorize`, for a request that reveals the keys of leases. All of them must be readable. */
@@ -125,8 +125,8 @@ export function authorizedEach<Call>(call: Unauthorized<Call>): Call {
   return call as Call;
 }
 
-function settle<Call>(call: Unauthorized<Call>, refusal: RpcError | undefined): Call | undefined {
-  if (refusal === undefined) return call as Call;
-  failWith(call, refusal);
+function settle<Call>(call: Unauthorized<Call>, rejection: RpcError | undefined): Call | undefined {
+  if (rejection === undefined) return call as Call;
+  failWith(call, rejection);
   return undefined;
 }

@@ -92,14 +92,14 @@ export function failWith(call: { fail(code: number, text: string): void }, error
 }
 
 /** Responds with the outcome of `work`, unless the call has been cancelled by then. */
-export function answerAfter<T>(
+export function replyAfter<T>(
   call: Unauthorized<unknown>,
   work: Promise<Outcome<T>>,
-  answer: (value: T) => void,
+  respond: (value: T) => void,
 ): void {
   work.then((outcome) => {
     if (call.cancelled) return;
-    if (outcome.ok) answer(outcome.value);
+    if (outcome.ok) respond(outcome.value);
     else failWith(call, outcome.error);
   });
 }

@@ -39,7 +39,7 @@ export class ClientsService {
   top(call: UnaryCall, message: Uint8Array): void {
     const { limit } = decodeMessage(clientspb.TopRequestSchema, message);
     const { authorizer } = this.responder;
-    const seesAll = authorizer.refusal(call, "root") === undefined;
+    const seesAll = authorizer.rejection(call, "root") === undefined;
     const user = authorizer.identify(call)?.user;
     const address = sessionOf(call)?.address;
     const ranked = this.ranked().filter(({ client }) => seesAll || client.user === user);

@@ -6,7 +6,7 @@ import type { Environment } from "#config";
 import { messageBytes, type Outcome, rpcpb } from "#proto";
 import { Reconfigure } from "../reconfigure.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
-import { answerAfter, decodeMessage, type UnaryCall } from "./call.js";
+import { decodeMessage, replyAfter, type UnaryCall } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
 import { NO_REVISION, type Responder } from "./responder.js";
 
@@ -30,7 +30,7 @@ export class ClusterService {
 
   memberAdd(call: UnaryCall, message: Uint8Array): void {
     const { peerURLs, isLearner } = decodeMessage(rpcpb.MemberAddRequestSchema, message);
-    answerAfter(call, this.reconfigure.add(peerURLs, isLearner), (added) => {
+    replyAfter(call, this.reconfigure.add(peerURLs, isLearner), (added) => {
       const fields = { member: memberFields(added), members: this.members.list().map(memberFields) };
       this.responder.answer(call, messageBytes(rpcpb.MemberAddResponseSchema, fields), NO_REVISION);
     });
@@ -38,12 +38,12 @@ export class ClusterService {
 
   memberRemove(call: UnaryCall, message: Uint8Array): void {
     const { ID } = decodeMessage(rpcpb.MemberRemoveRequestSchema, message);
-    this.answerChange(call, this.reconfigure.remove(ID));
+    this.replyToChange(call, this.reconfigure.remove(ID));
   }
 
   memberUpdate(call: UnaryCall, message: Uint8Array): void {
     const { ID, peerURLs } = decodeMessage(rpcpb.MemberUpdateRequestSchema, message);
-    this.answerChange(call, this.reconfigure.update(ID, peerURLs));
+    this.replyToChange(call, this.reconfigure.update(ID, peerURLs));
   }
 
   /** Only the leader can promote a learner, so other members forward the request. */
@@ -54,7 +54,7 @@ export class ClusterService {
       (ask, urls) => ask.promote(urls, ID, metadataOf(call).token ?? ""),
       call,
     );
-    this.answerChange(call, promoted);
+    this.replyToChange(call, promoted);
   }
 
   /** The header of a response about members carries no revision. */
@@ -64,8 +64,8 @@ export class ClusterService {
   };
 
   /** Remove, update and promote all respond with the current members, in the same fields as MemberList. */
-  private answerChange(call: UnaryCall, change: Promise<Outcome<unknown>>): void {
-    answerAfter(call, change, () => this.serveMemberList(call));
+  private replyToChange(call: UnaryCall, change: Promise<Outcome<unknown>>): void {
+    replyAfter(call, change, () => this.serveMemberList(call));
   }
 }
 

@@ -80,9 +80,9 @@ describe("KeepAliveStream", () => {
       shown.push(revision);
       return new WireWriter();
     };
-    const renewalRefusal = (_call: unknown, id: bigint) =>
+    const renewalRejection = (_call: unknown, id: bigint) =>
       id === BigInt(DENIED) ? ErrPermissionDenied : undefined;
-    const played = { begin, revision: 3, authorizer: { renewalRefusal } };
+    const played = { begin, revision: 3, authorizer: { renewalRejection } };
     responder = played;
     const call: StreamCall = {
       cancelled: false,

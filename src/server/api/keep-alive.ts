@@ -35,7 +35,7 @@ export class KeepAliveStream implements CallObserver {
    * Set when the client may not renew a lease. The error ends the stream, but only after the earlier renewals
    * have had their responses, since they are for other leases.
    */
-  private refusal: RpcError | undefined;
+  private rejection: RpcError | undefined;
 
   /**
    * @param renewElsewhere forwards a renewal to the leader, and resolves to the TTL in seconds
@@ -46,16 +46,16 @@ export class KeepAliveStream implements CallObserver {
     private readonly renewals: Renewals,
     private readonly renewElsewhere: (id: LeaseId) => Promise<Outcome<number>>,
     private readonly responder: Pick<Responder, "begin" | "revision"> & {
-      readonly authorizer: Pick<Authorizer, "renewalRefusal">;
+      readonly authorizer: Pick<Authorizer, "renewalRejection">;
     },
     private readonly forget: (failed: boolean) => void,
   ) {}
 
   onMessage(message: Uint8Array): void {
-    if (this.refusal !== undefined) return;
+    if (this.rejection !== undefined) return;
     const id = decodeLeaseId(message);
-    this.refusal = this.responder.authorizer.renewalRefusal(this.call, id);
-    if (this.refusal !== undefined) return this.endIfDone();
+    this.rejection = this.responder.authorizer.renewalRejection(this.call, id);
+    if (this.rejection !== undefined) return this.endIfDone();
     this.queued.push(id);
     this.work();
     if (this.queued.length > KEEPALIVE_QUEUE_MAX) this.end(ErrUnreadRenewals);
@@ -122,7 +122,7 @@ export class KeepAliveStream implements CallObserver {
 
   private endIfDone(): void {
     if (this.ended || this.queued.length > 0 || this.begun > 0) return;
-    if (this.refusal !== undefined) return this.end(this.refusal);
+    if (this.rejection !== undefined) return this.end(this.rejection);
     if (!this.halfClosed) return;
     this.ended = true;
     this.forget(false);

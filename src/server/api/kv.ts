@@ -15,7 +15,7 @@ import {
   isTxnReadOnly,
   isTxnSerializable,
   putCost,
-  rangeStreamRefusal,
+  rangeStreamRejection,
   type Store,
   txnCost,
   txnPartsMax,
@@ -45,16 +45,16 @@ import type { CallObserver } from "#rpc";
 import { RANGE_COST, READ_COST } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
-import { answerRange } from "./range/message-answer.js";
+import { replyToRange } from "./range/message-reply.js";
 import { Ranges } from "./range/ranges.js";
-import { StreamAnswer } from "./range/stream-answer.js";
+import { StreamReply } from "./range/stream-reply.js";
 import { PendingRead, type Responder, WriteReply } from "./responder.js";
 import { WriteBudget } from "./write-budget.js";
 
 /** Stored in a call's `context` to mark a read-only transaction for the metrics. */
 export const READONLY_TXN = "ReadonlyTxn";
 
-const beginStream = (_call: unknown, answer: StreamAnswer): void => answer.begin();
+const beginStream = (_call: unknown, reply: StreamReply): void => reply.begin();
 
 /** Scratch object that every `put` reuses. */
 const putHead = new PutHead();
@@ -75,8 +75,8 @@ export class KvService {
 
   readonly range = (call: Unauthorized<UnaryCall>, message: Uint8Array): void => {
     const request = decodeRangeRequest(message, 0, message.length);
-    const refusal = checkRange(request);
-    if (refusal !== undefined) return failWith(call, refusal);
+    const rejection = checkRange(request);
+    if (rejection !== undefined) return failWith(call, rejection);
     if (request.serializable || this.responder.replica.readableNow) return this.serveRange(call, request);
     if (this.responder.replica.isLearner) return failWith(call, ErrNotSupportedForLearner);
     // The message's memory is reused after this call returns, but the read may have to wait.
@@ -91,7 +91,7 @@ export class KvService {
   private readonly serveRange = (asked: Unauthorized<UnaryCall>, request: RangeRequest): void => {
     const call = this.responder.authorizer.authorize(asked, request);
     if (call === undefined) return;
-    if (request.rangeEnd.length > 0) return answerRange(this.ranges, call, request);
+    if (request.rangeEnd.length > 0) return replyToRange(this.ranges, call, request);
     const out = this.responder.begin();
     const error = this.store.range(request, out);
     if (error !== undefined) return failWith(call, error);
@@ -100,10 +100,10 @@ export class KvService {
 
   rangeStream(call: Unauthorized<StreamCall>, message: Uint8Array): CallObserver | undefined {
     const request = decodeRangeRequest(copyBytes(message));
-    const refusal = checkRange(request);
-    if (refusal !== undefined) failWith(call, refusal);
+    const rejection = checkRange(request);
+    if (rejection !== undefined) failWith(call, rejection);
     else {
-      const unsupported = rangeStreamRefusal(request);
+      const unsupported = rangeStreamRejection(request);
       if (unsupported === undefined) return this.openRangeStream(call, request);
       call.fail(StatusCode.Unimplemented, unsupported);
     }
@@ -111,23 +111,23 @@ export class KvService {
   }
 
   private openRangeStream(call: Unauthorized<StreamCall>, request: RangeRequest): CallObserver {
-    const answer = new StreamAnswer(this.ranges, call, request, this.environment.config.maxRequestBytes);
-    if (request.serializable) answer.begin();
-    else this.responder.read(call, answer, beginStream, RANGE_COST);
-    return answer;
+    const reply = new StreamReply(this.ranges, call, request, this.environment.config.maxRequestBytes);
+    if (request.serializable) reply.begin();
+    else this.responder.read(call, reply, beginStream, RANGE_COST);
+    return reply;
   }
 
   readonly put = (call: Unauthorized<UnaryCall>, message: Uint8Array): void => {
     const head = decodePutHead(message, 0, message.length, putHead);
-    const refusal = this.tasks.noSpace.refusal(putCost(head), checkPut(head));
-    if (refusal !== undefined) return failWith(call, refusal);
+    const rejection = this.tasks.noSpace.rejection(putCost(head), checkPut(head));
+    if (rejection !== undefined) return failWith(call, rejection);
     this.responder.authorizer.propose(call, Operation.Put, message, new WriteReply(call, this.responder));
   };
 
   deleteRange(call: Unauthorized<UnaryCall>, message: Uint8Array): void {
     const request = decodeDeleteRangeRequest(message, 0, message.length);
-    const refusal = checkDelete(request);
-    if (refusal !== undefined) return failWith(call, refusal);
+    const rejection = checkDelete(request);
+    if (rejection !== undefined) return failWith(call, rejection);
     if (!this.rejectIfTooLarge(call, request)) this.propose(call, Operation.DeleteRange, message);
   }
 
@@ -140,8 +140,8 @@ export class KvService {
     );
     if (request === undefined) return failWith(call, ErrTooManyOps);
     const fault = checkTxn(request, this.environment.config.maxTxnOps);
-    const refusal = this.tasks.noSpace.refusal(txnCost(request), fault);
-    if (refusal !== undefined) return failWith(call, refusal);
+    const rejection = this.tasks.noSpace.rejection(txnCost(request), fault);
+    if (rejection !== undefined) return failWith(call, rejection);
     if (this.rejectIfTooLarge(call, request)) return;
     if (!isTxnReadOnly(request)) return this.propose(call, Operation.Txn, message);
     call.context = READONLY_TXN;
@@ -235,10 +235,10 @@ export class KvService {
     asked: Unauthorized<UnaryCall>,
     request: TxnRequest | DeleteRangeRequest,
   ): boolean {
-    const refusal = this.store.writeRefusal(request);
-    if (refusal === undefined) return false;
+    const rejection = this.store.writeRefusal(request);
+    if (rejection === undefined) return false;
     const call = this.responder.authorizer.authorize(asked, request);
-    if (call !== undefined) failWith(call, refusal);
+    if (call !== undefined) failWith(call, rejection);
     return true;
   }
 }

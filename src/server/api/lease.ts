@@ -22,9 +22,9 @@ import { confirmed } from "../own-requests.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { authorizedEach } from "./authorizer.js";
 import {
-  answerAfter,
   decodeMessage,
   failWith,
+  replyAfter,
   type StreamCall,
   type UnaryCall,
   type Unauthorized,
@@ -55,8 +55,8 @@ export class LeaseService {
 
   grant(call: UnaryCall, message: Uint8Array): void {
     const request = decodeMessage(rpcpb.LeaseGrantRequestSchema, message);
-    const refusal = this.tasks.noSpace.refusal(LEASE_GRANT_COST);
-    if (refusal !== undefined) return failWith(call, refusal);
+    const rejection = this.tasks.noSpace.rejection(LEASE_GRANT_COST);
+    if (rejection !== undefined) return failWith(call, rejection);
     // This is also checked here, because a log entry only preserves TTLs in the valid range.
     if (request.TTL > TTL_SECONDS_MAX) return failWith(call, ErrLeaseTTLTooLarge);
     if (request.ID === NO_LEASE) request.ID = this.newId();
@@ -90,7 +90,7 @@ export class LeaseService {
     const found = asLeader.then((outcome): typeof outcome =>
       outcome.ok || outcome.error !== ErrLeaseNotFound ? outcome : { ok: true, value: undefined },
     );
-    answerAfter(asked, found, (lease) => {
+    replyAfter(asked, found, (lease) => {
       const call = this.responder.authorizer.authorizeKeys(asked, () => lease?.keys ?? []);
       if (call === undefined) return;
       const { ttl, grantedTtl, keys: attached } = lease ?? { ttl: -1, grantedTtl: 0, keys: [] };

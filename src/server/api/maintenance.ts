@@ -28,9 +28,9 @@ import {
 import { proposeOwn } from "../own-requests.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import {
-  answerAfter,
   decodeMessage,
   failWith,
+  replyAfter,
   type StreamCall,
   type UnaryCall,
   type Unauthorized,
@@ -125,24 +125,25 @@ export class MaintenanceService {
     if (members.mayBeBefore35) return failWith(call, ErrNotCapable);
     if (request.action === rpcpb.DowngradeRequest_DowngradeAction.CANCEL) {
       // etcd 3.5 rejects cancelling a downgrade that is not in progress; 3.7 reports success.
-      return members.downgrade.enabled ? this.proposeDowngrade(call, "", false) : this.answerDowngrade(call);
+      return members.downgrade.enabled ? this.proposeDowngrade(call, "", false) : this.replyToDowngrade(call);
     }
     const outcome = downgradeTarget(request.version, parseVersion(members.version), members.downgrade);
     if (!outcome.ok) return failWith(call, outcome.error);
-    if (request.action === rpcpb.DowngradeRequest_DowngradeAction.VALIDATE) return this.answerDowngrade(call);
+    if (request.action === rpcpb.DowngradeRequest_DowngradeAction.VALIDATE)
+      return this.replyToDowngrade(call);
     this.proposeDowngrade(call, versionText(outcome.value), true);
   };
 
   private proposeDowngrade(call: UnaryCall, ver: string, enabled: boolean): void {
     proposeOwn(this.responder.replica, Operation.DowngradeInfoSet, { ver, enabled }, (error) => {
       if (call.cancelled) return;
-      if (error === undefined) this.answerDowngrade(call);
+      if (error === undefined) this.replyToDowngrade(call);
       else failWith(call, error);
     });
   }
 
   /** The response contains the current cluster version, without the patch number ("3.7"). */
-  private answerDowngrade(call: UnaryCall): void {
+  private replyToDowngrade(call: UnaryCall): void {
     const version = this.state.members.version.replace(/^(\d+\.\d+)\.\d+$/, "$1");
     this.responder.answer(call, messageBytes(rpcpb.DowngradeResponseSchema, { version }));
   }
@@ -159,7 +160,7 @@ export class MaintenanceService {
     const began = clock.now();
     // Older clients assume that the header's revision is the one that was hashed, so it is read beforehand.
     const { currentRevision } = this.state.store;
-    answerAfter(call, hashKv(Number(request.revision), call), (found) => {
+    replyAfter(call, hashKv(Number(request.revision), call), (found) => {
       statistics.hashRevision.observe((clock.now() - began) / 1000);
       const { hash, compactRevision, revision } = found;
       const body = messageBytes(rpcpb.HashKVResponseSchema, {

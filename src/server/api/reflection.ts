@@ -44,14 +44,14 @@ function declares(file: DescFile, symbol: string): boolean {
   });
 }
 
-type Answer = reflectionpb.ServerReflectionResponse["messageResponse"];
+type MessageResponse = reflectionpb.ServerReflectionResponse["messageResponse"];
 
-function notFound(what: string): Answer {
+function notFound(what: string): MessageResponse {
   const error = { errorCode: StatusCode.NotFound, errorMessage: what };
   return { case: "errorResponse", value: create(reflectionpb.ErrorResponseSchema, error) };
 }
 
-function filesAnswer(isWanted: (file: DescFile) => boolean, what: string): Answer {
+function filesResponse(isWanted: (file: DescFile) => boolean, what: string): MessageResponse {
   const file = withDependencies(SERVED).find(isWanted);
   if (file === undefined) return notFound(what);
   const fileDescriptorProto = withDependencies([file]).map(({ proto }) =>
@@ -63,12 +63,12 @@ function filesAnswer(isWanted: (file: DescFile) => boolean, what: string): Answe
   };
 }
 
-function answerTo({ messageRequest: wanted }: reflectionpb.ServerReflectionRequest): Answer {
+function responseTo({ messageRequest: wanted }: reflectionpb.ServerReflectionRequest): MessageResponse {
   switch (wanted.case) {
     case "fileByFilename":
-      return filesAnswer(({ proto }) => proto.name === wanted.value, `File not found: ${wanted.value}`);
+      return filesResponse(({ proto }) => proto.name === wanted.value, `File not found: ${wanted.value}`);
     case "fileContainingSymbol":
-      return filesAnswer((file) => declares(file, wanted.value), `Symbol not found: ${wanted.value}`);
+      return filesResponse((file) => declares(file, wanted.value), `Symbol not found: ${wanted.value}`);
     case "listServices": {
       const names = SERVED.flatMap(({ services }) => services.map(({ typeName }) => typeName)).sort();
       const service = names.map((name) => create(reflectionpb.ServiceResponseSchema, { name }));
@@ -90,7 +90,7 @@ export function reflect(call: StreamCall): CallObserver {
     const response = messageBytes(reflectionpb.ServerReflectionResponseSchema, {
       validHost: request.host,
       originalRequest: request,
-      messageResponse: answerTo(request),
+      messageResponse: responseTo(request),
     });
     call.send(response);
   };

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { type Clock, endOf, type Lane, sleep, type Task, WireWriter } from "#base";
 import type { DatabaseSnapshot, StatusCode } from "#proto";
 import type { CallObserver } from "#rpc";
-import { SNAPSHOT_BLOB_BYTES, SNAPSHOT_PATIENCE_MS, SNAPSHOT_PAUSE_MS } from "../limits.js";
+import { SNAPSHOT_BLOB_BYTES, SNAPSHOT_PAUSE_MS, SNAPSHOT_STALL_TIMEOUT_MS } from "../limits.js";
 import type { StreamCall } from "./call.js";
 
 /**
@@ -130,7 +130,7 @@ async function sendOnce(
   let out = new WireWriter();
   /**
    * Sends `bytes`, which start at offset `at`, to the sessions that have everything before them. It waits for
-   * the fastest session without a limit, and then for the others for at most `SNAPSHOT_PATIENCE_MS`.
+   * the fastest session without a limit, and then for the others for at most `SNAPSHOT_STALL_TIMEOUT_MS`.
    */
   const send = async (bytes: Uint8Array, isLast: boolean): Promise<void> => {
     const end = at + bytes.length;
@@ -147,7 +147,7 @@ async function sendOnce(
     }
     const sent = takers.map(({ done }) => done);
     await Promise.race(sent);
-    await endOf(Promise.all(sent), clock, SNAPSHOT_PATIENCE_MS);
+    await endOf(Promise.all(sent), clock, SNAPSHOT_STALL_TIMEOUT_MS);
     // A session that is left behind still refers to this buffer.
     if (takers.some(({ isBusy }) => isBusy)) out = new WireWriter();
   };

@@ -215,21 +215,21 @@ class WatchSession implements CallObserver {
 
   private create(spec: WatchSpec): void {
     const key = spec.key.length === 0 ? SMALLEST_KEY : spec.key;
-    const refusal = spec.startRevision < 0 ? undefined : this.refusal(key, spec.rangeEnd);
-    if (refusal !== undefined) {
-      this.stream.refuse(reasonOf(refusal));
+    const rejection = spec.startRevision < 0 ? undefined : this.rejection(key, spec.rangeEnd);
+    if (rejection !== undefined) {
+      this.stream.refuse(reasonOf(rejection));
       return;
     }
     this.stream.create(spec);
     this.service.scheduleSync();
   }
 
-  private refusal(key: Uint8Array, rangeEnd: Uint8Array): RpcError | undefined {
+  private rejection(key: Uint8Array, rangeEnd: Uint8Array): RpcError | undefined {
     const { authorizer } = this.service;
     const identity = authorizer.identify(this.call);
     if (identity === undefined) return ErrInvalidAuthToken;
     this.identity = identity;
-    return authorizer.rangeRefusal(identity, key, rangeEnd);
+    return authorizer.rangeRejection(identity, key, rangeEnd);
   }
 
   /** Cancels the watchers whose keys the client may no longer read. */
@@ -240,8 +240,8 @@ class WatchSession implements CallObserver {
     this.identity = authorizer.renewed(known ?? ANONYMOUS);
     for (const watcher of this.stream.watchers.values()) {
       const { key, rangeEnd } = watcher.interval;
-      const refusal = authorizer.rangeRefusal(this.identity, key, rangeEnd);
-      if (refusal !== undefined) this.stream.revoke(watcher, reasonOf(refusal));
+      const rejection = authorizer.rangeRejection(this.identity, key, rangeEnd);
+      if (rejection !== undefined) this.stream.revoke(watcher, reasonOf(rejection));
     }
   }
 

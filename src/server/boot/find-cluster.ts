@@ -64,18 +64,18 @@ async function runningCluster(
   ask: BootQuestions,
 ): Promise<{ readonly clusterId: bigint; readonly running: readonly Member[] } | undefined> {
   for (const url of [...urls].sort()) {
-    const answer = await ask.members([url]);
-    const running = answer.ok ? (parseMembers(answer.value.json) ?? []) : [];
-    if (answer.ok && running.length > 0) return { clusterId: answer.value.clusterId, running };
+    const response = await ask.members([url]);
+    const running = response.ok ? (parseMembers(response.value.json) ?? []) : [];
+    if (response.ok && running.length > 0) return { clusterId: response.value.clusterId, running };
   }
   return undefined;
 }
 
 /** Throws if this server is incompatible with the cluster version. Unreachable members are ignored. */
 async function checkVersions(others: readonly Member[], ask: BootQuestions): Promise<void> {
-  const answers = await Promise.all(others.map(({ peerUrls }) => ask.version(peerUrls)));
-  const versions = answers.flatMap((answer) => {
-    const version = answer.ok ? parseVersion(answer.value.etcdcluster) : undefined;
+  const responses = await Promise.all(others.map(({ peerUrls }) => ask.version(peerUrls)));
+  const versions = responses.flatMap((response) => {
+    const version = response.ok ? parseVersion(response.value.etcdcluster) : undefined;
     return version === undefined ? [] : [version];
   });
   const own = parseVersion(ETCD_VERSION);
@@ -86,7 +86,7 @@ async function checkVersions(others: readonly Member[], ask: BootQuestions): Pro
     : "";
   if (own === undefined || !mayJoin(own, versions, isLowered))
     throw new ConfigError(
-      `incompatible with current running cluster: this member is ${ETCD_VERSION}, the others say ${answers.map((answer) => (answer.ok ? answer.value.etcdcluster : "nothing")).join(", ")}${remedy}`,
+      `incompatible with current running cluster: this member is ${ETCD_VERSION}, the others say ${responses.map((response) => (response.ok ? response.value.etcdcluster : "nothing")).join(", ")}${remedy}`,
     );
 }
 

@@ -24,7 +24,7 @@ import type { StorageBackend } from "#storage";
 import type { BootContext, LocalMember } from "./open-files.js";
 import type { MemberLog } from "./restart.js";
 
-const ANSWER_MS_MAX = 1000;
+const RESPONSE_TIMEOUT_MS = 1000;
 
 /**
  * Rejects the flag if another member responds, because two clusters would continue with the same data.
@@ -37,10 +37,12 @@ async function refuseBesideOthers(
   const membership = new Membership(backend);
   membership.restore();
   const others = membership.list().filter(({ id }) => id !== localId);
-  const answers = await Promise.all(others.map(({ peerUrls }) => ask.members(peerUrls, ANSWER_MS_MAX)));
+  const responses = await Promise.all(
+    others.map(({ peerUrls }) => ask.members(peerUrls, RESPONSE_TIMEOUT_MS)),
+  );
   const alive = others.filter((_, i) => {
-    const answer = answers[i];
-    return answer.ok && answer.value.clusterId === clusterId;
+    const response = responses[i];
+    return response.ok && response.value.clusterId === clusterId;
   });
   if (alive.length === 0) return;
   const names = alive

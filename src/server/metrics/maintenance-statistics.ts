@@ -13,8 +13,8 @@ export class MaintenanceStatistics {
   promotions = 0;
   readonly refusedPromotions = new Map<string, number>();
 
-  onPromotion(refusal: string | undefined): void {
-    if (refusal === undefined) this.promotions++;
-    else this.refusedPromotions.set(refusal, (this.refusedPromotions.get(refusal) ?? 0) + 1);
+  onPromotion(rejection: string | undefined): void {
+    if (rejection === undefined) this.promotions++;
+    else this.refusedPromotions.set(rejection, (this.refusedPromotions.get(rejection) ?? 0) + 1);
   }
 }

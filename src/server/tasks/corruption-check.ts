@@ -39,7 +39,7 @@ type Comparison = "equal" | "different" | "incomplete";
  * The responses by member. Undefined means that it lacks the revision, although it has applied the same
  * entries.
  */
-type Answers = Map<MemberId, HashKv | undefined>;
+type Responses = Map<MemberId, HashKv | undefined>;
 
 /** This member's data differs from what the others have. */
 export class CorruptDataError extends Error {
@@ -96,21 +96,21 @@ export class CorruptionCheck implements BackgroundTask {
     const { replica } = this;
     const { localId } = replica;
     const revision = this.state.store.currentRevision;
-    const answers: Answers = new Map();
-    const askSilent = () => Promise.all(others.map((member) => this.askMember(member, revision, answers)));
+    const responses: Responses = new Map();
+    const askSilent = () => Promise.all(others.map((member) => this.askMember(member, revision, responses)));
     const asked = askSilent();
     const own = await this.hashOf(revision);
     await asked;
     if (own === undefined) return;
     const latest = clock.now() + STARTUP_WAIT_MS;
     for (;;) {
-      const hashes = await this.comparableHashes(own, answers);
+      const hashes = await this.comparableHashes(own, responses);
       const corrupt = differingFromMajority(hashes, this.voters());
       const isUndecided = corrupt.includes(NO_MEMBER);
       if (!isUndecided && !corrupt.includes(localId)) return this.reportCorrupt(corrupt, own, hashes);
       // After a power outage the healthy members need each other's hashes, so none may give up while another
       // one is still starting.
-      const mayWait = isUndecided && answers.size < others.length && clock.now() < latest;
+      const mayWait = isUndecided && responses.size < others.length && clock.now() < latest;
       if (!mayWait || replica.isStopped) {
         const differing = others.filter(({ id }) => (hashes.get(id) ?? own.hash) !== own.hash);
         throw new CorruptDataError(own.revision, differing);
@@ -172,9 +172,9 @@ export class CorruptionCheck implements BackgroundTask {
   private async compare(own: RevisionHash): Promise<Comparison> {
     const { logger } = this.environment;
     const others = this.others();
-    const answers: Answers = new Map();
-    for (const member of others) await this.askMember(member, own.revision, answers);
-    const hashes = await this.comparableHashes(own, answers);
+    const responses: Responses = new Map();
+    for (const member of others) await this.askMember(member, own.revision, responses);
+    const hashes = await this.comparableHashes(own, responses);
     const corrupt = differingFromMajority(hashes, this.voters());
     this.reportCorrupt(corrupt, own, hashes);
     if (corrupt.length === 0 && hashes.size > 1)
@@ -201,18 +201,18 @@ export class CorruptionCheck implements BackgroundTask {
   }
 
   /** Fetches the hash of a member that has not responded yet. */
-  private async askMember({ id, peerUrls }: Member, revision: number, answers: Answers): Promise<void> {
-    if (answers.has(id)) return;
+  private async askMember({ id, peerUrls }: Member, revision: number, responses: Responses): Promise<void> {
+    if (responses.has(id)) return;
     const hash = (): Promise<Outcome<HashKv>> =>
       this.ask.hashKv(peerUrls, this.replica.origin.clusterId, revision);
-    let answer = await hash();
+    let response = await hash();
     // The member may just lag. The downgrade query is a linearizable read, so once it has responded to that,
     // it has applied everything that this member has.
-    if (isTooShort(answer) && (await this.ask.isDowngradeEnabled(peerUrls)).ok) {
-      answer = await hash();
-      if (isTooShort(answer)) answers.set(id, undefined);
+    if (isTooShort(response) && (await this.ask.isDowngradeEnabled(peerUrls)).ok) {
+      response = await hash();
+      if (isTooShort(response)) responses.set(id, undefined);
     }
-    if (answer.ok) answers.set(id, answer.value);
+    if (response.ok) responses.set(id, response.value);
   }
 
   /**
@@ -220,18 +220,18 @@ export class CorruptionCheck implements BackgroundTask {
    * revision. Members that were restored from different snapshots can agree on the revisions that both have,
    * so their current revisions are compared too.
    */
-  private async comparableHashes(own: RevisionHash, answers: Answers): Promise<Map<MemberId, number>> {
+  private async comparableHashes(own: RevisionHash, responses: Responses): Promise<Map<MemberId, number>> {
     const { replica, state } = this;
     const hashes = new Map([[replica.localId, own.hash]]);
-    const isAhead = (answer: HashKv | undefined): boolean =>
-      answer !== undefined && answer.revision > state.store.currentRevision;
+    const isAhead = (response: HashKv | undefined): boolean =>
+      response !== undefined && response.revision > state.store.currentRevision;
     // Whatever a member had applied when it responded is committed, so after this read it is applied here
     // too.
-    const hasAll = [...answers.values()].some(isAhead) && (await confirmed(replica)) === undefined;
-    for (const [id, answer] of answers) {
-      if (answer === undefined) hashes.set(id, TOO_SHORT);
-      else if (hasAll && isAhead(answer)) hashes.set(id, -answer.revision);
-      else if (answer.compactRevision === own.compactRevision) hashes.set(id, answer.hash);
+    const hasAll = [...responses.values()].some(isAhead) && (await confirmed(replica)) === undefined;
+    for (const [id, response] of responses) {
+      if (response === undefined) hashes.set(id, TOO_SHORT);
+      else if (hasAll && isAhead(response)) hashes.set(id, -response.revision);
+      else if (response.compactRevision === own.compactRevision) hashes.set(id, response.hash);
     }
     return hashes;
   }
@@ -257,8 +257,8 @@ export class CorruptionCheck implements BackgroundTask {
   }
 }
 
-function isTooShort(answer: Outcome<HashKv>): boolean {
-  return !answer.ok && answer.error === ErrFutureRev;
+function isTooShort(response: Outcome<HashKv>): boolean {
+  return !response.ok && response.error === ErrFutureRev;
 }
 
 /**

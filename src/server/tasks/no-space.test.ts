@@ -53,7 +53,7 @@ class PlayedMember {
   }
 
   put(cost = 10): boolean {
-    return this.task.refusal(cost) === undefined;
+    return this.task.rejection(cost) === undefined;
   }
 
   pass(seconds: number): this {

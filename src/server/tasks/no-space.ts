@@ -33,18 +33,18 @@ export interface LogSpace {
  * and disarm, as etcd's guide says, and their scripts expect the last command to list the alarm that it
  * cleared.
  */
-const ROOM_MS = 2000;
+const FREE_SPACE_MS = 2000;
 /**
  * The same delay for an alarm that was raised although there was space, by one large write or by an operator.
  */
-const DOUBTFUL_ROOM_MS = 60_000;
+const DOUBTFUL_FREE_SPACE_MS = 60_000;
 
 export class NoSpace implements BackgroundTask {
   private proposed = false;
   /** The WAL error for which the alarm was last raised. Each failed attempt produces a new error object. */
   private reported: unknown;
   /** Since when there has been free space again under this member's alarm. */
-  private roomSince: number | undefined;
+  private freeSpaceSince: number | undefined;
   /**
    * Whether space really ran out under this member's current alarm. That is assumed for an alarm from before
    * the start, whose cause is no longer known.
@@ -70,7 +70,7 @@ export class NoSpace implements BackgroundTask {
    * @param cost the estimated number of bytes that the write adds
    * @param fault the validation error of the request, if any
    */
-  refusal(cost: number, fault?: RpcError): RpcError | undefined {
+  rejection(cost: number, fault?: RpcError): RpcError | undefined {
     if (this.replica.quota.exceededBy(cost)) {
       this.raise();
       return ErrNoSpace;
@@ -82,7 +82,7 @@ export class NoSpace implements BackgroundTask {
     this.watchLog();
     this.watchDatabase();
     this.watchQuota();
-    this.watchRoom(nowMs);
+    this.checkFreeSpace(nowMs);
     this.watchRemoved();
   }
 
@@ -119,7 +119,7 @@ export class NoSpace implements BackgroundTask {
     this.puts = puts;
   }
 
-  private watchRoom(nowMs: number): void {
+  private checkFreeSpace(nowMs: number): void {
     const isOwn = this.hasAlarm;
     const { log, replica } = this;
     const lacksSpace = (log.spaceProblem ?? replica.spaceProblem) !== undefined;
@@ -127,12 +127,16 @@ export class NoSpace implements BackgroundTask {
     this.wasFull = (isOwn || this.proposed) && (this.wasFull || isFull || !this.hasCaughtUp);
     this.hasCaughtUp ||= replica.hasAppliedInTerm;
     if (!isOwn || isFull) {
-      this.roomSince = undefined;
+      this.freeSpaceSince = undefined;
       return;
     }
-    this.roomSince ??= nowMs;
-    if (this.proposed || nowMs < this.roomSince + (this.wasFull ? ROOM_MS : DOUBTFUL_ROOM_MS)) return;
-    this.roomSince = undefined;
+    this.freeSpaceSince ??= nowMs;
+    if (
+      this.proposed ||
+      nowMs < this.freeSpaceSince + (this.wasFull ? FREE_SPACE_MS : DOUBTFUL_FREE_SPACE_MS)
+    )
+      return;
+    this.freeSpaceSince = undefined;
     const reason = lacksSpace
       ? "the other members have a quorum with free space"
       : "there is free space again";

@@ -33,7 +33,7 @@ interface WireFailure {
   readonly disk?: readonly [code: string, operation: string, path: string];
 }
 
-interface WorkerAnswer {
+interface WorkerResponse {
   readonly id: number;
   readonly value?: unknown;
   readonly failure?: WireFailure;
@@ -77,9 +77,9 @@ export function serveRequests(port: MessagePort, handle: (kind: string, body: un
     void Promise.resolve()
       .then(() => handle(message.kind, message.body))
       .then(
-        (value) => port.postMessage({ id: message.id, value } satisfies WorkerAnswer),
+        (value) => port.postMessage({ id: message.id, value } satisfies WorkerResponse),
         (error: unknown) =>
-          port.postMessage({ id: message.id, failure: failureOf(error) } satisfies WorkerAnswer),
+          port.postMessage({ id: message.id, failure: failureOf(error) } satisfies WorkerResponse),
       );
   });
 }
@@ -112,7 +112,7 @@ export class WorkerHost {
       resourceLimits: { maxOldGenerationSizeMb: heapMaxMb, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
     });
     this.worker.unref();
-    this.worker.on("message", (answer: WorkerAnswer) => this.onAnswer(answer));
+    this.worker.on("message", (response: WorkerResponse) => this.onResponse(response));
     this.worker.on("error", (error) => this.onDeath(error));
     this.worker.on("exit", () => this.onDeath(new Error("the storage thread ended")));
   }
@@ -132,13 +132,13 @@ export class WorkerHost {
     await this.worker.terminate();
   }
 
-  private onAnswer(answer: WorkerAnswer): void {
-    const waiter = this.waiting.get(answer.id);
+  private onResponse(response: WorkerResponse): void {
+    const waiter = this.waiting.get(response.id);
     if (waiter === undefined) return;
-    this.waiting.delete(answer.id);
+    this.waiting.delete(response.id);
     if (this.waiting.size === 0) this.worker.unref();
-    if (answer.failure === undefined) waiter.resolve(answer.value);
-    else waiter.reject(errorOf(answer.failure, this.path));
+    if (response.failure === undefined) waiter.resolve(response.value);
+    else waiter.reject(errorOf(response.failure, this.path));
   }
 
   private onDeath(error: Error): void {

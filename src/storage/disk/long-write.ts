@@ -21,15 +21,15 @@ export async function writeLong(
   try {
     // One buffer is filled while the other is written.
     const memories = [mappedMemory(UNSYNCED_BYTES_MAX), mappedMemory(UNSYNCED_BYTES_MAX)];
-    for await (const piece of piecesOf(chunks, memories)) {
+    for await (const chunk of piecesOf(chunks, memories)) {
       await writing;
-      if (piece.length < UNSYNCED_BYTES_MAX) writing = file.write(at, piece);
+      if (chunk.length < UNSYNCED_BYTES_MAX) writing = file.write(at, chunk);
       else {
-        if (at === 0 && passesCache(piece)) uncached = await openUncached(file, "w");
-        writing = (uncached ?? file).write(at, piece).then(() => file.datasync());
+        if (at === 0 && passesCache(chunk)) uncached = await openUncached(file, "w");
+        writing = (uncached ?? file).write(at, chunk).then(() => file.datasync());
       }
       writing.catch(() => {}); // awaited later: until then a failure must not count as unhandled
-      at += piece.length;
+      at += chunk.length;
     }
     await writing;
     return at;

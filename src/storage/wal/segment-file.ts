@@ -42,15 +42,15 @@ export async function createFilled(
  * The size of one buffered write. Linux caches what was written at once as one large folio. A short record in
  * a 1 MB folio makes its fsync a tenth slower, and counts as a megabyte in /proc/PID/io.
  */
-const PIECE_BYTES = 64 * 1024;
+const CHUNK_BYTES = 64 * 1024;
 /** How much is written between two fsyncs. It is small enough not to delay the WAL's own fsyncs much. */
 const SYNC_EVERY_BYTES = 4 * ZEROS.length;
 
 async function fillZeros(file: AsyncFile, from: number, to: number, sync: boolean): Promise<void> {
-  const piece = file.isDirect === true ? ZEROS.length : PIECE_BYTES;
-  for (let at = from; at < to; at += piece) {
-    await file.write(at, ZEROS.subarray(0, Math.min(piece, to - at)));
-    if (sync && (at - from + piece) % SYNC_EVERY_BYTES === 0) await file.datasync();
+  const chunkBytes = file.isDirect === true ? ZEROS.length : CHUNK_BYTES;
+  for (let at = from; at < to; at += chunkBytes) {
+    await file.write(at, ZEROS.subarray(0, Math.min(chunkBytes, to - at)));
+    if (sync && (at - from + chunkBytes) % SYNC_EVERY_BYTES === 0) await file.datasync();
   }
 }
 

@@ -19,9 +19,9 @@ export async function putIntoStorage(flags: FlagValues): Promise<readonly Sample
   const samples = new Samples("Transactions stored");
   const operations = flags.bool("txn") ? flags.number("txn-ops") : 1;
   const [total, batch] = [flags.number("total"), Math.max(1, flags.number("batch-limit"))];
-  const folder = await mkdtemp(join(tmpdir(), "etcd-benchmark-"));
+  const directory = await mkdtemp(join(tmpdir(), "etcd-benchmark-"));
   try {
-    const database = await openMemberDatabase(folder);
+    const database = await openMemberDatabase(directory);
     for (let revision = 1; revision <= total; ) {
       const begins: number[] = [];
       const end = performance.now() + flags.number("batch-interval");
@@ -37,7 +37,7 @@ export async function putIntoStorage(flags: FlagValues): Promise<readonly Sample
     }
     await database.close();
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
   return [samples];
 }

@@ -76,9 +76,9 @@ async function* entriesOf(lines: LineReader): AsyncGenerator<Entry, void> {
     const line = await lines.line();
     // The last line may lack its newline.
     const text = (line ?? rawText(await lines.rest())).trim();
-    const refusal = (reason: string): ExitError =>
+    const rejection = (reason: string): ExitError =>
       new ExitError(ExitCode.InvalidInput, `line ${number}: ${reason}; the lines before it are imported`);
-    if (text !== "") yield parsed(text, entryOf, refusal);
+    if (text !== "") yield parsed(text, entryOf, rejection);
     if (line === undefined) return;
   }
 }

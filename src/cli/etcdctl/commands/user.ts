@@ -123,8 +123,8 @@ async function changePassword(context: Context): Promise<Output> {
 }
 
 async function grantRole(context: Context): Promise<Output> {
-  const refusal = "user grant command requires user name and role name as its argument";
-  const [user, role] = context.exactly(2, refusal);
+  const rejection = "user grant command requires user name and role name as its argument";
+  const [user, role] = context.exactly(2, rejection);
   return change(context, METHOD.userGrantRole, { user, role }, `Role ${role} is granted to user ${user}\n`);
 }
 

@@ -12,11 +12,11 @@ import {
   type TlsOptions,
 } from "#client";
 import {
-  type Answer,
   clockAhead,
+  type EndpointResponse,
   type Metrics,
   metricsIn,
-  noAnswer,
+  noResponse,
   PROBE_KEY,
   readFailureOf,
   withRead,
@@ -30,7 +30,7 @@ export interface Access {
   readonly reader?: Client | undefined;
 }
 
-export interface Probed extends Answer {
+export interface Probed extends EndpointResponse {
   /** Whether the endpoint accepted a connection, but served no metrics. It may serve only gRPC. */
   readonly mayBeGrpcOnly?: boolean;
 }
@@ -39,8 +39,8 @@ export interface Probed extends Answer {
 const DATE_STEP_MS = 1000;
 
 export async function probe(endpoint: string, access: Access): Promise<Probed> {
-  const [answer, readFailure] = await Promise.all([scrape(endpoint, access), read(endpoint, access)]);
-  return withRead(answer, readFailure);
+  const [response, readFailure] = await Promise.all([scrape(endpoint, access), read(endpoint, access)]);
+  return withRead(response, readFailure);
 }
 
 export async function scrape(endpoint: string, { tls, timeoutMs }: Access): Promise<Probed> {
@@ -54,7 +54,7 @@ export async function scrape(endpoint: string, { tls, timeoutMs }: Access): Prom
   } catch (error) {
     const code = errorCode(error);
     const mayBeGrpcOnly = code === undefined || code === "ECONNRESET" || code.startsWith("HPE_");
-    return { ...noAnswer(endpoint, errorText(error)), mayBeGrpcOnly };
+    return { ...noResponse(endpoint, errorText(error)), mayBeGrpcOnly };
   }
 }
 
@@ -69,14 +69,14 @@ async function read(endpoint: string, { reader, timeoutMs }: Access): Promise<st
 }
 
 /** Asks an endpoint without metrics for its status over gRPC, which covers the most important of them. */
-export async function withStatus(answer: Probed, client: Client, options: CallOptions): Promise<Probed> {
+export async function withStatus(response: Probed, client: Client, options: CallOptions): Promise<Probed> {
   try {
-    const status = await client.maintenance.status({ ...options, endpoint: answer.endpoint });
-    const metricsFailure = answer.metricsFailure ?? answer.failure;
-    return { ...answer, failure: "", metricsFailure, metrics: metricsOf(status) };
+    const status = await client.maintenance.status({ ...options, endpoint: response.endpoint });
+    const metricsFailure = response.metricsFailure ?? response.failure;
+    return { ...response, failure: "", metricsFailure, metrics: metricsOf(status) };
   } catch (error) {
     // The answer already records that this endpoint has no metrics, and why.
-    if (error instanceof EtcdError) return answer;
+    if (error instanceof EtcdError) return response;
     throw error;
   }
 }

@@ -5,9 +5,8 @@
 import { errorText } from "#base";
 import { type Client, type ClientConfig, EtcdError, rpcConnector } from "#client";
 import {
-  type Answer,
-  answerOf,
   type ClusterFacts,
+  type EndpointResponse,
   figureOf,
   type Gap,
   idOf,
@@ -15,6 +14,7 @@ import {
   labelOf,
   listedMembers,
   type MemberFacts,
+  responseOf,
   unlistedMembers,
 } from "#diagnosis";
 import { ErrUserEmpty } from "#proto";
@@ -65,20 +65,20 @@ export async function examine(
   const timeoutMs = stepTimeoutMs(context);
   const access: Access = { tls, timeoutMs, reader: options.reader };
   const gaps: Gap[] = [];
-  let answers = await Promise.all(endpoints.map((endpoint) => probe(endpoint, access)));
-  const usable = usableEndpoints(answers);
+  let responses = await Promise.all(endpoints.map((endpoint) => probe(endpoint, access)));
+  const usable = usableEndpoints(responses);
   const client = known ?? (await logIn(context, usable, options.reader !== undefined, gaps));
   const call = { endpoint: usable.at(0), timeoutMs };
   let listed: Listed[] | undefined;
   if (client !== undefined) {
     listed = await listMembers(client, call, gaps);
-    answers = [...answers, ...(await probeRemaining(listed ?? [], answers, access))];
-    answers = await Promise.all(
-      answers.map((one) => (one.mayBeGrpcOnly ? withStatus(one, client, call) : one)),
+    responses = [...responses, ...(await probeRemaining(listed ?? [], responses, access))];
+    responses = await Promise.all(
+      responses.map((one) => (one.mayBeGrpcOnly ? withStatus(one, client, call) : one)),
     );
   }
-  answers = await withMetricsFrom(options.metricsEndpoints ?? [], answers, access);
-  let members = listed === undefined ? unlistedMembers(answers) : listedMembers(listed, answers);
+  responses = await withMetricsFrom(options.metricsEndpoints ?? [], responses, access);
+  let members = listed === undefined ? unlistedMembers(responses) : listedMembers(listed, responses);
   if (client !== undefined) members = await withAlarms(members, client, call, gaps);
   return { facts: { nowMs: Date.now(), members }, gaps, client };
 }
@@ -99,9 +99,9 @@ function quietSettings(context: Context): Partial<ClientConfig> {
 }
 
 /** The endpoints that served a linearizable read or, failing that, the voters that responded at all. */
-function usableEndpoints(answers: readonly Answer[]): string[] {
-  const reading = answers.filter(({ readFailure }) => readFailure === "");
-  const responding = answers.filter(
+function usableEndpoints(responses: readonly EndpointResponse[]): string[] {
+  const reading = responses.filter(({ readFailure }) => readFailure === "");
+  const responding = responses.filter(
     (one) => one.failure === "" && figureOf(one, "etcd_server_is_learner") !== 1,
   );
   return (reading.length > 0 ? reading : responding).map(({ endpoint }) => endpoint);
@@ -149,10 +149,12 @@ async function listMembers(client: Client, call: Call, gaps: Gap[]): Promise<Lis
  */
 function probeRemaining(
   listed: readonly Listed[],
-  answers: readonly Answer[],
+  responses: readonly EndpointResponse[],
   access: Access,
 ): Promise<Probed[]> {
-  const missing = listed.filter((one) => one.clientUrls.length > 0 && answerOf(one, answers) === undefined);
+  const missing = listed.filter(
+    (one) => one.clientUrls.length > 0 && responseOf(one, responses) === undefined,
+  );
   return Promise.all(
     missing.map(async ({ id, clientUrls }) => ({ ...(await probe(clientUrls[0], access)), id })),
   );
@@ -161,25 +163,25 @@ function probeRemaining(
 /** Gives members that serve only gRPC the metrics that another endpoint exports under their id. */
 async function withMetricsFrom(
   endpoints: readonly string[],
-  answers: readonly Probed[],
+  responses: readonly Probed[],
   access: Access,
 ): Promise<Probed[]> {
   const scraped = await Promise.all(endpoints.map((endpoint) => scrape(endpoint, access)));
   const failures = scraped
     .filter(({ failure }) => failure !== "")
     .map((one) => `${one.endpoint}: ${one.failure}`);
-  return answers.map((answer) => {
-    if (answer.metricsFailure === undefined) return answer;
-    const found = scraped.find((one) => one.failure === "" && idOf(one) === idOf(answer));
+  return responses.map((response) => {
+    if (response.metricsFailure === undefined) return response;
+    const found = scraped.find((one) => one.failure === "" && idOf(one) === idOf(response));
     if (found !== undefined)
       return {
-        ...answer,
+        ...response,
         metrics: found.metrics,
         clockAheadMs: found.clockAheadMs,
         metricsFailure: undefined,
       };
     const hint = "if the member serves /metrics at another URL, pass that with --metrics-endpoints";
-    return { ...answer, metricsFailure: [answer.metricsFailure, ...failures, hint].join("; ") };
+    return { ...response, metricsFailure: [response.metricsFailure, ...failures, hint].join("; ") };
   });
 }
 

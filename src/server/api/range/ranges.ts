@@ -5,11 +5,11 @@
 
 import { type Clock, Lane, Pool, WireWriter } from "#base";
 import type { Store } from "#mvcc";
-import { ANSWER_BUFFERS_MAX, RANGE_SLICE_KEYS, RANGES_AT_ONCE, WHOLE_ANSWER_BYTES } from "../../limits.js";
+import { RANGE_SLICE_KEYS, RANGES_AT_ONCE, REPLY_BUFFERS_MAX, WHOLE_REPLY_BYTES } from "../../limits.js";
 import type { Responder } from "../responder.js";
 
 export class Ranges {
-  readonly buffers: AnswerBuffers;
+  readonly buffers: ReplyBuffers;
   /** Responses that are being built or measured. */
   readonly building: Lane;
   /** Responses whose clients can accept more. Each connection has at most `callsInFlight` of them. */
@@ -20,7 +20,7 @@ export class Ranges {
     readonly responder: Pick<Responder, "authorizer" | "begin">,
     readonly clock: Clock,
   ) {
-    this.buffers = new AnswerBuffers(clock);
+    this.buffers = new ReplyBuffers(clock);
     this.building = new Lane(clock, { tasks: RANGES_AT_ONCE, budget: RANGE_SLICE_KEYS });
     this.sending = new Lane(clock, { tasks: Number.POSITIVE_INFINITY, budget: RANGE_SLICE_KEYS });
   }
@@ -33,8 +33,8 @@ export class Ranges {
 const SMALLEST_BYTES = 64 * 1024;
 const TRIM_MS = 500;
 
-export class AnswerBuffers {
-  private readonly free = new Pool(() => this.create(), ANSWER_BUFFERS_MAX);
+export class ReplyBuffers {
+  private readonly free = new Pool(() => this.create(), REPLY_BUFFERS_MAX);
   /**
    * The number of buffers, including lent ones. Those that were lost with a connection are counted until no
    * range has been read for a while.
@@ -49,7 +49,7 @@ export class AnswerBuffers {
    * Whether a buffer may be lent to the transport. If not, the response is copied and the buffer is reused.
    */
   get mayLend(): boolean {
-    return this.free.length > 0 || this.count < ANSWER_BUFFERS_MAX;
+    return this.free.length > 0 || this.count < REPLY_BUFFERS_MAX;
   }
 
   /** Returns an empty buffer. */
@@ -61,7 +61,7 @@ export class AnswerBuffers {
   }
 
   giveBack(out: WireWriter): void {
-    const isKept = out.buf.length <= WHOLE_ANSWER_BYTES && this.free.giveBack(out);
+    const isKept = out.buf.length <= WHOLE_REPLY_BYTES && this.free.giveBack(out);
     if (!isKept) this.count--;
   }
 

@@ -1,15 +1,15 @@
 import { expect, test } from "vitest";
 import { ManualClock } from "#testing";
-import { ANSWER_BUFFERS_MAX } from "../../limits.js";
-import { AnswerBuffers } from "./ranges.js";
+import { REPLY_BUFFERS_MAX } from "../../limits.js";
+import { ReplyBuffers } from "./ranges.js";
 
 test("uses buffers again, lends a bounded number, and frees what is not needed", () => {
   const clock = new ManualClock();
-  const buffers = new AnswerBuffers(clock);
+  const buffers = new ReplyBuffers(clock);
   const first = buffers.acquire();
   buffers.giveBack(first);
   expect(buffers.acquire()).toBe(first);
-  const taken = Array.from({ length: ANSWER_BUFFERS_MAX - 1 }, () => {
+  const taken = Array.from({ length: REPLY_BUFFERS_MAX - 1 }, () => {
     expect(buffers.mayLend).toBe(true);
     return buffers.acquire();
   });

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { StreamAnswer } from "./stream-answer.js";
+import { StreamResponse } from "./stream-response.js";
 
 /** What an answer comes to when its bytes arrive `step` at a time. */
 function read(text: string, step: number) {
-  const answer = new StreamAnswer();
+  const answer = new StreamResponse();
   let body = "";
   for (let at = 0; at < text.length; at += step) {
     const piece = text.slice(at, at + step);

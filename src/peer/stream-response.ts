@@ -3,7 +3,7 @@
 // client would pass each Raft message through two readable streams and a call into its native parser.
 
 import { latin1Text, WireError } from "#base";
-import { ANSWER_HEAD_BYTES_MAX, MESSAGE_BYTES_MAX } from "./limits.js";
+import { MESSAGE_BYTES_MAX, RESPONSE_HEADER_BYTES_MAX } from "./limits.js";
 
 const CR = 13;
 const LF = 10;
@@ -16,7 +16,7 @@ const CHUNK_BYTES_MAX = 1024 * MESSAGE_BYTES_MAX;
 const Part = { Head: 0, Size: 1, RestOfSize: 2, Chunk: 3, RestOfChunk: 4, Body: 5, End: 6 } as const;
 type Part = (typeof Part)[keyof typeof Part];
 
-export class StreamAnswer {
+export class StreamResponse {
   /** The HTTP status, or 0 until the header is complete. */
   status = 0;
   private part: Part = Part.Head;
@@ -58,10 +58,10 @@ export class StreamAnswer {
    */
   private parseHeader(bytes: Uint8Array, end: number): number {
     const before = this.head.length;
-    this.head += latin1Text(bytes.subarray(0, Math.min(end, ANSWER_HEAD_BYTES_MAX - before)));
+    this.head += latin1Text(bytes.subarray(0, Math.min(end, RESPONSE_HEADER_BYTES_MAX - before)));
     const length = this.head.indexOf("\r\n\r\n") + 4;
     if (length < 4) {
-      if (this.head.length === ANSWER_HEAD_BYTES_MAX)
+      if (this.head.length === RESPONSE_HEADER_BYTES_MAX)
         throw new WireError("the head of the answer does not end");
       if (!"HTTP/".startsWith(this.head.slice(0, 5))) throw new WireError("malformed HTTP response");
       return end;

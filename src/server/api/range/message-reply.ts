@@ -1,19 +1,19 @@
-// Builds and sends the response to a Range request. A response of up to WHOLE_ANSWER_BYTES is built in
-// memory. A longer one is read twice, because a gRPC message begins with its length: MessageAnswer measures
-// it, and PiecesAnswer then sends it in chunks.
+// Builds and sends the response to a Range request. A response of up to WHOLE_REPLY_BYTES is built in
+// memory. A longer one is read twice, because a gRPC message begins with its length: MessageReply measures
+// it, and ChunkedReply then sends it in chunks.
 
 import { assert, type Timer, WireWriter } from "#base";
 import type { RangeReader } from "#mvcc";
 import type { RangeRequest } from "#proto";
 import {
+  RANGE_CHUNK_BYTES,
   RANGE_HOLDS_COMPACTION_MS,
-  RANGE_PIECE_BYTES,
   RANGE_SLICE_BYTES,
   RANGE_SLICE_KEYS,
-  WHOLE_ANSWER_BYTES,
+  WHOLE_REPLY_BYTES,
 } from "../../limits.js";
 import type { UnaryCall } from "../call.js";
-import { RangeAnswer, slice } from "./range-answer.js";
+import { RangeReply, slice } from "./range-reply.js";
 import type { Ranges } from "./ranges.js";
 
 const NO_BUFFER = new WireWriter(0);
@@ -22,14 +22,14 @@ const NO_BUFFER = new WireWriter(0);
 const LENT_BYTES_MIN = 64 * 1024;
 
 /** Serves an authorized Range, synchronously if it fits into one slice. */
-export function answerRange(ranges: Ranges, call: UnaryCall, request: RangeRequest): void {
-  const answer = new MessageAnswer(ranges, call, request);
-  if (!answer.advance(RANGE_SLICE_KEYS)) return;
-  if (!ranges.building.hasRoomFor(answer)) answer.giveUp();
-  ranges.building.add(answer);
+export function replyToRange(ranges: Ranges, call: UnaryCall, request: RangeRequest): void {
+  const reply = new MessageReply(ranges, call, request);
+  if (!reply.advance(RANGE_SLICE_KEYS)) return;
+  if (!ranges.building.hasRoomFor(reply)) reply.giveUp();
+  ranges.building.add(reply);
 }
 
-class MessageAnswer extends RangeAnswer {
+class MessageReply extends RangeReply {
   private reader: RangeReader | undefined = undefined;
   private out = NO_BUFFER;
   private headerBytes = 0;
@@ -57,15 +57,15 @@ class MessageAnswer extends RangeAnswer {
 
   protected write(isLast: boolean): boolean {
     const { headerBytes, out } = this;
-    if (this.measured === 0 && out.length <= WHOLE_ANSWER_BYTES) {
+    if (this.measured === 0 && out.length <= WHOLE_REPLY_BYTES) {
       if (isLast) this.reply();
       // Reserve the maximum at once: untouched memory costs nothing, whereas each doubling copies everything.
-      else if (out.length >= RANGE_SLICE_BYTES) out.reserve(WHOLE_ANSWER_BYTES - out.length);
+      else if (out.length >= RANGE_SLICE_BYTES) out.reserve(WHOLE_REPLY_BYTES - out.length);
       return true;
     }
     this.measured += out.length - headerBytes;
     out.length = headerBytes;
-    if (isLast) this.sendInPieces();
+    if (isLast) this.sendInChunks();
     return true;
   }
 
@@ -85,10 +85,10 @@ class MessageAnswer extends RangeAnswer {
     call.replyLent(out.view(), () => buffers.giveBack(out));
   }
 
-  private sendInPieces(): void {
+  private sendInChunks(): void {
     const { call, epoch, measured, out, ranges, reader } = this;
     const again = ranges.store.reopenRange(reader!, slice);
-    ranges.sending.add(new PiecesAnswer(ranges, call, again, epoch, out.finish(), measured));
+    ranges.sending.add(new ChunkedReply(ranges, call, again, epoch, out.finish(), measured));
   }
 }
 
@@ -100,7 +100,7 @@ class MessageAnswer extends RangeAnswer {
  * compaction waits for the response, and fails it only if the client needs more than
  * `RANGE_HOLDS_COMPACTION_MS`.
  */
-export class PiecesAnswer extends RangeAnswer {
+export class ChunkedReply extends RangeReply {
   private bytesLeft: number;
   private readonly holdTimer: Timer;
 
@@ -117,7 +117,7 @@ export class PiecesAnswer extends RangeAnswer {
     header: Uint8Array,
     length: number,
   ) {
-    super(ranges, call, reader.req, RANGE_PIECE_BYTES);
+    super(ranges, call, reader.req, RANGE_CHUNK_BYTES);
     this.holdTimer = ranges.clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => reader.releaseCompaction());
     this.epoch = epoch;
     this.bytesLeft = length;
@@ -140,7 +140,7 @@ export class PiecesAnswer extends RangeAnswer {
     this.bytesLeft -= slice.length;
     assert(isLast === (this.bytesLeft === 0), "a range has the same length when it is read again");
     const hasRoom = this.call.writePiece(slice.buf, 0, slice.length);
-    slice.resetWithin(WHOLE_ANSWER_BYTES);
+    slice.resetWithin(WHOLE_REPLY_BYTES);
     return hasRoom;
   }
 }

@@ -8,9 +8,9 @@
 import { WireWriter } from "#base";
 import type { RangeSource } from "#mvcc";
 import { type RangeRequest, SortTarget } from "#proto";
-import { RANGE_SLICE_KEYS, WHOLE_ANSWER_BYTES } from "../../limits.js";
+import { RANGE_SLICE_KEYS, WHOLE_REPLY_BYTES } from "../../limits.js";
 import type { StreamCall, Unauthorized } from "../call.js";
-import { RangeAnswer, slice } from "./range-answer.js";
+import { RangeReply, slice } from "./range-reply.js";
 import type { Ranges } from "./ranges.js";
 
 const TAG_RANGE_RESPONSE = 0x0a;
@@ -19,7 +19,7 @@ const TAG_RANGE_RESPONSE = 0x0a;
 const header = new WireWriter(64);
 const message = new WireWriter(4096);
 
-export class StreamAnswer extends RangeAnswer {
+export class StreamReply extends RangeReply {
   /** Set once the range is authorized, which happens before the first step. */
   private call: StreamCall | undefined = undefined;
   /** The newest revision when the range was opened. */
@@ -59,12 +59,12 @@ export class StreamAnswer extends RangeAnswer {
     if (slice.length === 0 && !isLast) return true;
     header.reset();
     if (isLast) this.ranges.responder.begin(this.revision, header);
-    message.resetWithin(WHOLE_ANSWER_BYTES);
+    message.resetWithin(WHOLE_REPLY_BYTES);
     message.byte(TAG_RANGE_RESPONSE);
     message.varint(header.length + slice.length);
     message.raw(header.view());
     message.raw(slice.view());
-    slice.resetWithin(WHOLE_ANSWER_BYTES);
+    slice.resetWithin(WHOLE_REPLY_BYTES);
     const call = this.call!;
     const hasRoom = call.send(message.view());
     if (isLast) call.end();

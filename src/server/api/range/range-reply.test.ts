@@ -22,8 +22,8 @@ vi.mock("../../limits.js", async (original) => ({
   RANGE_HOLDS_COMPACTION_MS: 999_999,
   RANGE_SLICE_KEYS: 7,
   RANGE_SLICE_BYTES: 16 * 1024,
-  WHOLE_ANSWER_BYTES: 17 * 1024,
-  RANGE_PIECE_BYTES: 8 * 1024,
+  WHOLE_REPLY_BYTES: 17 * 1024,
+  RANGE_CHUNK_BYTES: 8 * 1024,
 }));
 
 let life: Life;

@@ -1,9 +1,9 @@
 // The base class for range responses that may take more than one event-loop iteration. Each step reads one
 // slice of keys and passes it to a subclass:
 //
-//   MessageAnswer   builds one message in memory, or only measures it once it is too long for that
-//   PiecesAnswer    reads such a long message again, and sends it in chunks at the client's pace
-//   StreamAnswer    sends the messages of a RangeStream at the client's pace
+//   MessageReply  builds one message in memory, or only measures it once it is too long for that
+//   ChunkedReply  reads such a long message again, and sends it in chunks at the client's pace
+//   StreamReply   sends the messages of a RangeStream at the client's pace
 //
 // The whole response reflects a single revision.
 
@@ -11,14 +11,14 @@ import { type Task, WireWriter } from "#base";
 import type { RangeSource } from "#mvcc";
 import type { RangeRequest } from "#proto";
 import type { CallObserver } from "#rpc";
-import { RANGE_PIECE_BYTES } from "../../limits.js";
+import { RANGE_CHUNK_BYTES } from "../../limits.js";
 import { failWith, type Unauthorized } from "../call.js";
 import type { Ranges } from "./ranges.js";
 
 /** Holds what one step has read until it is sent. It is empty between steps, so all responses share it. */
-export const slice = new WireWriter(2 * RANGE_PIECE_BYTES);
+export const slice = new WireWriter(2 * RANGE_CHUNK_BYTES);
 
-export abstract class RangeAnswer implements Task, CallObserver {
+export abstract class RangeReply implements Task, CallObserver {
   /** The auth revision at which the range was authorized. */
   protected epoch: number;
   private source: RangeSource | undefined = undefined;
@@ -56,10 +56,10 @@ export abstract class RangeAnswer implements Task, CallObserver {
     if (this.isOver || this.client.cancelled) return this.end();
     this.source ??= this.open();
     const isLast = this.source.step(keysMax, this.sliceBytes);
-    const refusal = this.source.error ?? this.ranges.responder.authorizer.epochRefusal(this.epoch);
-    if (refusal !== undefined) {
+    const rejection = this.source.error ?? this.ranges.responder.authorizer.epochRejection(this.epoch);
+    if (rejection !== undefined) {
       slice.reset();
-      failWith(this.client, refusal);
+      failWith(this.client, rejection);
       return this.end();
     }
     const hasRoom = this.write(isLast);
