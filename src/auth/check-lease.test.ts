@@ -1,4 +1,4 @@
-// Who may touch a lease depends on its keys, of which there may be a million.
+// Tests the permission check for a lease, which depends on its keys, of which there may be a million.
 
 import { expect, test } from "vitest";
 import { Secret, utf8 } from "#base";

@@ -1,4 +1,4 @@
-// Merged ranges against brute force: every key that lies in a range, looked up in every range that was granted.
+// Compares merged permission ranges with brute force, which looks up every key in every granted range.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -9,7 +9,10 @@ import { KeyRanges } from "./rights.js";
 
 const ALPHABET = [0x00, 0x61, 0x62, 0xff];
 
-/** All keys of one to three bytes. Ends of ranges have one or two, so each gap between ranges has a key in here. */
+/**
+ * All keys of one to three bytes. Ends of ranges have one or two, so each gap between ranges has a key in
+ * here.
+ */
 const KEYS: readonly Uint8Array[] = [1, 2, 3].flatMap(keysOfLength);
 
 function keysOfLength(length: number): Uint8Array[] {

@@ -1,5 +1,5 @@
-// Runs the scenario files in testdata. Every operation goes the way of a log entry: encoded as a member would propose it,
-// applied, and its response decoded. `as` chooses who asks.
+// Runs the scenario files in testdata. Every operation is handled like a log entry: it is encoded as a member
+// would propose it and applied, and its response is decoded. `as` selects the user.
 
 import { type DescMessage, fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { printable, utf8, WireWriter } from "#base";

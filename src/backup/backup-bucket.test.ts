@@ -1,4 +1,4 @@
-// Backups in a bucket, with a played client. test/world/s3 has them at a server.
+// Tests backups in a bucket with a fake S3 client. test/world/s3 tests them against a server.
 
 import { createHash } from "node:crypto";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-// Backups that a member saves by itself: whole files, one writer at a time, and nothing that stops the member.
+// Tests scheduled backups: files are complete, one member writes at a time, and no failure stops the member.
 
 import {
   copyFileSync,

@@ -1,4 +1,4 @@
-// A pool keeps the buffers that are needed and frees the others.
+// Tests that a pool keeps the objects that are needed and frees the others.
 
 import { expect, test } from "vitest";
 import { Pool } from "./pool.js";

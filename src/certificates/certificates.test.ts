@@ -1,4 +1,4 @@
-// Certificate files that change while a server runs: renewed in steps, cut short, gone for a moment.
+// Tests the reloading of certificate files that are renewed in steps, truncated, or briefly missing.
 
 import { X509Certificate } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

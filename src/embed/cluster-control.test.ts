@@ -1,4 +1,4 @@
-// A cluster for tests: its members die, freeze, are cut off, and come back with their data.
+// Tests `Etcd.cluster`: its members can be killed, frozen and partitioned, and come back with their data.
 
 import { existsSync } from "node:fs";
 import { expect, test, vi } from "vitest";

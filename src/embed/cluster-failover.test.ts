@@ -1,5 +1,5 @@
-// Calls that are under way on the other members when the leader is cut off. What they had sent to it arrives late, when a later leader is in
-// office.
+// Tests calls that are in flight on followers when the leader is partitioned. What the followers had sent to
+// it arrives late, after a new leader was elected.
 
 import { expect, test } from "vitest";
 import { Etcd } from "./etcd.js";

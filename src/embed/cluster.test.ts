@@ -1,4 +1,5 @@
-// Three members in one process, over real sockets: they elect a leader, go on without one of them, and take in a fourth.
+// Tests three members in one process, over real sockets: they elect a leader, survive the loss of a member,
+// and add a fourth.
 
 import { cpSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";

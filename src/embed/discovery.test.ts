@@ -1,4 +1,4 @@
-// A new cluster whose members find each other through SRV records, of a DNS server that this test plays.
+// Tests how the members of a new cluster find each other through SRV records, using a fake DNS server.
 
 import { createSocket, type Socket } from "node:dgram";
 import { getServers, setServers } from "node:dns";

@@ -1,4 +1,4 @@
-// The embedding API: a member in this process, talked to by this package's own client over real sockets.
+// Tests the embedding API with a member in this process, which our client calls over real sockets.
 
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-// A member that has failed in a process that goes on: neither clients nor members may take it for alive.
+// Tests that clients and peers do not consider a failed member alive while its process keeps running.
 
 import { afterEach, expect, test } from "vitest";
 import { ZapShapedLogger } from "#observability";

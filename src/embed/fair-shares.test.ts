@@ -1,4 +1,5 @@
-// Fair shares and slow-request log lines, as clients of real members see them. Order is measured in revisions, not in time.
+// Tests fair scheduling and the slow-request log with real members. Order is measured in revisions, not in
+// time.
 
 import { afterEach, expect, test } from "vitest";
 import { ZapShapedLogger } from "#observability";

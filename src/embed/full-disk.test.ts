@@ -1,4 +1,4 @@
-// Three members whose disks report that they are full, one after the other.
+// Tests a cluster of three members whose disks report that they are full, one after the other.
 
 import { expect, onTestFinished, test } from "vitest";
 import { ErrNoSpace } from "#proto";

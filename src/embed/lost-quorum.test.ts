@@ -1,5 +1,5 @@
-// A member without a quorum holds calls, as etcd does, unless they have the `hasleader` metadata. Go's client and
-// Patroni count on that. The calls go through the JSON gateway, which retries nothing.
+// A member without a quorum holds calls, as etcd does, unless they have the `hasleader` metadata. Go's client
+// and Patroni count on that. The calls go through the JSON gateway, which retries nothing.
 
 import { expect, test } from "vitest";
 import { until } from "#testing";

@@ -1,4 +1,5 @@
-// Embedded servers in programs that do what a test's own process must not. Uses the compiled package, as programs do.
+// Tests embedded servers in child processes, for behavior that would harm the test's own process. Like an
+// application, they use the compiled package.
 
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

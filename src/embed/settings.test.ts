@@ -1,4 +1,4 @@
-// Settings have their effect: one behaviour each, seen by a client of members in this process.
+// Tests that each setting has its effect, as seen by a client of members in this process.
 
 import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";

@@ -1,4 +1,4 @@
-// A program may start and stop many servers, as test suites do: each must leave memory as it found it.
+// Tests that a stopped server frees its memory, because test suites start and stop many of them.
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

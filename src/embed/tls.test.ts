@@ -1,4 +1,5 @@
-// TLS from files to clients and between members: certificates that sign themselves, ones from an authority, and their renewal.
+// Tests TLS for clients and between members, with self-signed certificates, certificates from a CA, and
+// renewals.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

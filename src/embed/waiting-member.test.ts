@@ -1,4 +1,4 @@
-// A member that waits for others can be watched from its start on, as probes and Prometheus expect.
+// Tests that a member serves probes and metrics while it is still waiting for a quorum.
 
 import { expect, test } from "vitest";
 import { ZapShapedLogger } from "#observability";

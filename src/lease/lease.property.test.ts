@@ -1,7 +1,7 @@
-// Random lives of leases on three members against what a lease promises. The log is a list that every member applies
-// at its own pace; one of them is primary at a time. The model knows only what clients were told: a lease that was
-// granted or renewed lives at least its TTL from then on, whichever member is primary later; one that was revoked is gone; and
-// when nothing disturbs, an expired lease goes soon.
+// Checks the guarantees of leases in random histories on three members. Each member applies the log at its
+// own pace, and one at a time is the primary. The model knows only what clients were told. A granted or
+// renewed lease lives for at least its TTL, whichever member is the primary later. A revoked lease is gone.
+// Without faults, an expired lease is revoked soon.
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,5 +1,6 @@
-// The store against the simulation's model, with random requests through the real codecs: same responses, same refusals,
-// same revisions; across compactions in small steps, crashes, and on a second member whose clients are elsewhere.
+// Compares the store with the simulation's model, using random requests and the real codecs. Responses,
+// errors and revisions must be equal, also during incremental compactions, after crashes, and on a second
+// member on which no client is waiting.
 
 import { toBinary } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// The offline operations on data directories of ours. test/interop has them beside those of the Go etcd.
+// Tests the offline operations on our own data directories. test/interop compares them with the Go etcd's.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -190,8 +190,8 @@ test("a trial restore tells what a snapshot holds, and leaves nothing behind", a
   const database = join(dataDir, "member/snap/db");
   await expect(verifySnapshot(database, false)).rejects.toThrow("snapshot missing hash");
   expect(await verifySnapshot(database, true)).toEqual(content);
-  // The sum is right, and like etcd's files this one has no sums of pages, but the records of a key claim a longer key than there is: no
-  // member would start on them.
+  // The sum is right, and like etcd's files this one has no sums of pages, but the records of a key claim a
+  // longer key than there is: no member would start on them.
   const bytes = readFileSync(database);
   for (let at = bytes.indexOf("key9"); at > 0; at = bytes.indexOf("key9", at + 1)) bytes[at - 1] = 0xff;
   for (const page of [0, 4096]) bytes.fill(0, page + 128, page + 512);

@@ -1,4 +1,5 @@
-// The codecs against bytes captured between real members, against chunks that end anywhere, and against damage.
+// Tests the stream codecs with bytes captured between real members, with chunks that end anywhere, and with
+// corrupt input.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// The answers to wrong and right requests that a 3.5.30 member was seen to give, against ours.
+// Compares our peer port's responses to valid and invalid requests with those recorded from etcd 3.5.30.
 
 import { readFileSync } from "node:fs";
 import { request as httpRequest } from "node:http";

@@ -1,4 +1,4 @@
-// The ways to a member that `getRaw` has to find without Node's HTTP client.
+// Tests the kinds of peer URL that `getRaw` has to handle without Node's HTTP client.
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

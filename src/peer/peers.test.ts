@@ -1,4 +1,5 @@
-// Members on loopback: streams, posts and snapshots between them, and what happens when one is gone, removed or hostile.
+// Tests streams, posts and snapshots between members on the loopback interface, also when a member is down,
+// removed or hostile.
 
 import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";

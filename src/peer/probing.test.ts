@@ -1,4 +1,4 @@
-// What a probe says about the clock of another member.
+// Tests how a probe estimates the clock offset of another member.
 
 import { expect, test } from "vitest";
 import { SILENT, utf8 } from "#base";
@@ -8,7 +8,10 @@ import { PeerUrls } from "./peer-urls.js";
 import { Prober, probeAnswer } from "./probing.js";
 import { PeerStatistics } from "./statistics.js";
 
-/** @returns the warnings after one probe that took so long, answered by a clock that is ahead, at this share of the round trip */
+/**
+ * @returns the warnings after one probe that took so long, answered by a clock that is ahead, at this share
+ *   of the round trip
+ */
 async function probe(roundTripMs: number, aheadMs: number, share: number): Promise<string[]> {
   const clock = new ManualClock();
   const warnings: string[] = [];

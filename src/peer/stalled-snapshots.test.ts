@@ -1,4 +1,5 @@
-// Database snapshots over connections that hang: given up soon, so that the next snapshot has its turn.
+// Tests that a database snapshot on a hung connection is aborted soon, so that it does not block the next
+// one.
 
 import { connect, createServer, type Socket } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";

@@ -1,4 +1,4 @@
-// Members that know each other by certificates.
+// Tests mTLS between members.
 
 import type { TLSSocket } from "node:tls";
 import { expect, test } from "vitest";

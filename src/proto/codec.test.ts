@@ -1,4 +1,5 @@
-// Each hand codec against the codec generated from the schema, both ways, over random messages incl. int64 edges.
+// Compares each hand-written codec with the generated one in both directions, using random messages that
+// include the extremes of int64.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import fc from "fast-check";

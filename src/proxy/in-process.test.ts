@@ -1,4 +1,4 @@
-// A member's own services call it through its own API, with the rights of their caller.
+// Tests that a member's own services call its API with the permissions of their caller.
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { afterEach, expect, test } from "vitest";

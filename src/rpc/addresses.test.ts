@@ -1,4 +1,5 @@
-// Names are looked up once at a time, and what is known of them outlives a name server that does not answer.
+// Tests that each name has one lookup at a time, and that known addresses are used while the DNS server does
+// not respond.
 
 import type { LookupAddress } from "node:dns";
 import { beforeEach, expect, test } from "vitest";

@@ -1,6 +1,6 @@
-// At least one test per class of attack on HTTP/2 and gRPC. Each test shows three things: the attacking connection or stream is
-// closed, with one log line and a counter; the memory and work that it caused stayed within limits; and a client on another
-// connection was served during the attack.
+// At least one test per class of attack on HTTP/2 and gRPC. Each test shows three things: the attacking
+// connection or stream is closed, with one log line and a counter; the memory and work that it caused stayed
+// within limits; and a client on another connection was served during the attack.
 
 import { connect, type Socket } from "node:net";
 import { gzipSync } from "node:zlib";

@@ -1,4 +1,5 @@
-// The client role against the server of this module: unary, streams, deadlines, cancellation, limits, loss of the connection.
+// Tests this module's client against its server: unary calls, streams, deadlines, cancellation, limits and
+// lost connections.
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-// The wheel of deadlines against a plain list, on a clock that the test moves.
+// Compares the timer wheel with a plain list of deadlines, on a manual clock.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
-// Many calls at once: calls that were cancelled do not reach their handler, the calls of a flooding client wait in the queue of its
-// connection, and resets of expired calls are not counted as an attack.
+// Many calls at once: calls that were cancelled do not reach their handler, the calls of a flooding client
+// wait in the queue of its connection, and resets of expired calls are not counted as an attack.
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ManualClock, turns } from "#testing";

@@ -1,5 +1,5 @@
-// Frames come out the same however the bytes are cut into chunks, and a payload stays what it is until its chunk is
-// through: handlers of unary calls hold views that long.
+// Tests that the same frames are read however the bytes are split into chunks. A payload must also stay
+// unchanged until its chunk has been processed, because unary handlers hold views of it.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";

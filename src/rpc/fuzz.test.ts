@@ -1,6 +1,7 @@
-// For any input, neither role throws, keeps memory or leaves a connection open. A session is a list of valid frames that is then
-// damaged (bytes changed, removed, doubled; frames swapped, lengthened, of another type) and cut into random chunks. Some sessions
-// are random bytes. The sockets are objects in memory, so a session takes microseconds.
+// For any input, neither role throws, keeps memory or leaves a connection open. A session is a list of valid
+// frames that is then corrupted (bytes changed, removed, doubled; frames swapped, lengthened, of another
+// type) and cut into random chunks. Some sessions are random bytes. The sockets are objects in memory, so a
+// session takes microseconds.
 //
 // RPC_FUZZ_SESSIONS and RPC_FUZZ_SEED choose how many and which; a failure prints its seed.
 

@@ -1,4 +1,5 @@
-// HPACK against the examples of RFC 7541 Appendix C, against node's own HTTP/2 (nghttp2), and against itself.
+// Tests HPACK against the examples of RFC 7541 Appendix C, against Node's own HTTP/2 (nghttp2), and in round
+// trips.
 
 import * as http2 from "node:http2";
 import type { AddressInfo } from "node:net";

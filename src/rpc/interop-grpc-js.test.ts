@@ -1,4 +1,4 @@
-// The server against the client of @grpc/grpc-js, with all four kinds of call.
+// Tests the server with the client of @grpc/grpc-js, in all four kinds of call.
 
 import * as grpc from "@grpc/grpc-js";
 import { afterAll, beforeAll, expect, test } from "vitest";

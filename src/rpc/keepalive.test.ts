@@ -1,4 +1,4 @@
-// Keepalive on both sides, and graceful stop frame by frame, on a clock that the test moves.
+// Tests keepalive on both sides, and the frames of a graceful stop, on a manual clock.
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { ManualClock, turns } from "#testing";

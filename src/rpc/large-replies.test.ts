@@ -1,5 +1,5 @@
-// Answers larger than any buffer. A client that keeps reading gets all of it. A client that has stopped reading is cut when the
-// server holds too much.
+// Tests responses that are larger than any buffer. A client that keeps reading gets all of it. A client that
+// has stopped reading is disconnected when the server buffers too much.
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ManualClock } from "#testing";

@@ -1,4 +1,4 @@
-// One port for gRPC, HTTP/1.1 and TLS: the first bytes decide.
+// Tests that one port serves gRPC, HTTP/1.1 and TLS, depending on a connection's first bytes.
 
 import * as http from "node:http";
 import * as http2 from "node:http2";

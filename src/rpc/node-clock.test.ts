@@ -1,4 +1,4 @@
-// Timers of any length.
+// Tests timers that are longer than setTimeout supports.
 
 import { afterAll, expect, test, vi } from "vitest";
 

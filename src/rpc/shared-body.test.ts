@@ -1,5 +1,5 @@
-// Messages whose bodies are shared with other streams, and messages in memory that the sender overwrites after `send`. They arrive
-// whole and in order for all sizes and windows, and the shared bytes do not change.
+// Messages whose bodies are shared with other streams, and messages in memory that the sender overwrites
+// after `send`. They arrive whole and in order for all sizes and windows, and the shared bytes do not change.
 
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { BUDGETS } from "./budgets.js";
@@ -26,7 +26,10 @@ const lent = Buffer.alloc(Math.max(...SIZES) + 200);
 class Giver {
   private sent = 0;
 
-  /** @param shares leaves the bodies to the transport; otherwise all messages lie in the same memory, one after the other */
+  /**
+   * @param shares leaves the bodies to the transport; otherwise all messages lie in the same memory, one
+   *   after the other
+   */
   constructor(
     private readonly call: ServerCall,
     private readonly shares: boolean,

@@ -1,4 +1,4 @@
-// The table against a Map, over random ids of any spacing.
+// Compares the stream table with a Map, using random IDs of any spacing.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";

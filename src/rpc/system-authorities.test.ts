@@ -1,4 +1,4 @@
-// Which authorities the system trusts, by its files and by the variables that replace them.
+// Tests how the system's CAs are loaded, from the default files and from the variables that override them.
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// Which clients a TLS port lets in, over real sockets: by authority, dates, usage, names, revocations, and after a reload.
+// Tests which clients a TLS port accepts, over real sockets: by CA, validity period, key usage, names and
+// revocation, and after a reload.
 
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-// Clients that connect and send nothing, or never finish their handshake.
+// Tests the timeout for clients that connect and then send nothing, or never finish their handshake.
 
 import { connect, type Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";

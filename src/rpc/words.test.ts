@@ -1,4 +1,4 @@
-// The small words of gRPC: timeouts, status messages, metadata lookup.
+// Tests the encoding of gRPC timeouts and status messages, and the lookup of metadata.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
-// Disks that fail. The disk is one in memory that can be told to; the member is a real one, with its real log, on top.
-// Whatever happens, what was acknowledged before is there after a restart, and nothing is acknowledged after a failure.
+// Tests a real member, with its real WAL, on an in-memory disk that fails on demand. Every acknowledged write
+// must survive a restart, and nothing may be acknowledged after a failure.
 
 import { describe, expect, test } from "vitest";
 import { Panic, SeededRandom, utf8 } from "#base";
@@ -8,7 +8,10 @@ import { until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { Life } from "./testkit.js";
 
-/** Puts until one is refused. That is a matter of time and not of their number: a small commit of the database waits for a second. */
+/**
+ * Puts until one is refused. That is a matter of time and not of their number: a small commit of the database
+ * waits for a second.
+ */
 async function putUntilRefused(life: Life, acknowledged: string[], name: string): Promise<RpcError> {
   for (let i = 0, began = performance.now(); performance.now() < began + 60_000; i++) {
     const key = `${name}${i}`;

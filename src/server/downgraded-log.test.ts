@@ -1,5 +1,5 @@
-// What is left in the log of a member after its cluster has gone back to an earlier version: an etcd of that version reads it at its start, and
-// ends when an entry raises the cluster above itself.
+// Tests what a member's WAL contains after a downgrade. An etcd of the older version reads it at startup, and
+// exits if an entry raises the cluster version above its own.
 
 import { expect, test } from "vitest";
 import { membershippb, messageBytes, Operation } from "#proto";

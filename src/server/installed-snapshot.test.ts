@@ -1,4 +1,4 @@
-// A member that takes over the database snapshot of another one, and is asked meanwhile.
+// Tests a member that serves requests while it installs another member's database snapshot.
 
 import { expect, test } from "vitest";
 import { errorText, utf8, WireWriter } from "#base";

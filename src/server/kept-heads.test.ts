@@ -1,4 +1,5 @@
-// What a member keeps of a large database changes nothing but the time that a start takes: the index is the one that all records give.
+// Tests that the cache file `keys.heads` changes only the startup time: the key index must equal the one that
+// is built from all records.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// A member that stops keeps its key index, and the next start takes it, if it is of the database that is there.
+// Tests that a member saves its key index when it stops, and that the next start uses it only if it matches
+// the database.
 
 import { beforeEach, expect, test, vi } from "vitest";
 import { utf8 } from "#base";

@@ -1,4 +1,4 @@
-// A member that stops keeps the tokens of its users for the next start, as long as nothing has ended them since.
+// Tests that auth tokens survive a clean restart, unless something has invalidated them since.
 
 import { beforeEach, expect, test } from "vitest";
 import { type Clock, Secret, utf8 } from "#base";

@@ -1,4 +1,4 @@
-// How many old files a server keeps.
+// Tests how many old WAL segments and snapshot files a server keeps.
 
 import { expect, test, vi } from "vitest";
 import type { Clock } from "#base";

@@ -1,4 +1,4 @@
-// The lines that operators and tools look for, of what entries of the log have changed.
+// Tests the log lines that record changes to members, users and roles, which operators and tools search for.
 
 import { expect, test } from "vitest";
 import { Identity, SimpleTokens } from "#auth";

@@ -1,6 +1,6 @@
-// Runs the scenario files in testdata. A line is an operation with its fields; it goes the way of a log entry, to two members. One
-// of them answers the request. The other one has another clock, and reads its state from the backend again after each
-// entry. They must always have the same result and the same data.
+// Runs the scenario files in testdata. Each line is an operation with its fields, which two members apply as
+// a log entry. One of them responds to the request. The other has a different clock, and reloads its state
+// from the backend after each entry. Both must always have the same result and the same data.
 
 import { type DescMessage, fromBinary } from "@bufbuild/protobuf";
 import { expect } from "vitest";

@@ -1,4 +1,4 @@
-// The data directory: what is made, what is refused and with which words, who may use it.
+// Tests the data directory: what is created, what is rejected and with which message, and who may use it.
 
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";

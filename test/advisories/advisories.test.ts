@@ -1,6 +1,6 @@
-// Security advisories of etcd about authentication. Each has a check, which this server passes, and which a copy of it with the same
-// mistake does not: a check that would not notice the mistake proves nothing. One copy has all the mistakes, since no check meets
-// more than its own.
+// Tests etcd's security advisories about authentication. Each has a check that this server must pass, and
+// that a copy with the same bug must fail, because a check that misses the bug proves nothing. One copy has
+// all the bugs, since each check triggers only its own.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

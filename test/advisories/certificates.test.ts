@@ -1,6 +1,6 @@
-// Users who are known by their client certificates (--client-cert-auth). The JSON gateway has none of them: its requests come
-// without their clients' certificates, and etcd once took the certificate of the server for the client's (CVE-2018-16886). The
-// server's certificate is therefore issued to "root" here.
+// Users who are known by their client certificates (--client-cert-auth). The JSON gateway has none of them:
+// its requests come without their clients' certificates, and etcd once took the certificate of the server for
+// the client's (CVE-2018-16886). The server's certificate is therefore issued to "root" here.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:https";

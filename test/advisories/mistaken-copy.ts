@@ -1,4 +1,5 @@
-// A copy of the compiled server with mistakes planted in it, as a program that tests can start.
+// Builds a copy of the compiled server with bugs planted in it, which tests can start like the `etcd`
+// command.
 
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,6 @@
-// Security advisories of etcd about what surrounds the API: listeners, files, limits, the gateway. As in advisories.test.ts each
-// check is made twice: of this server, and of a copy with the same mistake, in which the check must see another result.
+// Tests etcd's security advisories about listeners, files, limits and the gateway. As in advisories.test.ts,
+// each check runs against this server and against a copy with the same bug, where it must get a different
+// result.
 
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";

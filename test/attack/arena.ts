@@ -1,5 +1,5 @@
-// The members that are attacked, the honest client beside the attackers, and what is measured of them. One member, or a cluster of
-// three whose leader is attacked: there an election shows that it could not keep up with its heartbeats.
+// Starts the members under attack and an honest client, and measures both. The target is a single member or
+// the leader of three. In a cluster, an election shows that the leader could not keep up with its heartbeats.
 
 import { readFileSync } from "node:fs";
 import { rpcpb } from "#proto";
@@ -63,7 +63,10 @@ export class Arena {
     return this.target.log;
   }
 
-  /** The member's own memory. Pages of its database, which the kernel maps and takes back when it needs them, do not count. */
+  /**
+   * The member's own memory. Pages of its database, which the kernel maps and takes back when it needs them,
+   * do not count.
+   */
   get memoryMb(): number {
     const status = readFileSync(`/proc/${this.target.pid}/status`, "utf8");
     return Number(/RssAnon:\s+(\d+)/.exec(status)?.[1]) / 1024;

@@ -1,5 +1,6 @@
-// Every class of attack in turn while an honest client makes 200 requests a second. The member must not end, no other may be elected,
-// the honest client must be served, attackers must be cut, and the memory must come back.
+// Runs every class of attack in turn while an honest client sends 200 requests per second. The member must
+// not exit or lose its leadership, the honest client must be served, attackers must be disconnected, and
+// memory must be released afterwards.
 //
 //   npm run test:attack                          all, full size
 //   npm run test:attack -- --size short          the same in about a minute

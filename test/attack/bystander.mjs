@@ -1,9 +1,10 @@
-// An honest client: 200 requests a second, puts and gets in turn, each with a deadline. It is a process of its own, so that what the
-// attackers do to theirs does not count. Latencies are taken from the moment at which a request was due.
+// An honest client: 200 requests a second, puts and gets in turn, each with a deadline. It is a process of
+// its own, so that what the attackers do to theirs does not count. Latencies are taken from the moment at
+// which a request was due.
 //
 //   node bystander.mjs '{"options": (of `dial`), "metadata": (of its calls)}'
 //
-// Every message from the parent ends a phase, and is answered with the phase's figures.
+// Every message from the parent ends a phase, and gets the phase's figures as its response.
 
 import { performance } from "node:perf_hooks";
 import { dial } from "#rpc";

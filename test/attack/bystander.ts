@@ -1,4 +1,4 @@
-// The handle of the honest client's process.
+// Starts and controls the process of the honest client (bystander.mjs).
 
 import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";

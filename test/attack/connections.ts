@@ -1,4 +1,4 @@
-// Many connections, and what they hold.
+// Attacks that open many connections and hold the member's resources with them.
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -17,7 +17,9 @@ const SECURED_AT_ONCE = 40;
 /** Open files that a process has besides the crowd's connections. */
 const OTHER_FILES = 500;
 
-/** Throws when this process or the member may not have as many connections: the attack would prove nothing. */
+/**
+ * Throws when this process or the member may not have as many connections: the attack would prove nothing.
+ */
 function needFiles({ pid, size }: Member): void {
   for (const process of ["self", pid]) {
     const limits = readFileSync(`/proc/${process}/limits`, "utf8");
@@ -28,7 +30,10 @@ function needFiles({ pid, size }: Member): void {
   }
 }
 
-/** What clients begin and never finish: nothing, the preface of HTTP/2, a TLS handshake, a request of HTTP/1.1. */
+/**
+ * What clients begin and never finish: nothing, the preface of HTTP/2, a TLS handshake, a request of
+ * HTTP/1.1.
+ */
 const BEGINNINGS = [
   Buffer.alloc(0),
   Buffer.from("PRI * HT"),

@@ -1,5 +1,5 @@
-// A client that reads a large answer without keeping it, so that fifty of them fit into one process. It opens its windows as wide as
-// HTTP/2 allows and counts bytes.
+// A client that reads a large response without keeping it, so that fifty of them fit into one process. It
+// opens its windows as wide as HTTP/2 allows and counts bytes.
 
 import type { Socket } from "node:net";
 import {
@@ -17,7 +17,10 @@ const INITIAL_WINDOW_SIZE = 4;
 const WINDOW_MAX = 0x7fffffff;
 const FRAME_HEADER_BYTES = 9;
 
-/** Makes one unary call. @param socket a new connection @returns the bytes of its answer, without gRPC's prefix */
+/**
+ * Makes one unary call. @param socket a new connection @returns the bytes of its answer, without gRPC's
+ * prefix
+ */
 export function countAnswer(socket: Socket, path: string, message: Buffer): Promise<number> {
   const windows = windowUpdate(0, WINDOW_MAX - 65_535);
   socket.write(Buffer.concat([PREFACE, settings([INITIAL_WINDOW_SIZE, WINDOW_MAX]), windows, settingsAck]));

@@ -1,4 +1,4 @@
-// More of the same than one client should ask for.
+// Attacks that flood a member with far more requests than one client should send.
 
 import { performance } from "node:perf_hooks";
 import { messageBytes, rpcpb } from "#proto";
@@ -90,7 +90,9 @@ const manyResets = Buffer.concat(Array.from({ length: RESETS }, () => oneReset))
 /** Where the frames of a reset name their stream. */
 const idsAt = frameStarts(oneReset).map((start) => start + 5);
 
-/** The frames of the next calls and their resets. An attacker who builds them anew each time is no fast one. */
+/**
+ * The frames of the next calls and their resets. An attacker who builds them anew each time is no fast one.
+ */
 function resets(round: number): Buffer {
   for (let i = 0; i < RESETS; i++) {
     const id = 2 * (round * RESETS + i) + 1;
@@ -126,7 +128,10 @@ export const unreadAnswers: Attack = async (member) => {
   return { saw: `${clients.length} x 20 answers`, cutAfterMs };
 };
 
-/** Reads everything, but opens no window for the answers (CVE-2019-9517). Slow programs do that too, so it may last. */
+/**
+ * Reads everything, but opens no window for the answers (CVE-2019-9517). Slow programs do that too, so it may
+ * last.
+ */
 export const shutWindows: Attack = async (member) => {
   const clients = await member.rawClients(member.size.connections);
   for (const client of clients) askForMuch(client);

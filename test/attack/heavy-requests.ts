@@ -1,4 +1,4 @@
-// Requests that ask for far more than they cost their client.
+// Attacks with requests that cost the member far more than they cost the client.
 
 import { messageBytes, rpcpb } from "#proto";
 import type { ClientConnection } from "#rpc";

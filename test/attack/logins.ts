@@ -1,4 +1,5 @@
-// Attacks on the passwords, which cost a member more than anything else that clients may ask without being known.
+// Attacks through logins. Checking a password is the most expensive thing that an unauthenticated client can
+// ask for.
 
 import { messageBytes, rpcpb } from "#proto";
 import { type Attack, outcome, pause, summary } from "./member.js";

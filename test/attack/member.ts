@@ -1,4 +1,4 @@
-// What an attack gets: the address of the member, and how to reach it, in the clear or over TLS.
+// Describes the target of an attack: the member's address, and how to connect to it with or without TLS.
 
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -25,7 +25,10 @@ export interface Size {
 export interface Report {
   /** What the attackers got to see. */
   readonly saw: string;
-  /** For attackers that the member has to cut: how long each could go on, in milliseconds; Infinity for those that were never cut. */
+  /**
+   * For attackers that the member has to cut: how long each could go on, in milliseconds; Infinity for those
+   * that were never cut.
+   */
   readonly cutAfterMs?: readonly number[];
   /** The attack has stopped the member's process for a while. */
   readonly stoodStill?: boolean;

@@ -1,5 +1,6 @@
-// A member that stands still for ten seconds, as a virtual machine does while it is moved. An honest client has thousands of calls
-// under way. They all expire, and the client gives them up. Its connection and its watch must survive that.
+// Pauses a member for ten seconds, like a virtual machine that is migrated, while an honest client has
+// thousands of calls in flight. The calls time out and the client cancels them. Its connection and its watch
+// must survive that.
 
 import { messageBytes, rpcpb } from "#proto";
 import { streamOn } from "../../src/rpc/testing/message-stream.js";

@@ -1,5 +1,5 @@
-// What an attack did, as a line of a table. Figures that depend on the machine are not judged by the tests; those beyond their
-// limit are marked here.
+// Formats the result of an attack as a table row. Figures that depend on the machine never fail a test, and
+// are only marked when they exceed their limit.
 
 export interface Row {
   readonly name: string;

@@ -1,4 +1,4 @@
-// etcdctl auth, user and role against the reference etcdctl, and the flags with which a user logs in.
+// Compares etcdctl auth, user and role, and the login flags, with the Go etcdctl.
 
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { have } from "../support/index.js";

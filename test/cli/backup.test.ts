@@ -1,4 +1,4 @@
-// etcdctl backup list, on a folder with backups and other files; and a snapshot that is saved and verified.
+// Tests etcdctl backup list on a directory with backups and other files, and saving and verifying a snapshot.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";

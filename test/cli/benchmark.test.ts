@@ -1,4 +1,5 @@
-// `etcdctl benchmark`: every load once, in small, at a member of ours; and its report.
+// Runs every workload of `etcdctl benchmark` once at a small size against an etcd-ts member, and tests the
+// report.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

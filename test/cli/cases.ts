@@ -1,5 +1,5 @@
-// Command lines that both etcdctls are given. Ours follows 3.7. Where 3.5 differs on purpose, the case names the difference and
-// rewrites one side; with a reference of 3.7 nothing is rewritten.
+// Command lines that both etcdctls are given. Ours follows 3.7. Where 3.5 differs on purpose, the case names
+// the difference and rewrites one side; with a reference of 3.7 nothing is rewritten.
 
 import type { DescMessage } from "@bufbuild/protobuf";
 import type { Client } from "#client";
@@ -25,7 +25,9 @@ export interface Case {
   reference?: Rewrite;
 }
 
-/** 3.5 prints its whole help to stdout and the error twice; 3.7 prints the error once and the usage to stderr. */
+/**
+ * 3.5 prints its whole help to stdout and the error twice; 3.7 prints the error once and the usage to stderr.
+ */
 const USAGE: Pick<Case, "ours" | "reference"> = {
   ours: (text) => text.replace(/^Usage:\n[\s\S]*$/m, ""),
   reference: (text) => text.replace(/^NAME:\n[\s\S]*$/m, "").replace(/\n\nError: .*\n$/, "\n"),

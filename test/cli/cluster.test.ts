@@ -1,5 +1,5 @@
-// The commands of etcdctl that are about a cluster, at three members of the reference: ours prints what the reference etcdctl
-// prints. Commands that change the cluster are followed by the change that takes them back.
+// Tests that our etcdctl's cluster commands print the same as the Go etcdctl's, against three Go members.
+// Each command that changes the cluster is followed by one that reverts the change.
 
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
 import { until } from "#testing";
@@ -34,8 +34,8 @@ function blotted({ stdout, stderr, code }: Outcome): Outcome {
 }
 
 /**
- * Repeats a change that a cluster is not ready for: its members have not known each other for 5 s yet, or one of them has not applied
- * the change before.
+ * Repeats a change that a cluster is not ready for: its members have not known each other for 5 s yet, or one
+ * of them has not applied the change before.
  */
 async function whenHealthy(change: () => Promise<Outcome>): Promise<Outcome> {
   let outcome = await change();
@@ -65,7 +65,8 @@ const CLUSTERS: readonly TargetName[][] = [
   ["process", "process", "process"],
 ];
 
-// The etcdctl of 3.5 does not print what our members say beyond 3.5, so ours are compared with a reference of 3.7 only.
+// The etcdctl of 3.5 does not print what our members say beyond 3.5, so ours are compared with a reference of
+// 3.7 only.
 const clusters = CLUSTERS.filter(([kind]) => hasReference && (kind === "reference" || !isOld()));
 
 describe.each(clusters)("etcdctl does as the reference does at %s, %s, %s", (...kinds) => {
@@ -141,7 +142,8 @@ describe.each(clusters)("etcdctl does as the reference does at %s, %s, %s", (...
       for (const line of ["validate 3.6", "validate 3.9", "enable", "enable 3.6 -w json"]) {
         const expected = blotted(await run(runReference, `downgrade ${line}`));
         await run(runReference, "downgrade cancel");
-        // The cluster's version may have followed the first downgrade. Then it takes a moment until it is back.
+        // The cluster's version may have followed the first downgrade. Then it takes a moment until it is
+        // back.
         while (expected.code === 0 && (await run(runReference, "downgrade validate 3.6")).code !== 0);
         expect(blotted(await run(runOurs, `downgrade ${line}`))).toEqual(expected);
       }

@@ -1,5 +1,5 @@
-// etcdctl lock, elect and make-mirror at a reference member, beside the reference etcdctl: both compete for the same locks and
-// elections, and print the same.
+// Compares etcdctl lock, elect and make-mirror with the Go etcdctl, against a Go member. Both compete for the
+// same locks and elections, and must print the same.
 
 import { spawn } from "node:child_process";
 import { join } from "node:path";

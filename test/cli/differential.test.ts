@@ -1,7 +1,8 @@
-// etcdctl against the reference etcdctl (3.5.30) on the same member: same arguments, same output, same exit code.
+// etcdctl against the reference etcdctl (3.5.30) on the same member: same arguments, same output, same exit
+// code.
 //
-// Every case runs twice. Both runs change the store, so before they are compared, what must differ is blotted out:
-// revisions and raft indexes grow by what one run adds, times and lease ids are what they are.
+// Every case runs twice. Both runs change the store, so before they are compared, the parts that must differ
+// are masked: revisions and raft indexes grow by what one run adds, times and lease ids are what they are.
 
 import { type DescMessage, fromBinary, toJson } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";

@@ -1,5 +1,5 @@
-// `etcdctl doctor` at clusters in which something is wrong: 15 conditions, planted in three clusters. Its
-// other rules are tested beside them, in findings.test.ts.
+// Tests `etcdctl doctor` on 15 faults, which are injected into three clusters. src/diagnosis/findings.test.ts
+// tests its other rules.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
-// The `etcd` command's arguments against the reference (3.5.30): what it refuses, we refuse, in the same words. And what the
-// arguments make of the configuration.
+// Tests that the `etcd` command rejects the same arguments as etcd 3.5.30, with the same messages, and tests
+// how arguments become the configuration.
 
 import { spawn } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";

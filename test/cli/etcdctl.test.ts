@@ -1,4 +1,4 @@
-// What our etcdctl does on purpose and the reference (3.5.30) does not.
+// Tests where our etcdctl deliberately differs from that of etcd 3.5.30.
 
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// `etcdctl du`, `export`, `import`, `diff` and `top` at members of ours.
+// Tests `etcdctl du`, `export`, `import`, `diff` and `top` against etcd-ts members.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

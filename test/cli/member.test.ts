@@ -1,4 +1,4 @@
-// Commands of etcdctl at a member of ours, where etcd does less or writes other bytes.
+// Tests etcdctl commands against an etcd-ts member, in cases where etcd does less or writes different bytes.
 
 import { create } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, expect, test } from "vitest";

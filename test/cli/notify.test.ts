@@ -1,4 +1,4 @@
-// Under systemd, `etcd` says when it serves. The test stands in for systemd's tool.
+// Tests that `etcd` notifies systemd when it is ready, using a fake systemd-notify.
 
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { watch } from "node:fs/promises";

@@ -1,4 +1,5 @@
-// What the three programs print reaches a pipe whole, and a reader that goes away ends them without a word.
+// Tests that all output of the three commands reaches a pipe, and that they exit silently when its reader
+// goes away.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

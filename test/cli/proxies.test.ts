@@ -85,7 +85,8 @@ test("etcd grpc-proxy takes renewed certificates, in both directions", async () 
   const renewed = await renew();
   await secured.stop();
   await secured.start(flags);
-  // The proxy reads its files again after a moment. Until then its certificate is of an authority that the client does not know.
+  // The proxy reads its files again after a moment. Until then its certificate is of an authority that the
+  // client does not know.
   await until(() =>
     put(renewed).then(
       () => true,

@@ -1,5 +1,5 @@
-// Every kind of command with the flags for TLS, as processes: bin/launch.js loads modules late, and they must be whole in whatever order a
-// command comes to them.
+// Runs every kind of command as a process with TLS flags. bin/launch.js loads modules lazily, so they must be
+// fully initialized in whatever order a command needs them.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";

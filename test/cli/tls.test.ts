@@ -1,5 +1,5 @@
-// The flags of etcdctl for TLS, at a reference member that asks for client certificates: ours gets through where the reference
-// etcdctl does, and where it does not, ours names the cause.
+// Tests etcdctl's TLS flags against a Go member that requires client certificates. Ours must connect whenever
+// the Go etcdctl does, and must name the cause otherwise.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,6 @@
-// Two members that begin alike. The reference etcdctl changes a reference member, and ours a member of either kind, line by line with
-// the same arguments. Every line must print the same and end with the same code. What differs between any two members is left out.
+// Runs the same command lines on two members that start out equal: the Go etcdctl on a Go member, and ours on
+// a member of either kind. Each line must print the same and exit with the same code, ignoring what differs
+// between any two members.
 
 import { fromBinary, toJson } from "@bufbuild/protobuf";
 import { expect } from "vitest";

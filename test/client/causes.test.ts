@@ -1,4 +1,4 @@
-// Why a connection fails, in the words that a caller sees, over real sockets.
+// Tests the messages that explain why a connection has failed, over real sockets.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
@@ -37,7 +37,10 @@ afterAll(async () => {
   server.close();
 });
 
-/** Result of a get: "ok", or why the endpoint could not be reached. A busy machine gets more time to find that out. */
+/**
+ * Result of a get: "ok", or why the endpoint could not be reached. A busy machine gets more time to find that
+ * out.
+ */
 async function outcome(endpoint: string, config: Partial<ClientConfig> = {}, ms = 300): Promise<string> {
   const client = new Client({ endpoints: [endpoint], unreachableAfterMs: ms, ...config });
   try {

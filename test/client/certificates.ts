@@ -1,4 +1,4 @@
-// Certificates for tests: an authority, and what it signs. PEM texts, made in memory.
+// Creates a CA and certificates for tests, in memory and as PEM.
 
 import "./reflect-metadata.js";
 import { webcrypto } from "node:crypto";
@@ -85,7 +85,10 @@ export class Authority {
     return new Authority(certificate, keys);
   }
 
-  /** An authority whose certificate this one has signed. @param isAuthority false: it has no right to sign others */
+  /**
+   * An authority whose certificate this one has signed. @param isAuthority false: it has no right to sign
+   * others
+   */
   async subordinate(name: string, isAuthority = true): Promise<Authority> {
     return this.sign(await newKeys(), name, isAuthority);
   }

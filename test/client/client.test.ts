@@ -1,4 +1,5 @@
-// The client library against the reference etcd, over its own transport and over an independent gRPC implementation.
+// The client library against the reference etcd, over its own transport and over an independent gRPC
+// implementation.
 
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { utf8Text } from "#base";

@@ -1,5 +1,5 @@
-// The programs in examples/, as they are, while members and workers are killed, frozen and cut off one after the other. What the programs print
-// is compared with the history that the cluster has at the end.
+// Runs the unchanged programs in examples/ while members and workers are killed, frozen and partitioned in
+// turn. Their output is compared with the cluster's final history.
 
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -132,7 +132,8 @@ test("five programs, while members and workers are killed, frozen and cut off", 
     const expected = changes.map((change) => change.replace(/\{"size":(\d+)\}/, "$1"));
     expect(config.lines.slice(1).filter((line) => !line.startsWith("kept config/end: "))).toEqual(expected);
     await until(() => settings.lines.at(-1)?.startsWith("kept config/end: ") === true);
-    // This one prints the view at each change. Changes that arrive together are all in the view before the loop gets the first of them.
+    // This one prints the view at each change. Changes that arrive together are all in the view before the
+    // loop gets the first of them.
     const states = expected.map((line) => `${line.split(" ")[1]} connections, beta is off`);
     const shown = settings.lines.slice(1).filter((line) => !line.startsWith("kept config/end: "));
     expect(shown).toHaveLength(states.length);
@@ -170,7 +171,9 @@ function expectOneEach(lists: readonly (readonly string[])[]): void {
   expect(all).toEqual([...new Set(all)]);
 }
 
-/** Repeats a write until it succeeds. One that was cut off may have happened; then it is in the history twice. */
+/**
+ * Repeats a write until it succeeds. One that was cut off may have happened; then it is in the history twice.
+ */
 async function persist<T>(write: () => Promise<T>): Promise<T> {
   for (;;) {
     try {

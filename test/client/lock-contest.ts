@@ -1,5 +1,5 @@
-// Competition for one lock between this package's client and etcdctl, etcdctl of Go and the JSON gateway, with holders that crash. At any
-// moment one of them holds the lock at most, and fencing revisions only grow.
+// Competition for one lock between this package's client and etcdctl, etcdctl of Go and the JSON gateway,
+// with holders that crash. At any moment one of them holds the lock at most, and fencing revisions only grow.
 
 import { spawn } from "node:child_process";
 import { join } from "node:path";
@@ -138,8 +138,8 @@ export class LockContest {
   }
 
   /**
-   * Enters the protected section: creates the key `inside` under the lease of the lock. It vanishes with the lock in one revision.
-   * Returns the fencing revision, or undefined when the lock has expired meanwhile.
+   * Enters the protected section: creates the key `inside` under the lease of the lock. It vanishes with the
+   * lock in one revision. Returns the fencing revision, or undefined when the lock has expired meanwhile.
    */
   async #enter(key: string): Promise<number | undefined> {
     const lease = BigInt(`0x${key.slice(NAME.length + 1)}`);

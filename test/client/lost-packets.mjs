@@ -1,5 +1,6 @@
-// For lost-packets.test.ts, in a network namespace of its own: `node lost-packets.mjs FOLDER`. Three members, each in a further namespace,
-// and a client whose streams are at the first one. Then all packets from and to this member are dropped, which neither side is told.
+// The scenario of lost-packets.test.ts, which runs in its own network namespace: `node lost-packets.mjs
+// DIRECTORY`. It starts three members, each in a further namespace, and a client whose streams go to the
+// first one. All packets from and to that member are then silently dropped.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// A member whose packets are lost keeps its connections, like one that has frozen, and the client leaves it as soon.
+// Tests that the client fails over from a member whose packets are dropped as quickly as from a frozen one.
+// In both cases the connections stay open.
 
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -1,4 +1,5 @@
-// Recipes in one call: locks, leadership, registrations, views, typed keys and transactions.
+// Tests the recipes that take a single call: locks, leadership, registrations, views, typed keys and
+// transactions.
 
 import { expect, test } from "vitest";
 import {

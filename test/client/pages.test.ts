@@ -1,4 +1,5 @@
-// The examples of README, docs/client.md and docs/embedding.md: a strict compiler accepts them, and they run on a member of their own.
+// The examples of README, docs/client.md and docs/embedding.md: a strict compiler accepts them, and they run
+// on a member of their own.
 
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// A lock and a semaphore while members are killed and cut off. What a program believes to hold is compared with what all others believe.
+// Tests a lock and a semaphore while members are killed and partitioned. What each client believes that it
+// holds is compared with what all the others believe.
 
 import { expect, test } from "vitest";
 import { type Client, EtcdError, type Lock, op } from "#client";
@@ -7,7 +8,9 @@ import { Etcd } from "#embed";
 const CALLERS = 4;
 const ROUNDS = 3;
 
-/** Lets callers hold `name` again and again. @returns the largest number of them that held it at the same time */
+/**
+ * Lets callers hold `name` again and again. @returns the largest number of them that held it at the same time
+ */
 async function contest(name: string, holders: number, connect: () => Client): Promise<number> {
   const inside = new Set<Lock>();
   let most = 0;

@@ -1,5 +1,5 @@
-// The client in a process of its own: an idle client lets the process end, and an open watch keeps it running. Uses the compiled
-// package, as programs do.
+// Tests that an idle client lets its process exit, and that an open watch keeps it running. Like an
+// application, the process uses the compiled package.
 
 import { execFile, spawn } from "node:child_process";
 import { join, resolve } from "node:path";

@@ -1,5 +1,5 @@
-// Programs of users: compiled by a strict compiler that checks the package's own declarations too, in a project that has the package
-// installed.
+// Compiles sample applications in a project that has the package installed, with a strict compiler that also
+// checks the package's own declarations.
 
 import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
@@ -12,7 +12,10 @@ const root = resolve(import.meta.dirname, "../..");
 export class UserProject implements AsyncDisposable {
   private constructor(readonly folder: string) {}
 
-  /** @param sources text by name, such as `a.ts`, which becomes `a.js` in the folder @throws what the compiler says */
+  /**
+   * @param sources text by name, such as `a.ts`, which becomes `a.js` in the folder @throws what the compiler
+   *   says
+   */
   static async compile(sources: ReadonlyMap<string, string>): Promise<UserProject> {
     const project = new UserProject(await mkdtemp(join(tmpdir(), "etcd-ts-user-")));
     const { folder } = project;

@@ -1,4 +1,4 @@
-// What the tests of work queues share.
+// Helpers that the tests of work queues share.
 
 import { utf8Text } from "#base";
 import type { Client, FailedJob, JobHandler, WorkOptions } from "#client";

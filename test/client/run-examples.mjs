@@ -1,5 +1,5 @@
-// Loads programs one after the other, and prints what became of each. One that goes on for ever gets as long as the next one takes to load, and
-// a second.
+// Loads programs one after the other, and prints what became of each. One that goes on for ever gets as long
+// as the next one takes to load, and a second.
 
 import { resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";

@@ -1,6 +1,6 @@
-// Official and well-known clients in other languages, each from its registry, against our member and the reference: put, get,
-// transaction, watch, lease, and a lock where the client has one. Build caches stay in the languages' own folders.
-// `npm run test:clients`.
+// Runs official and well-known clients in other languages against etcd-ts and the Go etcd (`npm run
+// test:clients`): put, get, transaction, watch, lease, and a lock if the client has one. Each client is
+// installed from its package registry, and build caches stay in the languages' usual directories.
 
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// The console in a real browser: each page, as a user of a cluster with users, and through `etcdctl console`.
-// A test that waits, waits for what the page shows; playwright gives up after its timeout.
+// Tests each page of the console in a real browser, with authentication enabled and through `etcdctl
+// console`. Tests wait for what the page shows, up to playwright's timeout.
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { rpcpb } from "#proto";

@@ -1,4 +1,4 @@
-// The console when not everything may be read: without a majority, and with a client certificate.
+// Tests the console when it cannot read everything: without a quorum, and with a client certificate.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
-// Server reflection, which etcd does not have: tools that know no schema find out what is served. Both versions of the
-// protocol, which are the same but for the package.
+// Tests gRPC server reflection, which etcd does not have. Both versions of the protocol are covered; they
+// differ only in their package name.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { type FileDescriptorProto, FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";

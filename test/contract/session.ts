@@ -1,6 +1,6 @@
-// Runs the commands of one case against a member and collects what it answers, one line an answer. Every case starts
-// with no keys, no leases and no alarms; streams opened by a case are cut at its end, and what they received without
-// being asked for is part of the output, so that a superfluous message fails the case.
+// Runs the commands of one contract case against a member, and collects one line per response. Every case
+// starts without keys, leases or alarms. Its streams are closed at its end, and their unread messages become
+// part of the output, so that a superfluous message fails the case.
 
 import { type DescMethod, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { status as StatusNames } from "@grpc/grpc-js";
@@ -166,7 +166,10 @@ export class Session {
 
   // ---- unary calls
 
-  /** `Service.Method {request} with {metadata}`; `timeout_ms` among the metadata is the deadline of the client. */
+  /**
+   * `Service.Method {request} with {metadata}`; `timeout_ms` among the metadata is the deadline of the
+   * client.
+   */
   async #call(name: string, rest: string): Promise<string> {
     const method = findMethod(name);
     const { request, options } = this.#request(method, rest);
@@ -210,7 +213,9 @@ export class Session {
     this.#output.push(this.#print(method, await this.#client.unaryBytes(methodPath(method), bytes)));
   }
 
-  /** `call; call; ...` sent at once; nothing is promised about their order, so the answers are printed sorted. */
+  /**
+   * `call; call; ...` sent at once; nothing is promised about their order, so the answers are printed sorted.
+   */
   async #together(rest: string): Promise<void> {
     const calls = rest.split(";").map((call) => cut(call.trim()));
     const answers = await Promise.all(calls.map(([name, request]) => this.#call(name, request)));
@@ -380,7 +385,10 @@ export function printFailure({ code, message }: Failure): string {
   return `${name} ${quote(message.replace(UNMARSHAL, "$1: ..."))}`;
 }
 
-/** A server whose own deadline passes first may reset the stream; grpc-js then says that the call was cancelled. */
+/**
+ * A server whose own deadline passes first may reset the stream; grpc-js then says that the call was
+ * cancelled.
+ */
 function atDeadline(status: Failure): Failure {
   const isReset = status.message === "Call cancelled";
   return isReset ? { code: StatusNames.DEADLINE_EXCEEDED, message: "context deadline exceeded" } : status;
@@ -389,7 +397,9 @@ function atDeadline(status: Failure): Failure {
 /** In the words of grpc-js, or of the server when it was quicker. */
 const DEADLINE = /^(?:Deadline exceeded after|context deadline exceeded$)/;
 
-/** What follows is the protobuf library's own text, which differs between libraries and even between its runs. */
+/**
+ * What follows is the protobuf library's own text, which differs between libraries and even between its runs.
+ */
 const UNMARSHAL = /^(grpc: (?:error unmarshalling request|failed to unmarshal the received message)): .*/s;
 
 /** INVALID_ARGUMENT -> InvalidArgument, as the codes are called everywhere else. */

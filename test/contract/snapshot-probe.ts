@@ -1,5 +1,5 @@
-// What can be said of a Maintenance.Snapshot stream without opening the database in it: the shape of the stream, the
-// countdown of the remaining bytes, and the hash over everything.
+// What can be said of a Maintenance.Snapshot stream without opening the database in it: the shape of the
+// stream, the countdown of the remaining bytes, and the hash over everything.
 
 import { createHash } from "node:crypto";
 import { Maintenance, type SnapshotResponse } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";

@@ -1,4 +1,5 @@
-// Runs the scenarios of the contract against one subject: a server that is started for each scenario, or one that is running.
+// Runs the scenarios of the contract against one subject: a server that is started for each scenario, or one
+// that is running.
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { TestClient } from "../support/index.js";

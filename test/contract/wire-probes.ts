@@ -1,5 +1,5 @@
-// Probes below and beside gRPC: plain HTTP/1.1 requests, HTTP/2 requests with headers of one's own, and bytes on a bare
-// TCP connection. Each returns one line for a scenario's output.
+// Probes below and beside gRPC: plain HTTP/1.1 requests, HTTP/2 requests with headers of one's own, and bytes
+// on a bare TCP connection. Each returns one line for a scenario's output.
 
 import { request as requestHttp } from "node:http";
 import { connect as connectHttp2, constants, type IncomingHttpHeaders } from "node:http2";
@@ -41,12 +41,17 @@ export function httpRequest(
   });
 }
 
-/** Texts of many lines, as /metrics gives, are cut to what can be the same everywhere: that they are there. */
+/**
+ * Texts of many lines, as /metrics gives, are cut to what can be the same everywhere: that they are there.
+ */
 function shorten(text: string): string {
   return text.length > 4000 ? "(long)" : quote(text);
 }
 
-/** `{":path": ..., header: ..., body: hex}`: one request; the headers given replace the usual ones, "-" removes one. */
+/**
+ * `{":path": ..., header: ..., body: hex}`: one request; the headers given replace the usual ones, "-"
+ * removes one.
+ */
 export function http2Request(endpoint: string, given: Value): Promise<string> {
   const headers: Record<string, string> = {
     ":method": "POST",

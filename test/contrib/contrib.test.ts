@@ -1,5 +1,5 @@
-// What contrib/ says is true of this version: alerts and dashboard ask for metrics that a member exports, and the compose files'
-// settings start members that serve.
+// Tests that contrib/ matches this version: the alerts and the dashboard use metrics that a member exports,
+// and the settings in the compose files start working members.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-// What a cluster needs now and then, and what its machines lack.
+// Tests the diagnosis of neglected maintenance, and of resources that the members' machines lack.
 
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-// Members that are away, and what lies between them.
+// Tests the diagnosis of members that are down, and of network faults between members.
 
 import { type Fault, plantInTurn } from "./plant-in-turn.js";
 
@@ -51,7 +51,8 @@ const FAULTS: readonly Fault[] = [
   {
     how: "a certificate between members has expired",
     cause: "EtcdCertificateExpired",
-    // The leader's: that of a follower would explain why the followers miss each other, and rightly be the only finding.
+    // The leader's: that of a follower would explain why the followers miss each other, and rightly be the
+    // only finding.
     plant: async (cluster) => cluster.renew(await cluster.leader(), "peer", -1),
     mend: (cluster) => Promise.all([0, 1, 2].map((place) => cluster.renew(place, "peer"))),
   },

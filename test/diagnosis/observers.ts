@@ -1,4 +1,5 @@
-// Who tells an operator what is wrong: `etcdctl doctor`, the console in a browser, and Prometheus with the alerts of contrib/.
+// Runs the three observers that report faults to an operator: `etcdctl doctor`, the console in a browser, and
+// Prometheus with the alerts of contrib/.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { type Browser, chromium, type Page } from "playwright-core";
@@ -39,7 +40,9 @@ export async function askDoctor(cluster: FaultCluster, ...flags: readonly string
   return findings.map(({ alert, command }) => toldOf(alert, command));
 }
 
-/** The first page of `etcdctl console`, with a user who has signed in. Its clock stands still but for `next`. */
+/**
+ * The first page of `etcdctl console`, with a user who has signed in. Its clock stands still but for `next`.
+ */
 export class ConsolePage {
   private constructor(private readonly page: Page) {}
 

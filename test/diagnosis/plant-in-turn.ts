@@ -1,6 +1,6 @@
-// Plants faults in one cluster, each while the one before is still there, and then alone. The terminal, the
-// console and the alerts must name the same causes with the same commands, and nothing else. What mends a
-// fault must end its finding.
+// Injects faults into one cluster, each first together with the previous one and then alone. `etcdctl
+// doctor`, the console and the alerts must report the same causes with the same commands, and nothing else.
+// Fixing a fault must clear its finding.
 
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeEach, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// Quotas, alarms and backups.
+// Tests the diagnosis of faults in quotas, alarms and backups.
 
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { create } from "@bufbuild/protobuf";

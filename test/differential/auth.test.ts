@@ -1,6 +1,6 @@
-// The reference etcd and the module `auth`, which needs no server for this: the same users, roles and permissions in both,
-// changed at random, and between the changes random requests of random users. Every change must have the same result, and
-// every request must be permitted, or refused with the same words, by both.
+// Compares the `auth` module, without a server, with the Go etcd. Both get the same random changes to users,
+// roles and permissions, and random requests from random users in between. Every change must have the same
+// result, and both must permit each request or deny it with the same message.
 //
 //   DIFF_SEED=7 DIFF_OPS=20000 npx vitest run test/differential/auth.test.ts
 
@@ -59,7 +59,10 @@ class Comparison {
     else await this.request();
   }
 
-  /** Grants a role many permissions of few keys: their order, which is compared, decides what the next grant changes. */
+  /**
+   * Grants a role many permissions of few keys: their order, which is compared, decides what the next grant
+   * changes.
+   */
   async grantMany(role: string): Promise<void> {
     await this.change(AUTH.roleAdd, Operation.AuthRoleAdd, { name: role });
     for (let i = 0; i < GRANTS; i++) await this.grant(role);

@@ -1,5 +1,6 @@
-// Every field of every request unset, out of its enum, negative and huge, and bytes that are no request: the member
-// answers, with what the reference answers where it has the method, and goes on. See extremes.ts for the requests.
+// Sends every request with each field unset, outside its enum, negative and huge, and also bytes that are not
+// a request (extremes.ts). The member must keep running, and must respond like the Go etcd wherever that has
+// the method.
 
 import { create, fromBinary, isMessage, type Message, toBinary } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -33,7 +34,10 @@ const TIMEOUT_MS = 120_000;
 const SHOWN = Number(process.env.DIFF_SHOWN ?? 10);
 /** Above this a request leaves so much behind that the next ones would take long. */
 const LARGE = 10_000;
-/** Streams under test at once, and how long they may be silent, first and later, before that is all they have to say. */
+/**
+ * Streams under test at once, and how long they may be silent, first and later, before that is all they have
+ * to say.
+ */
 const STREAMS = 50;
 const FIRST_MS = 2000;
 const SILENCE_MS = 400;
@@ -88,7 +92,10 @@ const STREAMING = [
   "ReflectionV1Alpha.ServerReflectionInfo",
 ];
 
-/** Methods that the reference does not have, or answers in its own way: that an answer comes is all that is asked. */
+/**
+ * Methods that the reference does not have, or answers in its own way: that an answer comes is all that is
+ * asked.
+ */
 const OURS_ALONE = /^(KV\.RangeStream|Health\.List|Health\.Watch|Reflection)/;
 /** Of these only success and failure are compared: the answer tells of versions, sizes, or files. */
 const CONTENT_DIFFERS = /^Maintenance\.(Status|Hash|Defragment|Snapshot)$/;
@@ -227,8 +234,10 @@ class Side {
   }
 }
 
-/** Ours cuts history into responses by bytes too (docs/differences.md): neighbours that differ in nothing but their events
- *  become one. */
+/**
+ * Ours cuts history into responses by bytes too (docs/differences.md): neighbours that differ in nothing but
+ * their events become one.
+ */
 function joinHistory(messages: readonly Message[]): Message[] {
   const joined: Message[] = [];
   for (const message of messages) {
@@ -280,7 +289,9 @@ describe("bad input", () => {
     await reference?.destroy();
   });
 
-  /** One key on each side, at the same revision: a request that the reference was not asked may have written. */
+  /**
+   * One key on each side, at the same revision: a request that the reference was not asked may have written.
+   */
   async function fill(): Promise<void> {
     let mine = await ours.put();
     if (reference !== undefined) {

@@ -1,5 +1,5 @@
-// What makes two answers equal. Answers are printed in the notation of the scenarios, where cluster, member and term are
-// already named and not numbered; what is left to take out is listed here, each with its reason.
+// Decides whether two responses are equal. They are printed in the notation of the scenarios, which already
+// replaces the cluster, member and term with names. This file lists what else is ignored, and why.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { findMethod, type Outcome } from "../support/index.js";
@@ -23,8 +23,10 @@ const REMOVED: readonly { reason: string; methods: RegExp; pattern: RegExp; by: 
   },
 ];
 
-/** 3.5 checks all puts of a transaction before its ranges, 3.7 every operation in turn: of several reasons to refuse one
- *  transaction they name different ones. */
+/**
+ * 3.5 checks all puts of a transaction before its ranges, 3.7 every operation in turn: of several reasons to
+ * refuse one transaction they name different ones.
+ */
 const TXN_REFUSALS = new Set([
   "error 3 etcdserver: key not found",
   "error 5 etcdserver: requested lease not found",
@@ -48,7 +50,10 @@ export function printAnswer(operation: Operation, outcome: Outcome<Uint8Array>, 
   return hasNoOrder(operation) ? sortLists(line) : line;
 }
 
-/** Attached keys and equal elements of a sorted range come in no promised order, leases in the order of their ends. */
+/**
+ * Attached keys and equal elements of a sorted range come in no promised order, leases in the order of their
+ * ends.
+ */
 function hasNoOrder(operation: Operation): boolean {
   return operation.unordered || operation.method.startsWith("Lease.");
 }

@@ -1,6 +1,7 @@
-// Two servers, the same operations, every answer compared. Writes go one at a time, so that both see one order; reads
-// between two writes go together. Watchers come and go; at intervals everything they were told is compared, and the hash
-// of all keys. The first differences are printed with the seed that brings them back.
+// Sends the same operations to two servers and compares every response. Writes are sent one at a time, so
+// that both servers see the same order, and the reads between two writes are concurrent. Watchers come and
+// go. Their events and the hash of all keys are compared periodically. The first differences are printed with
+// the seed that reproduces them.
 //
 //   npm run test:differential -- --seed 7 --ops 100000        (see run.mjs)
 //
@@ -88,7 +89,9 @@ class Run {
     }
   }
 
-  /** Adds a watcher or takes one away, the same on both sides. One that is taken away has caught up before. */
+  /**
+   * Adds a watcher or takes one away, the same on both sides. One that is taken away has caught up before.
+   */
   async #changeWatchers(): Promise<void> {
     const sides = [this.#left.watches, this.#right.watches];
     if (this.#watching.length >= WATCHERS) {
@@ -99,7 +102,8 @@ class Run {
     }
     const watchId = this.#nextWatchId++;
     this.#watching.push(watchId);
-    // Not below the compacted revision: etcd answers no request for progress on a stream with a watcher it cancelled so.
+    // Not below the compacted revision: etcd answers no request for progress on a stream with a watcher it
+    // cancelled so.
     const { revision, compacted } = this.#operations;
     const past = Math.max(compacted + 1, revision - this.#random.below(400));
     const options = {
@@ -114,8 +118,10 @@ class Run {
     for (const side of sides) side.create(options);
   }
 
-  /** The put makes a revision that every watcher starts at or before: one that waits for its start answers no request
-   *  for progress. */
+  /**
+   * The put makes a revision that every watcher starts at or before: one that waits for its start answers no
+   * request for progress.
+   */
   async #settleWatchers(): Promise<void> {
     const fence = this.#operations.fence();
     await this.#compare(fence, this.#left.perform(fence), this.#right.perform(fence));

@@ -1,6 +1,6 @@
-// Requests that are wrong, or as large as a field allows: made from the descriptors, so that no field is forgotten. Every
-// field of every message, nested ones too, takes every extreme value of its type, in a request that has nothing else and
-// in one that is otherwise sensible; then damaged bytes, which are no message at all.
+// Generates invalid and extreme requests from the descriptors, so that no field is missed. Every field,
+// including nested ones, takes every extreme value of its type, both in an otherwise empty request and in an
+// otherwise valid one. It also generates corrupt bytes that are not a message at all.
 
 import { clone, create, type DescField, type DescMessage, ScalarType, toBinary } from "@bufbuild/protobuf";
 import { type ReflectList, type ReflectMessage, reflect } from "@bufbuild/protobuf/reflect";

@@ -1,5 +1,5 @@
-// The JSON gateway of two servers: the requests of json-requests.txt one after the other, every answer compared. Left out of the
-// comparison is what cannot be equal: ids, times, sizes, tokens, the order of leases.
+// Sends the requests of json-requests.txt to the JSON gateways of two servers, and compares every response.
+// The comparison ignores what cannot be equal: IDs, times, sizes, tokens and the order of leases.
 
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
@@ -24,7 +24,10 @@ interface Answer {
 
 /** The time after which a missing response fails the test. */
 const RESPONSE_TIMEOUT_MS = 30_000;
-/** How long a request that should get no response at all (`open 0`) is left open. No event could end that wait. */
+/**
+ * How long a request that should get no response at all (`open 0`) is left open. No event could end that
+ * wait.
+ */
 const NO_RESPONSE_MS = 2_500;
 
 const steps: Step[] = readFileSync(new URL("json-requests.txt", import.meta.url), "utf8")

@@ -1,5 +1,6 @@
-// Every metric of etcd 3.7 is there under the same name, with the same type and the same labels, so that dashboards and alerts
-// made for etcd find what they look for. Both members have served the same few calls before they are asked.
+// Every metric of etcd 3.7 is there under the same name, with the same type and the same labels, so that
+// dashboards and alerts made for etcd find what they look for. Both members have served the same few calls
+// before they are asked.
 
 import { describe, expect, test } from "vitest";
 import { Auth, KV, Lease } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";

@@ -1,8 +1,8 @@
-// Random operations that two servers must answer alike, all drawn from one seed. The generator knows nothing of the answers but the revision,
-// which its caller tells it, so that past, compacted and future revisions are asked for in useful proportions.
+// Generates random operations from a seed, to which two servers must respond alike. The generator knows only
+// the current revision, which lets it ask for past, compacted and future revisions in useful proportions.
 //
-// Left out, because two correct servers may answer differently: sorting with ties under a limit, leases that run out
-// during the run, ids chosen by the server.
+// Left out, because two correct servers may answer differently: sorting with ties under a limit, leases that
+// run out during the run, ids chosen by the server.
 
 import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { SeededRandom, utf8 } from "#base";
@@ -59,7 +59,10 @@ export class Operations extends RandomRequests {
     return this.#compact();
   }
 
-  /** Never everything from a key on: etcd crashes when the same transaction then keeps the value of one of these keys. */
+  /**
+   * Never everything from a key on: etcd crashes when the same transaction then keeps the value of one of
+   * these keys.
+   */
   override delete(): DeleteRangeRequest {
     const request = super.delete();
     if (request.rangeEnd.length === 1) request.rangeEnd = utf8("l");
@@ -86,7 +89,8 @@ export class Operations extends RandomRequests {
     let revision = this.compacted + this.random.below(ahead + 1);
     if (draw === 0) revision = this.revision + 5;
     if (draw === 1) revision = this.compacted;
-    // After a compaction at 0 etcd answers every HashKV of the current revision, asked for as 0, with the hash it left.
+    // After a compaction at 0 etcd answers every HashKV of the current revision, asked for as 0, with the
+    // hash it left.
     revision = Math.max(revision, 1);
     return make("KV.Compact", CompactionRequestSchema, { revision: BigInt(revision), physical: true }, true);
   }

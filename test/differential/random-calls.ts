@@ -1,5 +1,5 @@
-// Random requests for few keys, of every shape that permissions are about: single keys and ranges, keys read before they are
-// written, keys of leases, and all of that in transactions, nested up to three deep.
+// Random requests for few keys, of every shape that permissions are about: single keys and ranges, keys read
+// before they are written, keys of leases, and all of that in transactions, nested up to three deep.
 
 import { create, type DescMethodUnary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { Access, accessesOf } from "#auth";
@@ -39,7 +39,10 @@ export class RandomCalls extends RandomRequests {
   }
 }
 
-/** Whether a range ends before it begins. Go permits it or not by the shape of a tree, which differs between 3.5 and 3.7. */
+/**
+ * Whether a range ends before it begins. Go permits it or not by the shape of a tree, which differs between
+ * 3.5 and 3.7.
+ */
 export function isReversed({ key, rangeEnd }: Access): boolean {
   return rangeEnd.length > 0 && hexOf(rangeEnd) !== "00" && compareBytes(rangeEnd, key) <= 0;
 }

@@ -1,4 +1,5 @@
-// One of the two servers that are compared: its member, its client, the names of its numbers, and its watchers.
+// One of the two servers that are compared: its member, its client, the names of its numbers, and its
+// watchers.
 
 import { Maintenance } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";
 import type { Outcome } from "../support/index.js";

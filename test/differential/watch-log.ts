@@ -1,6 +1,6 @@
-// The watchers of one side: one stream, and for each watcher the list of everything it was told, in order. How events are
-// grouped into responses depends on timing, so the lists are of single events; that grouping has rules of its own, which
-// the contract checks. `settle` returns when everything up to a revision was delivered, which a progress answer tells.
+// Records the events of each watcher on one of the compared servers, in order. How events are grouped into
+// responses depends on timing, so single events are recorded; the contract checks the grouping. `settle` uses
+// a progress notification to wait until everything up to a revision has been delivered.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import {

@@ -1,4 +1,5 @@
-// One of three members loses a record of its database. Each of the three comparisons of the members' data finds that, and names it.
+// Tests that each of the three corruption checks finds and names a member that has lost a record of its
+// database.
 
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";

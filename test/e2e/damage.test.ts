@@ -1,6 +1,7 @@
-// Damaged data directories, through the `etcd` command: cut at any byte, or with a bit flipped, a file of the log, a
-// snapshot or the database is either mended (a torn tail) with nothing acknowledged lost, or the start is refused with
-// exit code 1 and one line that names the file and says what to do. Never anything else.
+// Starts the `etcd` command on data directories in which a WAL segment, a snapshot or the database is
+// truncated or has a flipped bit. Only two outcomes are allowed. Either a torn tail is repaired without
+// losing an acknowledged write, or the member exits with code 1 and one line that names the file and the
+// remedy.
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -105,7 +106,8 @@ describe("the log", () => {
     const { outcome } = await outcomeOf((directory) => {
       const path = fileIn(directory, "wal");
       const bytes = readFileSync(path);
-      // The length of a record, and nothing of the record itself: what a crash in the middle of a write leaves.
+      // The length of a record, and nothing of the record itself: what a crash in the middle of a write
+      // leaves.
       const end = Math.ceil(usedBytes(path) / 8) * 8;
       bytes.writeBigInt64LE(600n, end);
       writeFileSync(path, bytes);

@@ -1,4 +1,4 @@
-// The tools that print files, on those of a real member: whole, and into a pipe that is not read to its end.
+// Tests the dump tools on the files of a real member, also when the reader of their pipe stops early.
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-// Flags that only other members notice: intervals and votes.
+// Tests the flags that only other members can observe: intervals and votes.
 
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,9 @@ const scratch = useScratch();
 /** Some ten heartbeats. */
 const BYTES = 500;
 
-/** Starts the first members of a cluster of two. @param flags of each @returns their endpoints and processes */
+/**
+ * Starts the first members of a cluster of two. @param flags of each @returns their endpoints and processes
+ */
 async function startOf(...flags: readonly string[][]): Promise<{ endpoint: string; etcd: EtcdProcess }[]> {
   const peers = [await freePort(), await freePort()].map((port) => `http://127.0.0.1:${port}`);
   const initialCluster = peers.map((url, i) => `m${i}=${url}`).join(",");

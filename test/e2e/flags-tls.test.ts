@@ -1,4 +1,4 @@
-// The flags of `etcd` for TLS have their effect: seen with a plain TLS client at a member's ports.
+// Tests the effect of the TLS flags of `etcd`, by connecting to a member's ports with a plain TLS client.
 
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

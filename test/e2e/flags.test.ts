@@ -1,4 +1,4 @@
-// Flags of the `etcd` command that were read must also have their effect. A sample, one behaviour each.
+// Tests that flags of the `etcd` command take effect. It covers a sample of them, with one behavior each.
 
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
@@ -256,7 +256,9 @@ test.runIf(have("memlock"))("--memory-mlock", async () => {
   expect(lockedBytes).toBeGreaterThanOrEqual(statSync(file).size);
 });
 
-/** Whether this Node has the option: an older one passes it over, and the second server finds the port taken. */
+/**
+ * Whether this Node has the option: an older one passes it over, and the second server finds the port taken.
+ */
 async function canSharePort(): Promise<boolean> {
   const port = await freePort();
   const servers = [createServer(), createServer()];

@@ -1,4 +1,4 @@
-// The life of the `etcd` process: how it starts, how it says no, and how it ends.
+// Tests the lifecycle of the `etcd` process: how it starts, when it refuses to, and how it exits.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";

@@ -12,7 +12,10 @@ export const MARKS = [PASSWORD, TOKEN, KEY, VALUE];
 /** Messages in messages are filled down to this depth; transactions may be nested without end. */
 const DEPTH_MAX = 4;
 
-/** A good request, as far as fields can tell: passwords, keys and values are marks, names and numbers are small and plain. */
+/**
+ * A good request, as far as fields can tell: passwords, keys and values are marks, names and numbers are
+ * small and plain.
+ */
 export function markedRequest(service: string, method: string): Uint8Array {
   const { input } = findMethod(`${service}.${method}`);
   return toBinary(input, filled(input, 0));

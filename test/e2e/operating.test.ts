@@ -1,6 +1,7 @@
-// Runs the commands of the operator's manual as they are printed. Code blocks marked `sh` are run. Those marked
-// `shell` are not, because they need packages, third-party services or a person. The machines 10.0.0.1 to
-// 10.0.0.5 become loopback addresses. /var/lib/etcd becomes one directory per machine, and /backup a shared one.
+// Runs the commands of the operator's manual as they are printed. Code blocks marked `sh` are run. Those
+// marked `shell` are not, because they need packages, third-party services or a person. The machines 10.0.0.1
+// to 10.0.0.5 become loopback addresses. /var/lib/etcd becomes one directory per machine, and /backup a
+// shared one.
 
 import { execFile } from "node:child_process";
 import { once } from "node:events";

@@ -1,5 +1,5 @@
-// The commands of README.md and docs/tour.md, typed one after the other as a reader types them, print what the pages say. Compared
-// without what differs from run to run: ids, ports and times.
+// The commands of README.md and docs/tour.md, typed one after the other as a reader types them, print what
+// the pages say. Compared without what differs from run to run: ids, ports and times.
 
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
@@ -24,7 +24,10 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Commands with their output, from blocks of the kind `console`. What needs `npm run cluster` is left to its own test. */
+/**
+ * Commands with their output, from blocks of the kind `console`. What needs `npm run cluster` is left to its
+ * own test.
+ */
 function commandsOf(page: string): string[][] {
   const blocks = [...readFileSync(join(ROOT, page), "utf8").matchAll(/^```console\n(.*?)^```$/gms)];
   return blocks

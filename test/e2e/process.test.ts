@@ -11,7 +11,10 @@ import { EtcdProcess, ownFlags } from "./etcd-process.js";
 /** A program in Go goes on. Node's defaults are its debugger for the first, and death. */
 const IGNORED = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGIO", "SIGPWR", "SIGXCPU", "SIGXFSZ"] as const;
 
-/** A signal that comes while Node starts has opened the debugger before any code of ours runs. Threads load this too. */
+/**
+ * A signal that comes while Node starts has opened the debugger before any code of ours runs. Threads load
+ * this too.
+ */
 const EARLY_SIGNAL = `if (require("node:worker_threads").isMainThread) {
   process.kill(process.pid, "SIGUSR1");
   while (!require("node:inspector").url()) {}

@@ -1,4 +1,4 @@
-// What each test of a file gets anew: a folder, and a list of things to close.
+// Gives each test of a file a new temporary directory, and a list of resources to close afterwards.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,7 @@
-// Secrets stay where they belong. The whole API is called with marked passwords, tokens, keys and values at the most talkative log
-// level; then no mark may be in the log, the metrics or an error, and no password on the disk. The same search finds the marks in a
-// copy of the server that leaks them, as etcd did: tokens in log lines, and passwords that stayed in their requests (CVE-2021-28235).
+// Tests that secrets do not leak. The whole API is called with marked passwords, tokens, keys and values at
+// the most verbose log level. No mark may appear in the log, the metrics or an error, and no password on the
+// disk. The same search must find the marks in a copy of the server with etcd's past leaks: tokens in log
+// lines, and passwords that stayed in their requests (CVE-2021-28235).
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// Many runs, some side by side, each in a process of its own. A line tells what a run did, and the last one sums them up, also after
-// SIGINT or SIGTERM.
+// Runs many fault-injection runs, several in parallel, each in its own process. It prints a line for each
+// run, and a summary at the end or after SIGINT or SIGTERM.
 
 import { type ChildProcess, fork } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";

@@ -1,5 +1,5 @@
-// The committed log of a cluster, from the write-ahead logs of its stopped members. No single one need have it all: a member
-// that received a database image lacks the entries before it.
+// Reconstructs a cluster's committed log from the WALs of its stopped members. No single WAL need be
+// complete, because a member that has received a database snapshot lacks the entries before it.
 
 import { decodeEntry, decodeHardState, type Entry } from "#proto";
 import type { CommittedEntry } from "#sim";

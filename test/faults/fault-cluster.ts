@@ -1,5 +1,5 @@
-// A cluster of processes whose peer traffic passes through a ClusterNetwork. Members are known by their place: 0, 1, 2, and so
-// on. A replacement has an empty directory, a new id and a new place.
+// A cluster of processes whose peer traffic passes through a ClusterNetwork. Members are known by their
+// place: 0, 1, 2, and so on. A replacement has an empty directory, a new id and a new place.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -106,7 +106,8 @@ export class FaultCluster {
     await this.change((client) => client.unary(Cluster.method.memberAdd, { peerURLs }, { timeoutMs: 8000 }));
     const added = await this.create(place, "existing");
     this.members.push(added);
-    // A member that joins ends, as etcd's does, when none of the others answers, and the next fault may stop them all.
+    // A member that joins ends, as etcd's does, when none of the others answers, and the next fault may stop
+    // them all.
     await added.starting;
   }
 

@@ -1,4 +1,5 @@
-// The faults of a run. Each lasts for a while and ends: afterwards all members run and all connections work again.
+// The faults of a run. Each lasts for a while and ends: afterwards all members run and all connections work
+// again.
 
 import type { Random } from "#base";
 import { pick } from "#sim";

@@ -1,4 +1,5 @@
-// The end of a run, when all faults are over: leases are revoked, the members come to rest, and each tells its state.
+// Finishes a run after all faults have ended: it revokes the leases, waits until the members are idle, and
+// records the state of each.
 
 import { type FinalState, type History, KEY_PREFIX, KEYS_END, PLAIN_RANGE } from "#sim";
 import { Cluster, Lease, Maintenance } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";

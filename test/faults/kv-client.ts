@@ -1,5 +1,5 @@
-// A client that sends the simulation's operations to real members, one at a time, and records calls and answers. It stays
-// with a member until a call fails.
+// A client that sends the simulation's operations to real members, one at a time, and records the calls and
+// their responses. It stays with a member until a call fails.
 
 import { SeededRandom } from "#base";
 import {

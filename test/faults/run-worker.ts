@@ -1,5 +1,6 @@
-// A process with one run: `run-worker.js SEED KIND FOLDER yes|no`. It sends its report, and then waits for its end: the campaign kills
-// it with all members that it has started. When the campaign itself has ended, the process does the same.
+// A process with one run: `run-worker.js SEED KIND FOLDER yes|no`. It sends its report, and then waits for
+// its end: the campaign kills it with all members that it has started. When the campaign itself has ended,
+// the process does the same.
 
 import type { TargetName } from "../support/index.js";
 import { runFaults } from "./run.js";

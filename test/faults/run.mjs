@@ -1,10 +1,11 @@
 #!/usr/bin/env node
 // npm run test:faults -- --runs 300 --seed 7 --parallel 3 [--target reference]
 //
-// Clusters of 3 and 5 processes, with 8 clients that read and write and 8 that watch. Members are killed, paused, replaced, cut off by a
-// proxy, or left behind until they need a database image; a majority is lost and comes back. As root, a member's disk stops taking writes
-// for up to 5 s. Then the simulation's checkers judge the history. The files of a run that failed are kept. The seed decides settings,
-// operations and faults, but not the moments, so a seed that failed need not fail again.
+// Clusters of 3 and 5 processes, with 8 clients that read and write and 8 that watch. Members are killed,
+// paused, replaced, partitioned by a proxy, or left behind until they need a database snapshot; the quorum is
+// lost and comes back. As root, a member's disk stops taking writes for up to 5 s. Then the simulation's
+// checkers judge the history. The files of a run that failed are kept. The seed decides settings, operations
+// and faults, but not the moments, so a seed that failed need not fail again.
 //
 // Compiles the files beside it into two, so that a run starts in half a second.
 

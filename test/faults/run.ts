@@ -1,8 +1,8 @@
-// One run: a cluster, 8 clients that read and write, 8 that watch, and faults one after another. Afterwards the members are
-// stopped and the history is checked with the simulation's checkers.
+// One run: a cluster, 8 clients that read and write, 8 that watch, and faults one after another. Afterwards
+// the members are stopped and the history is checked with the simulation's checkers.
 //
-// The seed decides the size of the cluster, its settings, the operations and the faults. When something happens depends on
-// the machine, so a seed that failed need not fail again.
+// The seed decides the size of the cluster, its settings, the operations and the faults. When something
+// happens depends on the machine, so a seed that failed need not fail again.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,8 +35,10 @@ const FAULTS_OF_A_RUN = 3;
 const CALLS_BEFORE_FAULT = 300;
 const CALLS_MS_MAX = 8000;
 const COMPACTION_MS = 1500;
-/** Watchers get this long to receive the last events, and longer while events still come: the machine may be busy. The watch checker
- *  looks at what was written 3 s before the end. */
+/**
+ * Watchers get this long to receive the last events, and longer while events still come: the machine may be
+ * busy. The watch checker looks at what was written 3 s before the end.
+ */
 const CALM_MS = 4000;
 const CALM_MS_MAX = 60_000;
 /** The others need times that only the simulation knows. */
@@ -203,7 +205,10 @@ class Traffic {
     return this.history.watches.reduce((sum, { responses }) => sum + responses.length, 0);
   }
 
-  /** Shows the checkers what was written by now. Leases that end later, or are revoked at the end, delete keys that no watcher sees. */
+  /**
+   * Shows the checkers what was written by now. Leases that end later, or are revoked at the end, delete keys
+   * that no watcher sees.
+   */
   private async read(): Promise<void> {
     const [member] = this.cluster.running;
     if (member === undefined) return;
@@ -235,7 +240,8 @@ async function judge(
   const complete = withEarliestPoints({ ...history, log });
   const checkers = ALL_CHECKERS.filter(({ name }) => CHECKS.has(name));
   const violations = checkers.flatMap((checker) => checker.check(complete));
-  // A run cannot be repeated, and the members' files do not say what the clients saw. `deserialize` of node:v8 reads this.
+  // A run cannot be repeated, and the members' files do not say what the clients saw. `deserialize` of
+  // node:v8 reads this.
   if (violations.length > 0) writeFileSync(join(folder, "history.v8"), serialize(complete));
   const { operations } = history;
   const first = operations[0]?.calledAt ?? 0;

@@ -1,10 +1,11 @@
-// A disk that can stop taking writes for a while. It is a file system in an image, and the image lies on a second file system, in an
-// image too. Freezing the second one holds the writes of the first below its page cache, as a disk that hangs does: the process
-// goes on to write, and its syncs wait. Freezing the file system of the process itself would stop the process.
+// A disk that can stop taking writes for a while. It is a file system in an image, and the image lies on a
+// second file system, in an image too. Freezing the second one holds the writes of the first below its page
+// cache, as a disk that hangs does: the process goes on to write, and its syncs wait. Freezing the file
+// system of the process itself would stop the process.
 //
-// Needs root. A process that makes disks has to run in a mount namespace of its own (`unshare --mount`): the end of the namespace's
-// last process unmounts them. A process that waits for a frozen file system cannot even be killed, so a separate shell freezes it and
-// thaws it again, whatever happens to the test.
+// Needs root. A process that makes disks has to run in a mount namespace of its own (`unshare --mount`): the
+// end of the namespace's last process unmounts them. A process that waits for a frozen file system cannot
+// even be killed, so a separate shell freezes it and thaws it again, whatever happens to the test.
 
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

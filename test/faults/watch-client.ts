@@ -1,5 +1,5 @@
-// A client that watches: a stream with a few watchers. When the stream ends, or from time to time by its own wish, it goes
-// to another member and continues where it was.
+// A client that watches keys on one stream with a few watchers. When the stream breaks, and occasionally on
+// purpose, it moves to another member and resumes where it was.
 
 import { SeededRandom } from "#base";
 import {

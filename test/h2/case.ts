@@ -1,4 +1,4 @@
-// What a conformance case is: a row of what to send and what must come of it.
+// The type of an HTTP/2 conformance case: what to send, and how the server must react.
 
 import {
   ACK,
@@ -24,7 +24,9 @@ export const CANCEL = 8;
 export const COMPRESSION_ERROR = 9;
 export const ENHANCE_YOUR_CALM = 11;
 
-/** What must happen. Stricter than "or closes the connection": an error has to be told by its frame and code. */
+/**
+ * What must happen. Stricter than "or closes the connection": an error has to be told by its frame and code.
+ */
 export type Outcome =
   /** GOAWAY with one of the codes, and the connection closes. */
   | { kind: "connection-error"; codes: number[] }

@@ -1,5 +1,5 @@
-// What every server must take: ordinary frames in all their forms. Sections are numbered as in the list of generic
-// cases that the conformance tools for HTTP/2 have in common.
+// What every server must take: ordinary frames in all their forms. Sections are numbered as in the list of
+// generic cases that the conformance tools for HTTP/2 have in common.
 
 import { type Case, endOf, response } from "./case.js";
 import {
@@ -49,7 +49,10 @@ function request(fields: Partial<Record<string, string>>, flags: number): Buffer
   return headers(1, all, flags);
 }
 
-/** "user-agent" is static index 58; the Huffman strings are from RFC 7541 C.4 and C.6 ("custom-key", "custom-value"). */
+/**
+ * "user-agent" is static index 58; the Huffman strings are from RFC 7541 C.4 and C.6 ("custom-key",
+ * "custom-value").
+ */
 const HUFFMAN_NAME = Buffer.from("8825a849e95ba97d7f", "hex");
 const HUFFMAN_VALUE = Buffer.from("8925a849e95bb8e8b4bf", "hex");
 

@@ -1,4 +1,5 @@
-// RFC 7541: header blocks that cannot be decoded. All are connection errors: the tables of both sides have parted.
+// RFC 7541: header blocks that cannot be decoded. All are connection errors: the tables of both sides have
+// parted.
 
 import { type Case, COMPRESSION_ERROR, connectionError } from "./case.js";
 import { block, END_HEADERS, frame, HEADERS, hpackInteger, requestFields } from "./raw-client.js";

@@ -1,4 +1,5 @@
-// RFC 9113, section by section: what is an error, of which kind and with which code, and what must be ignored.
+// RFC 9113, section by section: what is an error, of which kind and with which code, and what must be
+// ignored.
 
 import {
   type Case,

@@ -1,8 +1,9 @@
-// HTTP/2 conformance of the server: the list of cases that the common conformance tool (h2spec) checks, 147 of them,
-// written anew from RFC 9113 and RFC 7541, and some of our own. Each case runs in the clear and over TLS.
+// HTTP/2 conformance of the server: the list of cases that the common conformance tool (h2spec) checks, 147
+// of them, reimplemented from RFC 9113 and RFC 7541, and some of our own. Each case runs in the clear and
+// over TLS.
 //
-// Exceptions: none. Two cases of the common list expect what RFC 7540 said and RFC 9113 leaves open (5.3.1: a stream
-// that depends on itself); we keep the error.
+// Exceptions: none. Two cases of the common list expect what RFC 7540 said and RFC 9113 leaves open (5.3.1: a
+// stream that depends on itself); we keep the error.
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RpcListener, RpcServer } from "#rpc";

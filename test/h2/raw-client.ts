@@ -1,5 +1,6 @@
-// A client that speaks HTTP/2 a frame at a time and says whatever it is told to, right or wrong. It shares no code with
-// the server that it is pointed at: its HPACK writes literals only, and reads no header block at all.
+// A client that speaks HTTP/2 a frame at a time and says whatever it is told to, right or wrong. It shares no
+// code with the server that it is pointed at: its HPACK writes literals only, and reads no header block at
+// all.
 
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
@@ -219,8 +220,10 @@ export class RawClient {
     this.socket.resume();
   }
 
-  /** The first frame that satisfies `wanted`, already received or still to come; undefined when the connection ends
-   *  or the time is up before. */
+  /**
+   * The first frame that satisfies `wanted`, already received or still to come; undefined when the connection
+   * ends or the time is up before.
+   */
   async until(wanted: (frame: Frame) => boolean, timeoutMs = PATIENCE_MS): Promise<Frame | undefined> {
     const deadline = Date.now() + timeoutMs;
     for (let seen = 0; ; ) {

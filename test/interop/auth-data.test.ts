@@ -1,4 +1,5 @@
-// A data directory of Go's etcd with authentication turned on: this server enforces it from its first request on.
+// A data directory of Go's etcd with authentication turned on: this server enforces it from its first request
+// on.
 
 import { expect, test } from "vitest";
 import { rpcpb } from "#proto";

@@ -1,8 +1,10 @@
-// The database engine beside a sorted map, over random transactions on a disk that loses power, fills up, and is handed to etcd's own
-// library in between. What the engine reads, what a file opened anew holds and what the library reads is the map, and the library
-// finds nothing wrong with the file.
+// Compares the database engine with a sorted map under random transactions. The disk loses power and fills
+// up, and etcd's own bbolt library uses the file in between. The engine, the reopened file and the library
+// must all read the map's content, and the library's consistency check must pass.
 //
-//   BBOLT_SEEDS=1000 npx vitest run --project main test/interop/bbolt-engine.test.ts      BBOLT_SEEDS=7:8 for seed 7 alone
+//   BBOLT_SEEDS=1000 npx vitest run --project main test/interop/bbolt-engine.test.ts
+//
+// BBOLT_SEEDS=7:8 runs only seed 7.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -134,7 +136,10 @@ class Run {
     await file.close();
   }
 
-  /** A transaction of one of the kinds that a member has: writes at the right edge, compactions, small buckets. */
+  /**
+   * A transaction of one of the kinds that a member has: writes at the right edge, compactions, small
+   * buckets.
+   */
   private draw(): LibraryChange[] {
     const { random } = this;
     const changes: LibraryChange[] = [];

@@ -28,7 +28,10 @@ export class BboltLibrary {
     this.lines = createInterface(this.child.stdout)[Symbol.asyncIterator]();
   }
 
-  /** Makes the changes, if there are any, lets the library check the file, and reads everything. Throws what the library finds wrong. */
+  /**
+   * Makes the changes, if there are any, lets the library check the file, and reads everything. Throws what
+   * the library finds wrong.
+   */
   async visit(path: string, changes: readonly LibraryChange[] = []): Promise<Content> {
     this.child.stdin.write(`${[path, ...changes.map(textOf)].join(" ")}\n`);
     const content: string[] = [];

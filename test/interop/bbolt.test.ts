@@ -1,5 +1,5 @@
-// Database images between us and Go: its tools accept what we write and serve it; we read what it wrote, from a snapshot
-// and from a data directory, and see what its API says. Hash and HashKV agree.
+// Tests that database files are interchangeable with the Go etcd. Its tools accept and serve what we write.
+// We read its snapshots and data directories, and see the same as its API reports. Hash and HashKV agree.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";

@@ -1,5 +1,5 @@
-// Random chains of certificates by src/rpc/certificate-path.ts and by Go's verifier. Ours is asked about what OpenSSL has refused, so it may
-// refuse more than Go, and may never accept what Go refuses.
+// Compares src/rpc/certificate-path.ts with Go's verifier on random certificate chains. Ours runs only after
+// OpenSSL has rejected a chain, so it may reject more than Go, but must never accept what Go rejects.
 //
 //   CERTIFICATE_SEED=7 TEST_CASES=100 npx vitest run --project main test/interop/certificate-path.test.ts
 

@@ -1,5 +1,5 @@
-// The npm package etcd3, a client that others wrote and many programs use, against a member. TARGETS=reference checks the
-// test itself.
+// The npm package etcd3, a client that others wrote and many programs use, against a member.
+// TARGETS=reference checks the test itself.
 
 import { Etcd3, type IKeyValue, type Watcher } from "etcd3";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -1,5 +1,6 @@
-// Our etcdutl beside the reference's: the same answers for the same files, data directories that either etcd starts on, and the
-// way from a Go etcd's data directory to ours and back. Commands and columns that came with 3.7 are compared only there.
+// Compares our etcdutl with the Go one: both print the same for the same files, either etcd starts on their
+// data directories, and a Go etcd's data directory can be taken over and given back. Commands and columns
+// that are new in 3.7 are compared only with that version.
 
 import { chmodSync, copyFileSync, cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -85,7 +86,10 @@ async function must(result: Promise<ToolResult>): Promise<void> {
   expect(code, stderr).toBe(0);
 }
 
-/** Standard output, exit code and the error, without log lines, the usage that may follow it, and the command that only ours has. */
+/**
+ * Standard output, exit code and the error, without log lines, the usage that may follow it, and the command
+ * that only ours has.
+ */
 function comparable({ code, stdout: text, stderr }: ToolResult): unknown {
   const stdout = text.replace(/^ {2}verify +Proves .*\n/m, "");
   return { code, stdout, error: /^Error: .*$/m.exec(stderr)?.[0] };
@@ -99,7 +103,10 @@ function copyOfSnapshot(): string {
   return copy;
 }
 
-/** Every record of a database but the configuration that raft had, which the reference leaves as it was in the old cluster. */
+/**
+ * Every record of a database but the configuration that raft had, which the reference leaves as it was in the
+ * old cluster.
+ */
 function recordsOf(dataDir: string): string[] {
   const records: string[] = [];
   const file = openDatabaseFile(join(dataDir, "member/snap/db"));

@@ -1,4 +1,5 @@
-// Tokens that the reference etcd signed are valid for ours, and the other way round, with every algorithm that both have.
+// Tokens that the reference etcd signed are valid for ours, and the other way round, with every algorithm
+// that both have.
 
 import { generateKeyPairSync, type KeyObject, randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// A member's port for clients as `openssl s_client` sees it: versions, ciphers, revoked certificates, and a renewed one.
+// A member's port for clients as `openssl s_client` sees it: versions, ciphers, revoked certificates, and a
+// renewed one.
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// A member that has raft and `#peer`, and no store: it follows, votes and leads, and keeps what is committed in a list.
-// Database images that it gets from others it passes on when it leads.
+// A minimal member that consists of Raft and `#peer`, without a store. It follows, votes and leads, and keeps
+// the committed entries in a list. As the leader, it passes on the database snapshots that it has received.
 
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { type Panic, SeededRandom, SILENT, utf8 } from "#base";

@@ -1,4 +1,5 @@
-// `#peer` in one cluster with members of the reference etcd: following, voting, leading, and database images both ways.
+// Runs `#peer` in a cluster with Go members: following, voting, leading, and database snapshots in both
+// directions.
 
 import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

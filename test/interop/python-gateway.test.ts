@@ -1,5 +1,5 @@
-// The Python package etcd3gw (Debian: python3-etcd3gw), a client of the JSON gateway, against a member. TARGETS=reference checks the
-// test itself.
+// The Python package etcd3gw (Debian: python3-etcd3gw), a client of the JSON gateway, against a member.
+// TARGETS=reference checks the test itself.
 
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -1,4 +1,5 @@
-// The Python package etcd3 (Debian: python3-etcd3) against a member. TARGETS=reference checks the test itself.
+// The Python package etcd3 (Debian: python3-etcd3) against a member. TARGETS=reference checks the test
+// itself.
 
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

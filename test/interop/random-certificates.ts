@@ -1,5 +1,5 @@
-// Random chains of certificates, most of them nearly right. They are written byte by byte: libraries that issue certificates refuse what a
-// verifier must be asked about.
+// Generates random certificate chains, most of them nearly valid. They are encoded by hand, because
+// certificate libraries refuse to issue the invalid ones that a verifier must be tested with.
 
 import { createPrivateKey, createPublicKey, type KeyObject, sign } from "node:crypto";
 import type { Random } from "#base";

@@ -1,5 +1,5 @@
-// A snapshot of a member, restored by the Go etcdutl into a Go member, which then serves every key. TARGETS=reference
-// checks the test itself.
+// A snapshot of a member, restored by the Go etcdutl into a Go member, which then serves every key.
+// TARGETS=reference checks the test itself.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

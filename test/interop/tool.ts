@@ -65,7 +65,10 @@ export class RunningTool {
     return this.#stdout;
   }
 
-  /** Waits until so many lines were printed; gives up quietly after the time, so that the comparison shows what came. */
+  /**
+   * Waits until so many lines were printed; gives up quietly after the time, so that the comparison shows
+   * what came.
+   */
   async lines(count: number, timeoutMs = 60_000): Promise<string[]> {
     const end = Date.now() + timeoutMs;
     while (this.#stdout.split("\n").length <= count && Date.now() < end) {

@@ -1,5 +1,5 @@
-// The log between us and Go: we read what etcd wrote and would have written the same bytes; etcd starts on what we wrote,
-// continued, mended or made anew, and serves what is in it.
+// Tests that WALs are interchangeable with the Go etcd. We read what etcd wrote, and would have written the
+// same bytes. etcd starts on a WAL that we have continued, repaired or created, and serves its content.
 
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs";

@@ -1,5 +1,6 @@
-// Users in a cluster of both kinds of members: who logs in at one is known at every other at once, and each decides alike. The first
-// test fails when members of ours judge a token before they have applied the login (`Authorizer.isLate`).
+// Tests authentication in a cluster of etcd-ts and Go members. A token from one member is valid on every
+// other at once, and all decide alike. The first test fails if our members check a token before they have
+// applied its login (`Authorizer.isLate`).
 
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { rpcpb } from "#proto";
@@ -35,7 +36,10 @@ afterAll(async () => {
 const logIn = async (client: TestClient, name: string): Promise<string> =>
   (await client.must(AUTH.authenticate, { name, password: name })).token;
 
-/** The reference waits only for the entry before a login, so it may refuse the token until it has applied the login too. */
+/**
+ * The reference waits only for the entry before a login, so it may refuse the token until it has applied the
+ * login too.
+ */
 async function knownToReference(token: string): Promise<void> {
   const ask = () => clients[1].unary(KV.range, { key: m }, { metadata: { token } });
   await expect.poll(ask).toHaveProperty("response");

@@ -1,5 +1,6 @@
-// The contract at every member of a cluster of three: a follower answers as the leader does. MIXED_KINDS chooses the members,
-// as in `MIXED_KINDS=reference,process,process npm run test:mixed`. MIXED_DEAD=1 kills the first one before; the others are asked.
+// Runs the contract against every member of a cluster of three, because a follower must respond like the
+// leader. MIXED_KINDS selects the members, as in `MIXED_KINDS=reference,process,process npm run test:mixed`.
+// MIXED_DEAD=1 kills the first member beforehand, and tests the others.
 
 import { afterAll, beforeAll } from "vitest";
 import { until } from "#testing";
@@ -29,7 +30,9 @@ for (const [i, kind] of KINDS.entries()) {
   runContract(running(`${kind} as member ${i + 1}`, side, () => cluster.endpoints[i]));
 }
 
-/** Until all members have told the leader their version, that of the cluster is 3.0, and snapshots name none. */
+/**
+ * Until all members have told the leader their version, that of the cluster is 3.0, and snapshots name none.
+ */
 function untilVersioned(endpoint: string): Promise<void> {
   return until(async () => {
     const answer = await fetch(`http://${endpoint}/version`);

@@ -1,5 +1,6 @@
-// Random requests of random users, each put to every member of a cluster of both kinds: all must permit it, or refuse it in the
-// same words. In between users and roles are changed at random, at random members, and must read the same at each.
+// Sends random requests from random users to every member of a mixed cluster. All must permit each request,
+// or deny it with the same message. In between, users and roles are changed at random members, and must read
+// the same on all of them.
 //
 //   MIXED_SEED=7 MIXED_DECISIONS=10000 npm run test:mixed -- decisions
 
@@ -49,7 +50,10 @@ afterAll(async () => {
   await cluster?.destroy();
 });
 
-/** Changes a user or a role, by one of the members. Changes that are refused, such as a role granted twice, belong to it. */
+/**
+ * Changes a user or a role, by one of the members. Changes that are refused, such as a role granted twice,
+ * belong to it.
+ */
 async function change(): Promise<void> {
   const user = calls.pick(USERS);
   const role = calls.pick(ROLES);
@@ -72,7 +76,10 @@ async function change(): Promise<void> {
   await compareAll(AUTH.roleGet, { role });
 }
 
-/** What a member reads of users and roles has been applied there, so the requests that follow are judged by it. */
+/**
+ * What a member reads of users and roles has been applied there, so the requests that follow are judged by
+ * it.
+ */
 async function compareAll<D extends DescMethodUnary>(
   method: D,
   request: MessageInitShape<D["input"]>,

@@ -1,5 +1,6 @@
-// A cluster of ours goes back to the release before, and serves all the while: once a downgrade is enabled, each member stops, and that etcd
-// goes on with its data directory. Needs an etcd 3.6 in REFERENCE_ETCD_BIN.
+// Tests downgrading an etcd-ts cluster to the previous etcd release without downtime. Once the downgrade is
+// enabled, each member stops and that etcd continues with its data directory. Needs etcd 3.6 in
+// REFERENCE_ETCD_BIN.
 
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

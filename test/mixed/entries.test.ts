@@ -1,5 +1,6 @@
-// etcd applies every kind of log entry that we can propose (docs/formats/entries.md). Two of our members start a
-// cluster, and the Go member starts late: it also gets what they wrote while the cluster version was 3.0.
+// etcd applies every kind of log entry that we can propose (docs/formats/entries.md). Two of our members
+// start a cluster, and the Go member starts late: it also gets what they wrote while the cluster version was
+// 3.0.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,6 @@
-// A member that was down for long gets a database image, and is killed before each step of storing and installing it. Whatever
-// the step was, the next start has the whole state. The image comes from a member of ours and from one of etcd.
+// Kills a lagging member before each step of storing and installing a database snapshot. After every such
+// crash, the next start must have the whole state. The snapshot comes from an etcd-ts member and from a Go
+// member.
 //
 //   INSTALL_STEPS=all npm run test:mixed -- install-crash      every step; otherwise each third
 
@@ -53,7 +54,10 @@ describe.each(KINDS)("an image of a member of kind %s", (kind) => {
     return all;
   }
 
-  /** @returns the steps that it took, with the one before which it was killed, unless it lived through all of them */
+  /**
+   * @returns the steps that it took, with the one before which it was killed, unless it lived through all of
+   *   them
+   */
   async function startAndKill(step: number): Promise<{ steps: string[]; wasKilled: boolean }> {
     const victim = cluster.members[2];
     const file = join(folder, `steps-${step}`);
@@ -80,7 +84,8 @@ describe.each(KINDS)("an image of a member of kind %s", (kind) => {
       const [victim, ...others] = cluster.members.toReversed();
       for (let step = EVERY; ; step += EVERY) {
         await victim.kill();
-        // For 30 s after an image etcd keeps the whole log, which would do. A new process does not remember the image.
+        // For 30 s after an image etcd keeps the whole log, which would do. A new process does not remember
+        // the image.
         if (kind === "reference") {
           await Promise.all(others.map((member) => member.kill()));
           await Promise.all(others.map((member) => member.start()));

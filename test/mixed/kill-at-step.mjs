@@ -1,6 +1,7 @@
-// Loaded into a member by `node --import` (install-crash.test.ts). From the moment at which a database image begins to arrive, the member's
-// main thread counts its changes of files; writes that follow one another are one. Before the change numbered KILL_AT_STEP the process is
-// killed. Each step is written to the file KILL_STEPS.
+// Loaded into a member by `node --import` (install-crash.test.ts). From the moment at which a database
+// snapshot begins to arrive, the member's main thread counts its changes of files; writes that follow one
+// another are one. Before the change numbered KILL_AT_STEP the process is killed. Each step is written to the
+// file KILL_STEPS.
 
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";

@@ -1,4 +1,5 @@
-// All members of a cluster are replaced, one after the other, while the others run on. Those of etcd and ours take each other's place.
+// Replaces all members of a running cluster, one after the other. Go members are replaced with etcd-ts
+// members, and vice versa.
 
 import { afterEach, expect, test } from "vitest";
 import { rpcpb } from "#proto";

@@ -1,5 +1,5 @@
-// The steps of docs/migrating-from-etcd.md, on a cluster that serves all the while: each member of etcd gives its data
-// directory to one of ours; later each of ours is replaced by a new member of etcd.
+// The steps of docs/migrating-from-etcd.md, on a cluster that serves all the while: each member of etcd gives
+// its data directory to one of ours; later each of ours is replaced by a new member of etcd.
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { KV, Maintenance } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";

@@ -1,4 +1,4 @@
-// A throttle in a cluster with a Go member, which must apply its log entry and go on.
+// Tests a throttle in a cluster with a Go member, which must apply the throttle's log entry and keep running.
 
 import { expect, test } from "vitest";
 import { KV } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";

@@ -1,4 +1,5 @@
-// etcd 3.7 and ours take turns on the same data directories while clients write: the files are etcd's own, and nothing is converted.
+// Tests that etcd 3.7 and etcd-ts can take turns on the same data directories while clients write. The files
+// have etcd's own formats, so nothing is converted.
 //
 //   REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.7) TURNS=100 npm run test:mixed -- turns
 

@@ -1,5 +1,5 @@
-// Random writes of every kind at whichever members of a cluster run, from the generator of the differential test. A call that
-// gets no answer, as while a leader is elected, is not counted and not repeated.
+// Sends random writes of every kind, from the differential test's generator, to the running members of a
+// cluster. A call that gets no response, as during an election, is neither counted nor retried.
 
 import { type DescMessage, fromBinary, type MessageShape } from "@bufbuild/protobuf";
 import { StatusCode } from "#proto";

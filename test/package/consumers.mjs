@@ -1,7 +1,8 @@
 #!/usr/bin/env node
-// npm run test:package [-- NAME...]: the package as projects use it. Packs this checkout, installs the file beside the tools of Node
-// projects into an empty folder, and runs each kind of program there: one row per kind, exit code 1 if one fails. A runtime that npm
-// has no binary of for this platform is left out, and the row says so.
+// npm run test:package [-- NAME...]: the package as projects use it. Packs this checkout, installs the file
+// beside the tools of Node projects into an empty folder, and runs each kind of program there: one row per
+// kind, exit code 1 if one fails. A runtime that npm has no binary of for this platform is left out, and the
+// row says so.
 
 import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -203,7 +204,10 @@ const project = join(folder, "project");
 const npm = (cwd, ...args) =>
   run("npm", [...args, "--prefer-offline", "--no-audit", "--no-fund"], { cwd, maxBuffer: 2 ** 26 });
 
-/** Packs this checkout, whose dist is up to date, and installs everything at once. npm passes over optional packages that it lacks. */
+/**
+ * Packs this checkout, whose dist is up to date, and installs everything at once. npm passes over optional
+ * packages that it lacks.
+ */
 async function install() {
   const packed = await npm(ROOT, "pack", "--ignore-scripts", "--json", "--pack-destination", folder);
   const [{ filename }] = JSON.parse(packed.stdout);

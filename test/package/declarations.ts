@@ -1,8 +1,10 @@
-// The type declarations of a built release without private members, which would make each class differ from that of any other release.
+// The type declarations of a built release without private members, which would make each class differ from
+// that of any other release.
 //
 //   node declarations.ts FOLDER_OF_THE_BUILT_RELEASE released/RELEASE.tar.gz     (Node 22.18 or later)
 //
-// keeps those of a release: the folder `then`, and `check.ts`, which compiles if the ones in a folder `today` fit them.
+// keeps those of a release: the folder `then`, and `check.ts`, which compiles if the ones in a folder `today`
+// fit them.
 
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -21,7 +23,10 @@ const INSIDE: readonly (readonly [RegExp, string])[] = [
   // As private ones, which have no parameters there.
   [/(protected constructor)\([^;]*\);/g, "$1();"],
 ];
-/** Left out: a symbol, options that hold whole clients, whose type grows, and a class that no program could construct. */
+/**
+ * Left out: a symbol, options that hold whole clients, whose type grows, and a class that no program could
+ * construct.
+ */
 const UNCHECKED = ["RecoverableError", "MirrorOptions", "compat/etcd3/index Election"];
 
 /** Copies the declarations that the package's entries need from the folder `dist` to `to`. */

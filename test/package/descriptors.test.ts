@@ -1,4 +1,4 @@
-// The schemas as scripts/descriptors.mjs puts them into a bundle, beside those that protobuf reads.
+// Compares the schemas that scripts/descriptors.mjs embeds in a bundle with those of the generated modules.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,7 +12,10 @@ import { expect, onTestFinished, test } from "vitest";
 const PLUGIN = resolve(import.meta.dirname, "../../scripts/descriptors.mjs");
 const INPUT = resolve(import.meta.dirname, "../../dist/proto/generated.js");
 
-/** Every schema in the namespaces of a module: the bytes of its file, and how its parts are named and connected. */
+/**
+ * Every schema in the namespaces of a module: the bytes of its file, and how its parts are named and
+ * connected.
+ */
 async function schemasIn(path: string): Promise<unknown[]> {
   const namespaces: object[] = Object.values(await import(pathToFileURL(path).href));
   const files: DescFile[] = namespaces.flatMap(Object.values).filter((value) => value?.kind === "file");

@@ -1,4 +1,4 @@
-// How bin/launch.js keeps the code that V8 has compiled, shown with a bundle of one small program.
+// Tests the code cache and the V8 flags of bin/launch.js, using a bundle of one small program.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import {
@@ -204,7 +204,8 @@ function loadedBy(program: string, args: string[], exitCode: number): string[] {
 }
 
 test("a start loads the member as one file, and no schema, client or gateway before it needs one", () => {
-  // If a file with "later" in its name is loaded, the top level of a module uses something in it. Use that in a function.
+  // If a file with "later" in its name is loaded, the top level of a module uses something in it. Use that in
+  // a function.
   expect(loadedBy("etcd", ["--version"], 0)).toEqual(["etcd.js", expect.stringMatching(/^etcd-member-/)]);
 });
 

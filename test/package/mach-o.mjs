@@ -1,4 +1,5 @@
-// The signature of a program or library for macOS, which Apple's processors demand: a sum of each page of the file.
+// Checks the code signature of a macOS executable or library, which Apple silicon requires. It contains a
+// hash of each page of the file.
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";

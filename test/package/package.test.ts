@@ -1,4 +1,5 @@
-// What npm would publish: packed from a copy of this checkout, installed into an empty folder, and used from there.
+// Tests the package that npm would publish. It is packed from a copy of this checkout, installed into an
+// empty directory, and used from there.
 
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";

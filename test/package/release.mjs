@@ -1,10 +1,10 @@
 #!/usr/bin/env node
-// npm run test:release: installs each file of release/ where there is no Node, and runs it. As root, on Debian with debootstrap,
-// qemu-user-static, libstdc++6-arm64-cross and libatomic1-arm64-cross.
+// npm run test:release: installs each file of release/ where there is no Node, and runs it. As root, on
+// Debian with debootstrap, qemu-user-static, libstdc++6-arm64-cross and libatomic1-arm64-cross.
 //
-// The Debian package goes into an empty Debian root; three members with TLS start there, one is killed, and the others go on. The
-// archive and the image's layer have to answer as well. A member for arm64 runs in an emulator. Of what macOS gets, the signatures are
-// checked, and the scripts run with this Node.
+// The Debian package goes into an empty Debian root; three members with TLS start there, one is killed, and
+// the others go on. The archive and the image's layer have to answer as well. A member for arm64 runs in an
+// emulator. Of what macOS gets, the signatures are checked, and the scripts run with this Node.
 
 import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";

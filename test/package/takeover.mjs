@@ -1,9 +1,10 @@
 #!/usr/bin/env node
-// npm run test:takeover: the Debian package of release/ takes the place of Debian 12's own etcd-server, with its data, and gives it back. As
-// root, on Debian with debootstrap.
+// npm run test:takeover: the Debian package of release/ takes the place of Debian 12's own etcd-server, with
+// its data, and gives it back. As root, on Debian with debootstrap.
 //
-// No systemd runs there. The test starts what the installed unit names, with its environment and as its user. First one member goes both
-// ways; then each of three members of etcd 3.4 is replaced under writes, and all go back together.
+// No systemd runs there. The test starts what the installed unit names, with its environment and as its user.
+// First one member goes both ways; then each of three members of etcd 3.4 is replaced under writes, and all
+// go back together.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-// Calls through the gRPC proxy whose answer depends on other calls. The cluster is one without a network.
+// Tests calls through the gRPC proxy whose response depends on other calls. The cluster is a fake.
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { SILENT, utf8 } from "#base";

@@ -1,4 +1,5 @@
-// While one member is cut off from the others, etcdctl and the gRPC proxy, which know all of them, go on through those that can serve.
+// Tests that etcdctl and the gRPC proxy keep working through the healthy members while one member is
+// partitioned.
 
 import { expect, test } from "vitest";
 import { Client } from "#client";

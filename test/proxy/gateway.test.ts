@@ -1,4 +1,5 @@
-// The TCP gateway: choice of endpoints, failures, half-closed connections, and a client of a member behind it.
+// The TCP gateway: choice of endpoints, failures, half-closed connections, and a client of a member behind
+// it.
 
 import { createConnection, createServer, type Server, type Socket } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";

@@ -1,4 +1,5 @@
-// The Lock and Election services, over a client and in a member, against those of the reference: the same calls get the same answers.
+// Compares our Lock and Election services, on a client and in a member, with the Go etcd's. The same calls
+// must get the same responses.
 
 import {
   create,

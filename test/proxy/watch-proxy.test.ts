@@ -1,4 +1,4 @@
-// Watches through the gRPC proxy when things happen at the cluster that seldom do. The cluster is one without a network.
+// Tests watches through the gRPC proxy during rare events in the cluster. The cluster is a fake.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { afterEach, beforeEach, expect, test } from "vitest";

@@ -3,10 +3,11 @@
 //   npm run test:released-clients                         # all releases
 //   npm run test:released-clients -- --project fafbd25b   # one
 //
-// Each release's tests come from the git history, and are unpacked into a directory whose package.json, bin and
-// dist are today's. A test that imports a public module gets today's build. Modules that were never public are
-// only scaffolding for the tests, so those stay the release's own. The unit tests in src/client are not run:
-// they import files that an application cannot. The tests are unchanged, except as repaired-tests.ts says.
+// Each release's tests come from the git history, and are unpacked into a directory whose package.json, bin
+// and dist are today's. A test that imports a public module gets today's build. Modules that were never
+// public are only scaffolding for the tests, so those stay the release's own. The unit tests in src/client
+// are not run: they import files that an application cannot. The tests are unchanged, except as
+// repaired-tests.ts says.
 
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";

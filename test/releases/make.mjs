@@ -4,8 +4,8 @@
 //   node test/releases/make.mjs /tmp/old test/releases/COMMIT.tar.gz
 //
 // A release writes its restart caches only for large databases. To get them in a small archive, lower two
-// thresholds before the build, where the release has them: `KEPT_INDEX_KEYS_MIN` in src/server/limits.ts to 1,
-// and `BYTES_MIN` in src/storage/kept-heads.ts to 32 KiB. Neither affects a file format.
+// thresholds before the build, where the release has them: `KEPT_INDEX_KEYS_MIN` in src/server/limits.ts to
+// 1, and `BYTES_MIN` in src/storage/kept-heads.ts to 32 KiB. Neither affects a file format.
 //
 // An archive contains:
 //
@@ -86,7 +86,10 @@ function ctl(endpoint, args, input = "") {
 
 /** Release 4bf73d9 has no users, and runs clusters of one only. */
 const IS_FIRST = !ctl("", ["--help"]).includes("\n  user ");
-/** The database cuts keys at 1024 bytes, and the revision log has keys of its own: only names of users and roles can be that long. */
+/**
+ * The database cuts keys at 1024 bytes, and the revision log has keys of its own: only names of users and
+ * roles can be that long.
+ */
 const LONG = "u".repeat(1100);
 
 function fill(endpoint) {

@@ -17,7 +17,9 @@ interface Answer {
 
 const ARCHIVES = readdirSync(import.meta.dirname).filter((name) => name.endsWith(".tar.gz"));
 
-/** The restart caches in each archive. Whether a member uses or ignores them, its responses must be the same. */
+/**
+ * The restart caches in each archive. Whether a member uses or ignores them, its responses must be the same.
+ */
 const CACHES: Readonly<Record<string, readonly string[]>> = {
   "fafbd25b.tar.gz": ["one/member/keys.index"],
   "8d5462df.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],

@@ -1,13 +1,13 @@
 #!/usr/bin/env node
 // npm run test:backups -- --minutes 60 [--interval SECONDS] [--rate N] [--seed N] [--dir FOLDER] [--keep]
 //
-// Three members save scheduled backups into one folder while clients write, and one member after the other is killed, every second time
-// while a backup is being written. What makes it fail:
+// Three members save scheduled backups into one directory while clients write. The members are killed in
+// turn, every second time while a backup is being written. The run fails on any of these:
 //
-//   missing     no backup for five intervals, or one that a member's log names is not there
-//   damaged     `etcdutl snapshot verify` refuses a file
-//   old         a backup has not got what was acknowledged ten seconds before its time
-//   metric      a member tells another time than that of a backup, or at the end not that of the newest one
+//   missing     there was no backup for five intervals, or one that a member has logged does not exist
+//   damaged     `etcdutl snapshot verify` rejects a file
+//   old         a backup lacks a write that was acknowledged ten seconds before its time
+//   metric      a member reports a time that no backup has, or at the end not that of the newest one
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -25,7 +25,10 @@ const DOWN_MS_MAX = 20_000;
 const KILL_PAUSE_MS = 20_000;
 /** A backup of a follower may lack what the follower had not applied yet. */
 const LAG_MS = 10_000;
-/** One until it is due, one for a look, two while another member seems to write it, and one for the busy machine. */
+/**
+ * One until it is due, one for a look, two while another member seems to write it, and one for the busy
+ * machine.
+ */
 const GAP_INTERVALS_MAX = 5;
 
 const { values } = parseArgs({

@@ -1,9 +1,10 @@
 #!/usr/bin/env node
 // npm run test:failover -- --rounds 50 [--seed N] [--ttl SECONDS]
 //
-// Programs hold locks, leases and registrations while the leader of their cluster is cut off, frozen or killed, again and again, at another
-// moment between two renewals each time. Another member leads soon and gives every lease its whole time anew, so nothing may be lost. Each round lasts
-// longer than the TTL: what nothing renews ends in it.
+// Programs hold locks, leases and registrations while the leader of their cluster is cut off, frozen or
+// killed, again and again, at another moment between two renewals each time. Another member leads soon and
+// gives every lease its whole time anew, so nothing may be lost. Each round lasts longer than the TTL: what
+// nothing renews ends in it.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";

@@ -1,4 +1,4 @@
-// The verdict of a soak, on the second half of its samples.
+// Decides whether a soak test has passed, from the second half of its samples.
 
 import { MEBIBYTE } from "../../tools/bench/report.mjs";
 

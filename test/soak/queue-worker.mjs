@@ -1,4 +1,5 @@
-// A worker of test/soak/queue.mjs: `node queue-worker.mjs ENDPOINTS`. Each job takes some milliseconds, and every fiftieth start fails.
+// A worker of test/soak/queue.mjs: `node queue-worker.mjs ENDPOINTS`. Each job takes some milliseconds, and
+// every fiftieth start fails.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, op } from "../../dist/client/index.js";

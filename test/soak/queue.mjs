@@ -1,8 +1,9 @@
 #!/usr/bin/env node
 // npm run test:queue -- --jobs 10000 --faults 50 [--seed N]
 //
-// Four workers do jobs on three members, while workers and members are killed, frozen and cut off, one fault after the other. What makes it
-// fail: a job that is lost, one that is completed twice although it was added once, and one that is given up.
+// Four workers do jobs on three members, while workers and members are killed, frozen and cut off, one fault
+// after the other. What makes it fail: a job that is lost, one that is completed twice although it was added
+// once, and one that is given up.
 
 import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -70,7 +71,10 @@ const FAULTS = {
   },
 };
 
-/** Jobs of which the answer to a call was lost. Such a job may have been added, and done, before the next call. */
+/**
+ * Jobs of which the answer to a call was lost. Such a job may have been added, and done, before the next
+ * call.
+ */
 const uncertain = new Set();
 
 /** Adds the jobs evenly over the time that the faults take. */

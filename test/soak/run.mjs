@@ -1,15 +1,18 @@
 #!/usr/bin/env node
-// npm run test:soak -- --minutes 30 [--keys N] [--value-bytes N] [--retention 30s] [--seed N] [--dir FOLDER] [--keep]
+// npm run test:soak -- --minutes 30 [--keys N] [--value-bytes N] [--retention 30s] [--seed N]
+//                      [--dir FOLDER] [--keep]
 //
-// One member with automatic compaction and without any call of Defragment, at a full write rate: puts and deletes of random keys.
-// Every ten seconds it prints a line. At the end it judges the second half of the time:
+// Runs one member at full write rate, with puts and deletes of random keys. It compacts automatically, and
+// Defragment is never called. A line is printed every ten seconds. At the end, the second half of the run
+// must pass these checks:
 //
-//   disk      the database's file is at most 1.5 times the live data: keys and values that clients can read, which are the current
-//             ones and the history that compaction keeps. History grows until the next compaction, so the most of the last
-//             minutes counts. The log does not: it has a fixed share, some segments of 64 MB. While the member rewrites the
-//             file there are two, which do not count either; the most that both took is printed.
-//   memory    the resident memory without mapped files is on average no larger in the last quarter than in the third.
-//   answers   every write succeeds, and the member has the keys that it should have.
+//   disk      The database file is at most 1.5 times the live data, which is the current keys and values and
+//             the history that compaction retains. History grows until the next compaction, so its peak of
+//             the last minutes counts. The WAL does not count, because it has a fixed size of a few 64 MB
+//             segments. Neither does the second file during a rewrite; the peak size of both is printed.
+//   memory    The mean resident memory, without mapped files, is no larger in the last quarter than in the
+//             third.
+//   answers   Every write succeeds, and the member has the keys that it should have.
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -24,7 +27,10 @@ import { Writer } from "./writer.mjs";
 
 const SAMPLE_MS = 1000;
 const SAMPLES_PER_LINE = 10;
-/** The history is what the machine writes in up to twice the retention. At 140 MB/s that is more than the benches' quota of 8 GiB. */
+/**
+ * The history is what the machine writes in up to twice the retention. At 140 MB/s that is more than the
+ * benches' quota of 8 GiB.
+ */
 const QUOTA_BYTES = 64 * 1024 ** 3;
 const PREFIX = Buffer.from("soak/");
 const root = resolve(import.meta.dirname, "../..");

@@ -1,4 +1,4 @@
-// What the soak looks at every second: sizes of files, memory of the member, and what was written.
+// Takes the soak test's sample once a second: the file sizes, the member's memory, and the amount written.
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";

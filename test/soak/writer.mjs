@@ -1,5 +1,5 @@
-// The load of the soak: puts and deletes of random keys, as fast as the member answers them. It knows the length of each value
-// that the member holds, so that the size of the live data is exact and not asked for.
+// Generates the soak test's load: puts and deletes of random keys, as fast as the member responds. It tracks
+// the length of every stored value, so it knows the exact size of the live data without asking the member.
 
 import { bytesField, PUT, putRequest } from "../../tools/bench/messages.mjs";
 
@@ -29,7 +29,9 @@ export class Writer {
     this.liveKeys = 0;
     /** Bytes of all keys and values that are current. */
     this.liveBytes = 0;
-    /** Bytes of those that were, up to now, and at every NOTE_REVISIONS-th write. Each write makes a revision. */
+    /**
+     * Bytes of those that were, up to now, and at every NOTE_REVISIONS-th write. Each write makes a revision.
+     */
     this.supersededBytes = 0;
     this.notes = [0];
     this.writes = 0;
@@ -37,7 +39,10 @@ export class Writer {
     this.failure = undefined;
   }
 
-  /** Writes until `isOver` says so; resolves when every call is answered. At first each key is put once, in order. */
+  /**
+   * Writes until `isOver` says so; resolves when every call is answered. At first each key is put once, in
+   * order.
+   */
   async run(endpoint, isOver) {
     const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => endpoint.dial()));
     const chains = clients.flatMap((client) =>

@@ -1,4 +1,5 @@
-// Other people's programs under test: started as processes, ended for certain, with their last output at hand when something fails.
+// Runs third-party programs for tests. They are started as processes and reliably terminated, and their last
+// output is kept for error messages.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { Maintenance } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";
@@ -53,7 +54,10 @@ export class Program {
   }
 }
 
-/** Asks until there is an answer that is neither undefined nor false, and returns it. An attempt that throws counts as none. */
+/**
+ * Asks until there is an answer that is neither undefined nor false, and returns it. An attempt that throws
+ * counts as none.
+ */
 export async function eventually<T>(
   what: string,
   attempt: () => Promise<T | undefined | false>,

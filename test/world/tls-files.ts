@@ -1,4 +1,4 @@
-// One certificate on disk for everything on 127.0.0.1, and its authority.
+// Writes a CA and one certificate to disk, which everything on 127.0.0.1 uses.
 
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
-// One program runs with the npm package etcd3 and with ours, on a new server each, and must see the same.
+// Runs one application with the npm package etcd3 and with our replacement, each on a new server, and
+// compares what it sees.
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -14,7 +15,9 @@ import { turns, until } from "#testing";
 import * as ours from "./index.js";
 import { clientConfig } from "./options.js";
 
-/** Ours has the types of the original as far as this program needs them: it is checked against the original's. */
+/**
+ * Ours has the types of the original as far as this program needs them: it is checked against the original's.
+ */
 type Library = typeof original;
 
 const LISTEN = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" as const };

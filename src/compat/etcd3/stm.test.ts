@@ -1,4 +1,4 @@
-// Software transactions of etcd3, as far as the program in etcd3.test.ts does not compare them with the original.
+// Tests the parts of etcd3's software transactions that etcd3.test.ts does not compare with the original.
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Etcd } from "#embed";

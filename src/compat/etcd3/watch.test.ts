@@ -1,4 +1,4 @@
-// Watchers of etcd3, as far as the program in etcd3.test.ts does not compare them with the original.
+// Tests the parts of etcd3's watchers that etcd3.test.ts does not compare with the original.
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

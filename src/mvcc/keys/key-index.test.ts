@@ -1,4 +1,4 @@
-// The key index against a naive one: same answers at every revision, whatever compaction has removed.
+// Compares the key index with a naive model at every revision, before and after compactions.
 
 import { crc32 } from "node:zlib";
 import { describe, expect, test, vi } from "vitest";

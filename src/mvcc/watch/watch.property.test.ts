@@ -1,7 +1,7 @@
-// Random histories against what a watch promises. The model is the store's own list of records: what a watcher must get
-// is every record from its start that matches, in order, and at any moment it must have a prefix of that. The other
-// promises are checked at each response: atomic, bookmarkable, filtered, with the right previous value, and canceled by
-// compaction or complete, never silent.
+// Checks the guarantees of watches in random histories. The model is the store's own list of records. A
+// watcher must receive every matching record from its start revision on, in order, and at any moment it must
+// have a prefix of them. Each response must also be atomic, bookmarkable and filtered, and have the right
+// previous values. A watch is either complete or canceled by a compaction, but never silent.
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -18,7 +18,9 @@ import {
 } from "./testkit.js";
 
 const KEYS = ["a", "b", "c", "d"];
-/** What one response may hold of several revisions, and what it may take around the events and around each. */
+/**
+ * What one response may hold of several revisions, and what it may take around the events and around each.
+ */
 const RESPONSE_BYTES = 150;
 const FRAMING_BYTES = 50;
 
@@ -113,7 +115,10 @@ class Run {
   private nowMs = 0;
   private readonly prompt: boolean;
 
-  /** @param queue bound of a stream's queue; 0 is none, then everything is pulled at the end of each turn and no watcher ever lags */
+  /**
+   * @param queue bound of a stream's queue; 0 is none, then everything is pulled at the end of each turn and
+   *   no watcher ever lags
+   */
   constructor(queue: number) {
     this.prompt = queue === 0;
     this.hub = new WatchHub(this.store, {

@@ -1,4 +1,4 @@
-// The index against the obvious: a list of watchers, asked one by one.
+// Compares the watcher index with a linear search through a list of watchers.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// Log files on the real disk: rotated by the member, or renamed by another program.
+// Tests log files on the real disk, both when the member rotates them and when another process renames them.
 
 import { execFileSync } from "node:child_process";
 import {

@@ -1,4 +1,4 @@
-// Traces of an embedded server, at a collector.
+// Tests the spans that an embedded server sends to an OpenTelemetry collector.
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { defaultConfig } from "#config";

@@ -1,4 +1,5 @@
-// JSON in and out. test/differential/json-requests.txt has many more requests, compared with etcd.
+// Tests the gateway's JSON parsing and output. test/differential/json-requests.txt has many more requests,
+// which are compared with etcd.
 
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";

@@ -1,4 +1,4 @@
-// Rights that change while a request is being answered.
+// Tests permissions that change while a request is being served.
 
 import { type DescMessage, fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -126,7 +126,8 @@ test("a watcher gets nothing from after the loss of its right, however much a tu
   watch.onMessage?.(messageBytes(rpcpb.WatchRequestSchema, request));
   expect(responses).toMatchObject([{ created: true, canceled: false }]);
 
-  // As a member gets them that was cut off: another one proposed the deletion after it had applied the change.
+  // As a member gets them that was cut off: another one proposed the deletion after it had applied the
+  // change.
   const revoke = Operation.AuthUserRevokeRole.encode({ name: "alice", role: "reader" });
   const remove = Operation.DeleteRange.encode(range);
   const outcomes = [

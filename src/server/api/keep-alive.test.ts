@@ -1,5 +1,5 @@
-// A stream of renewals against a lessor of its own and a member that is played: it leads or not, for certain or not, and
-// its reads are answered when the test says so.
+// Tests a LeaseKeepAlive stream with a real lessor and a fake member. The test controls whether the member
+// leads, whether it is certain of that, and when its reads complete.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { beforeEach, describe, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// Calls with tokens that this member cannot judge yet.
+// Tests calls whose token this member cannot verify until it has caught up with the log.
 
 import { expect, test } from "vitest";
 import { utf8, utf8Text, WireError } from "#base";

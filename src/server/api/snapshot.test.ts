@@ -1,4 +1,5 @@
-// One snapshot for several calls: those that take nothing hold up no other, and get the same bytes later.
+// Tests a snapshot that several calls share. A call that stops reading blocks no other, and gets the same
+// bytes later.
 
 import { createHash } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";

@@ -1,4 +1,4 @@
-// The hand-written decoder of watch requests against what the generated codec writes.
+// Tests the hand-written decoder of watch requests with the output of the generated codec.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";

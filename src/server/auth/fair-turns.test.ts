@@ -1,4 +1,4 @@
-// One that asks for much delays itself; what is abandoned holds up nothing.
+// Tests that a client with many logins delays only itself, and that abandoned requests delay no one.
 
 import { expect, test } from "vitest";
 import { FairTurns } from "./fair-turns.js";

@@ -1,5 +1,6 @@
-// Database and log that do not belong together: the log forgotten, put back from an older copy, or taken from another cluster. A start
-// is refused with cause and remedy, or brings everything back.
+// Tests a database and a WAL that do not belong together, because the WAL is missing, is an older copy, or
+// comes from another cluster. The member must either recover everything, or refuse to start with the cause
+// and a remedy.
 
 import { beforeEach, expect, test } from "vitest";
 import { MemoryDisk, Wal, WalSnapshot } from "#storage";

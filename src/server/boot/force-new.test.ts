@@ -1,4 +1,4 @@
-// A survivor goes on alone with what is on its disk.
+// Tests --force-new-cluster, with which a surviving member continues alone with the data on its disk.
 
 import { expect, test } from "vitest";
 import { utf8 } from "#base";

@@ -17,7 +17,10 @@ function self(id: bigint, clientUrls: readonly string[]): Member {
   return { id, name: "m3", peerUrls: [URL], clientUrls, isLearner: false };
 }
 
-/** Starts member `id` of cluster 1. @param lists what each other member says @param theirCluster the cluster that they belong to */
+/**
+ * Starts member `id` of cluster 1. @param lists what each other member says @param theirCluster the cluster
+ * that they belong to
+ */
 function start(id: bigint, lists: readonly Member[][], theirCluster = 1n, isNew = true): Promise<void> {
   const others = lists.map((_, i) => ({ id: FIRST + BigInt(i), peerUrls: [String(i)] }));
   const members = async ([place]: readonly string[]) => {

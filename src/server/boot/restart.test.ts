@@ -1,4 +1,5 @@
-// Databases of etcd that lack the configuration of raft, or have that of another cluster: only the log snapshot has the right one.
+// Tests restarts on etcd databases whose Raft configuration is missing or belongs to another cluster, so that
+// only the Raft snapshot has the right one.
 
 import { beforeEach, describe, expect, test } from "vitest";
 import { utf8 } from "#base";

@@ -1,4 +1,4 @@
-// The key of a request, as the usage table and the log get it.
+// Tests how the key of a request is extracted for the usage table and the log.
 
 import { expect, test } from "vitest";
 import { SeededRandom, utf8 } from "#base";

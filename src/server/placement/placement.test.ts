@@ -1,4 +1,4 @@
-// Clusters whose disks are described by functions, sampled as the leader would sample them.
+// Tests leader placement on model clusters, whose disks are functions that are sampled as the leader would.
 
 import { expect, test } from "vitest";
 import { SeededRandom } from "#base";

@@ -1,5 +1,5 @@
-// Automatic compaction over hours that a manual clock lets pass. The revision is the minute, so that what is kept can be
-// read off the number.
+// Tests automatic compaction over several hours on a manual clock. The revision equals the minute, so the
+// compacted revision shows how much history is retained.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// The leader of a cluster whose other member is downgraded, on a manual clock.
+// Tests how the leader maintains the cluster version while another member is downgraded, on a manual clock.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// The pace of a compaction: with a store that takes its time, on a manual clock.
+// Tests the pace of a compaction, with a slow store and a manual clock.
 
 import { expect, test } from "vitest";
 import { CompactionProgress, type Store } from "#mvcc";
@@ -6,7 +6,10 @@ import { ManualClock } from "#testing";
 import { environmentOf } from "../../replica/testkit.js";
 import { Compact } from "./compact.js";
 
-/** The budgets of the slices in so many milliseconds, in which each record costs `recordMs`. Each compaction takes so many slices. */
+/**
+ * The budgets of the slices in so many milliseconds, in which each record costs `recordMs`. Each compaction
+ * takes so many slices.
+ */
 async function budgets(
   recordMs: number,
   durationMs: number,

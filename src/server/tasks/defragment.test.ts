@@ -1,4 +1,4 @@
-// When a member rewrites its database by itself, with a played backend and a manual clock.
+// Tests when a member defragments its database automatically, with a fake backend and a manual clock.
 
 import { expect, test } from "vitest";
 import { ManualClock } from "#testing";

@@ -1,4 +1,4 @@
-// When a member brings up to date what it keeps for its start.
+// Tests when a member rewrites the cache file `keys.heads`.
 
 import { expect, test } from "vitest";
 import { turns } from "#testing";

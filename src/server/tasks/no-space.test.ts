@@ -1,4 +1,4 @@
-// The end of a NOSPACE alarm without a call of an operator.
+// Tests when a NOSPACE alarm is cleared automatically.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";

@@ -1,4 +1,5 @@
-// By which request a member publishes its name: etcd 3.4 panics on the v3 request, and etcd 3.7 skips the v2 one.
+// Tests with which request a member publishes its name: etcd 3.4 panics on the v3 request, and etcd 3.7 skips
+// the v2 one.
 
 import { expect, test } from "vitest";
 import { Membership } from "#cluster";

@@ -1,5 +1,5 @@
-// Checkpoints of leases from the flag to the disk: how much was left survives a restart, a renewal makes it worthless. And renewals that
-// wait for a revocation.
+// Tests lease checkpoints from the flag to the disk: the remaining TTL survives a restart, and a renewal
+// invalidates it. Also tests renewals that wait for a revocation.
 
 import { afterEach, describe, expect, test } from "vitest";
 import { ANONYMOUS } from "#auth";

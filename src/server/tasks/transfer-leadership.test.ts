@@ -1,4 +1,4 @@
-// A leader that stops while the others stop too.
+// Tests the leadership transfer of a leader that stops while the other members stop too.
 
 import { expect, test } from "vitest";
 import type { Replica } from "#replica";

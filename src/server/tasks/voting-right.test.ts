@@ -1,4 +1,4 @@
-// A member that has just started, and what the others say of it.
+// Tests when a member that has just started may vote, depending on what its peers report about it.
 
 import { expect, test } from "vitest";
 import type { Membership } from "#cluster";
@@ -20,7 +20,10 @@ const PATIENCE_MS = PROOF_TIMEOUTS * ELECTION_TIMEOUT_MS;
 class PlayedMember {
   /** Answers each question to a member; undefined leaves it without an answer for ever. */
   readonly answers = new Map<MemberId, Standing | "unsupported">();
-  /** The client URLs of this member in the lists of etcd's members, until they have applied their logs, and then. */
+  /**
+   * The client URLs of this member in the lists of etcd's members, until they have applied their logs, and
+   * then.
+   */
   listed: readonly [before: string[], after: string[]] = [[], []];
   readonly failures: string[] = [];
   required: unknown;
@@ -31,7 +34,8 @@ class PlayedMember {
   private readonly clock = new ManualClock();
 
   /**
-   * @param last the end of its log @param snapshot the log begins with it @param ids the members that it knows
+   * @param last the end of its log @param snapshot the log begins with it @param ids the members that it
+   *   knows
    * @param isOnlyVoter the others are learners
    */
   constructor(

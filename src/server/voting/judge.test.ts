@@ -1,4 +1,5 @@
-// The cases of judge.ts. DESIGN.md shows the same rows: `npx vitest run src/server/voting -u` writes them there.
+// The cases of judge.ts. DESIGN.md shows the same rows: `npx vitest run src/server/voting -u` writes them
+// there.
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// What a commit promises when others are on their way, and what a disk leads to that refuses.
+// Tests the guarantees of concurrent commits, and the effects of disk errors.
 
 import { mkdtempSync, readdirSync, readlinkSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// One suite for the backend with its threads and without: random operations against a plain map, with commits, reopenings and crashes between.
+// Compares the backend with a plain map, both with and without its worker threads. Random operations are
+// mixed with commits, reopening and crashes.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

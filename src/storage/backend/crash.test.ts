@@ -1,5 +1,5 @@
-// A process that is killed in the middle of commits, again and again: each transaction is there as a whole or not at all,
-// and nothing that was acknowledged is missing.
+// Repeatedly kills a process in the middle of its commits. Each transaction must be atomic, and no
+// acknowledged one may be lost.
 
 import { spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -17,7 +17,10 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-/** Commits batches whose last write is the number of their last revision, defragments now and then, reports each commit. */
+/**
+ * Commits batches whose last write is the number of their last revision, defragments now and then, reports
+ * each commit.
+ */
 const CHILD = `
 const { BboltBackend, NodeDisk } = await import(process.argv[1]);
 const backend = await BboltBackend.open({ disk: new NodeDisk(), path: process.argv[2] });

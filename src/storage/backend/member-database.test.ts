@@ -1,4 +1,4 @@
-// The database of a member at its start, and copies of databases with changes.
+// Tests opening a member's database at startup, and copying a database with changes.
 
 import { spawn, spawnSync } from "node:child_process";
 import {

@@ -1,4 +1,4 @@
-// Whatever the cache still has is what was put in, whatever it has forgotten since.
+// Tests that the record cache returns either exactly what was stored or nothing.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";

@@ -1,4 +1,5 @@
-// Random transactions against a plain map, with crashes and failures of the disk between and inside of them.
+// Compares the database with a plain map under random transactions, with crashes and disk failures between
+// and during them.
 
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { compareBytes, concatBytes, DiskError, hexOf, SeededRandom } from "#base";
@@ -42,7 +43,10 @@ function readLines({ reader }: Pick<Database, "reader">): string[] {
   });
 }
 
-/** Reads the whole tree, trusting nothing, and checks that the page table has exactly the pages of the tree as used. */
+/**
+ * Reads the whole tree, trusting nothing, and checks that the page table has exactly the pages of the tree as
+ * used.
+ */
 async function checkFile(disk: FaultyDisk, database: Database): Promise<void> {
   const { usedPages } = await readUntrusted(disk, PATH);
   const { reader } = database;
@@ -265,7 +269,8 @@ describe("database file", () => {
   test("does not take a client's value for a meta page", async () => {
     const run = new Run(10);
     await run.open();
-    // Its run of pages begins near the start of the file, and covers where the second meta page of a file with larger pages would be.
+    // Its run of pages begins near the start of the file, and covers where the second meta page of a file
+    // with larger pages would be.
     const key = revision(1, false);
     const value = new Uint8Array(20 * 4096);
     const forged = { pageSize: 65536, root: 3, pages: 4, transaction: 1e9, table: undefined };
@@ -382,7 +387,10 @@ describe("damaged checksums", () => {
   }
 });
 
-/** Cuts the power or fails the disk at some operation of the commit. @returns whether the transaction is there afterwards */
+/**
+ * Cuts the power or fails the disk at some operation of the commit. @returns whether the transaction is there
+ * afterwards
+ */
 async function interrupt(run: Run, changes: Changes): Promise<boolean> {
   const before = run.database.reader.transaction;
   const isFull = run.random.below(3) === 0;

@@ -1,4 +1,5 @@
-// Files that etcd wrote, which have no checksums: any damage to one is an error or gives other values, never a crash or a hang.
+// Tests corrupt files that etcd wrote, which have no checksums. Corruption may cause an error or different
+// values, but never a crash or a hang.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
-// One suite for all disks, and what only the real one has: the lock of a process.
+// Runs one suite against every implementation of `Disk`, and tests the process lock, which only the real one
+// has.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import * as fs from "node:fs";

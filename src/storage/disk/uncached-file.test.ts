@@ -62,7 +62,9 @@ async function withStrict(code: string | undefined, use: (file: UncachedFile, di
   fs.closeSync(fd);
 }
 
-/** Reads in both ways: on from the last read, a little behind it, or anywhere, also at the end of the file. */
+/**
+ * Reads in both ways: on from the last read, a little behind it, or anywhere, also at the end of the file.
+ */
 async function readAndCompare(file: UncachedFile): Promise<void> {
   const random = new SeededRandom(1);
   for (let i = 0, at = 0; i < 400; i++) {

@@ -1,4 +1,4 @@
-// The database of a release becomes etcd's file. The power may fail before any step.
+// Tests the migration of an earlier release's LMDB database to bbolt, with a power loss before each step.
 
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";

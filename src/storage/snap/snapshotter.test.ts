@@ -1,4 +1,5 @@
-// Snapshot files: found again only if whole and vouched for, never half there after a crash.
+// Tests Raft snapshot files. One is used only if it is intact and the WAL refers to it, and a crash never
+// leaves a partial one.
 
 import { expect, test } from "vitest";
 import { SeededRandom, utf8 } from "#base";

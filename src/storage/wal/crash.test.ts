@@ -1,7 +1,7 @@
-// Power failures and failing operations, one at every place. A member's life with its log (create, save, mark snapshots,
-// change segments, purge, stop, start again) runs on a disk in memory. For every number N the run is stopped at the N-th
-// operation, by a crash or by an error from there; what the next life reads must hold everything that was acknowledged, and
-// nothing that was not at least handed in. Lives follow each other on the same disk, so that repairs are crashed into too.
+// Tests the WAL with a power loss or an I/O error at every operation. A member's workload (create, save,
+// record snapshots, switch segments, purge, stop, restart) runs on an in-memory disk, and is interrupted at
+// the N-th operation for every N. The next run must read everything that was acknowledged, and nothing that
+// was never submitted. Runs follow each other on the same disk, so repairs are interrupted too.
 
 import { expect, test } from "vitest";
 import { type DiskError, Panic, type Random, SeededRandom } from "#base";
@@ -89,7 +89,9 @@ async function startLife(disk: FaultyDisk, ledger: Ledger, random: Random): Prom
   return wal;
 }
 
-/** One life: some saves in both ways, now and then a snapshot, an overwrite, a purge; then an orderly stop. */
+/**
+ * One life: some saves in both ways, now and then a snapshot, an overwrite, a purge; then an orderly stop.
+ */
 async function live(disk: FaultyDisk, ledger: Ledger, random: Random): Promise<void> {
   const wal = await startLife(disk, ledger, random);
   for (let steps = 1 + random.below(35); steps > 0; steps--) {

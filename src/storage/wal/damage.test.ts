@@ -1,6 +1,7 @@
-// Damage and torn tails. A log is cut at every byte of its last records, and every bit of a small log is flipped; each
-// time it must either come back with a prefix that keeps everything acknowledged before, with the cut-off part put
-// aside, or be refused with the place of the damage. It must never come back different.
+// Tests corruption and torn tails. A WAL is truncated at every byte of its last records, and every bit of a
+// small WAL is flipped. Each time, it must either open with a prefix that has everything acknowledged
+// earlier, keeping a copy of the removed part, or be rejected with the position of the corruption. It must
+// never open with different content.
 
 import { isDeepStrictEqual } from "node:util";
 import { beforeAll, describe, expect, test } from "vitest";

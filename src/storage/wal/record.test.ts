@@ -1,4 +1,5 @@
-// The format, by property: whatever is encoded comes back, in frames of the documented shape, and the sums chain.
+// Property tests of the record format: every record round-trips, frames have the documented layout, and the
+// checksums chain.
 
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";

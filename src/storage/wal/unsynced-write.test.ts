@@ -1,4 +1,5 @@
-// What may be cut off the end of a log: a write that was never synced, whatever the disk kept of it, and nothing else.
+// Tests what may be truncated from the end of a WAL: any remains of a write that was never fsynced, and
+// nothing else.
 
 import { beforeAll, describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
@@ -130,7 +131,10 @@ describe("a value that holds a piece of a real log", () => {
     piece = (await readFile(log, SEGMENT)).subarray(0, (await offsetsOf(log)).at(-1));
   });
 
-  /** The log with an entry more, whose value has the piece at this distance from its start, and the offset of that entry. */
+  /**
+   * The log with an entry more, whose value has the piece at this distance from its start, and the offset of
+   * that entry.
+   */
   async function withPiece(shift: number): Promise<{ disk: FaultyDisk; at: number }> {
     const disk = log.clone();
     const { wal } = await Wal.open(disk, DIRECTORY, new WalSnapshot(), OPTIONS);

@@ -1,5 +1,5 @@
-// The log from the outside: what is durable when, how often it syncs, how segments come and go. Damage and crashes have
-// tests of their own.
+// Tests the WAL's interface: what is durable when, how often it fsyncs, and how segments are created and
+// removed. damage.test.ts and crash.test.ts cover corruption and crashes.
 
 import { linkSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

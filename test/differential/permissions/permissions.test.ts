@@ -1,6 +1,6 @@
-// The permission matrix: every method of the server's table, with requests of every shape, from every kind of user, put to this
-// server and to the reference etcd. Both must permit it, or refuse it in the same words. A method that is new in the table fails
-// until requests.ts has a request for it.
+// The permission matrix: every method in the server's table is called with requests of every shape by every
+// kind of user, on etcd-ts and on the Go etcd. Both must permit it, or deny it with the same message. A new
+// method fails this test until requests.ts has a request for it.
 //
 // `npm test` asks every 10th cell, `npm run test:permissions` all of them.
 

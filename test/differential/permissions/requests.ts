@@ -1,5 +1,6 @@
-// What the matrix of permissions asks for: requests of every method in the server's table, and for keys every operation on every
-// shape of range, by itself and in transactions nested up to four deep, in the branch that is executed and in the other.
+// What the matrix of permissions asks for: requests of every method in the server's table, and for keys every
+// operation on every shape of range, by itself and in transactions nested up to four deep, in the branch that
+// is executed and in the other.
 
 import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { healthpb, reflectionpb, rpcpb } from "#proto";
@@ -133,8 +134,8 @@ const NO_PEER = ["http://127.0.0.1:1"];
 const EXACT = "exact";
 
 /**
- * By method, as in "KV/Range". What root may do has no effect here: it concerns things that do not exist, or exist already. Left
- * out is AuthDisable of root, which would end the comparison.
+ * By method, as in "KV/Range". What root may do has no effect here: it concerns things that do not exist, or
+ * exist already. Left out is AuthDisable of root, which would end the comparison.
  */
 export const REQUESTS: Readonly<Record<string, readonly Probe[]>> = {
   "KV/Range": direct(rpcpb.RangeRequestSchema, "requestRange"),

@@ -1,4 +1,5 @@
-// One of the two servers whose refusals are compared, with the users, roles, keys and leases that the matrix is about.
+// One of the two servers in the permission matrix, set up with the users, roles, keys and leases that it
+// needs.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";

@@ -1,5 +1,5 @@
-// The steps of a Dockerfile without Docker: each stage is a folder with a Debian of its own, and each RUN a chroot into it. It knows
-// the instructions that contrib/docker/Dockerfile has, and refuses others.
+// Runs a Dockerfile without Docker. Each stage is a directory with its own Debian, and each RUN is a chroot
+// into it. Only the instructions of contrib/docker/Dockerfile are supported, and others are rejected.
 
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync } from "node:fs";
@@ -8,7 +8,10 @@ import { join, relative } from "node:path";
 const AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt";
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/** Mounts what a container has, for the one command that follows; they end with it. The network is this machine's, with its authorities. */
+/**
+ * Mounts what a container has, for the one command that follows; they end with it. The network is this
+ * machine's, with its authorities.
+ */
 const ENTER = `
 mount --rbind /dev "$ROOT/dev"
 mount --rbind /proc "$ROOT/proc"
@@ -38,8 +41,11 @@ export class Stage {
   }
 }
 
-/** @param base a folder like the image that every stage begins with; @param context the folder that is sent to Docker
- *  @returns the last stage */
+/**
+ * @param base a folder like the image that every stage begins with; @param context the folder that is sent to
+ *   Docker
+ * @returns the last stage
+ */
 export function build(file: string, context: string, base: string, folder: string): Stage {
   const stages = new Map<string, Stage>();
   let stage = new Stage("");

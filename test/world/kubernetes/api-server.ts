@@ -1,4 +1,5 @@
-// The API server of ./apiserver as a process, and a client that speaks to it as kubectl does: JSON over HTTPS.
+// The API server of ./apiserver as a process, and a client that speaks to it as kubectl does: JSON over
+// HTTPS.
 
 import { execFileSync } from "node:child_process";
 import type { IncomingMessage } from "node:http";

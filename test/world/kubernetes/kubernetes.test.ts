@@ -1,4 +1,5 @@
-// A Kubernetes API server on three members with TLS, with its watch cache and without. The same on the reference's members.
+// A Kubernetes API server on three members with TLS, with its watch cache and without. The same on the
+// reference's members.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

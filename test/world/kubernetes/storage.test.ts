@@ -1,4 +1,5 @@
-// Kubernetes' own tests of its storage layer, which start an etcd for each test: here one of the members under test.
+// Kubernetes' own tests of its storage layer, which start an etcd for each test: here one of the members
+// under test.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, existsSync } from "node:fs";

@@ -1,5 +1,6 @@
-// How long a Kubernetes API server waits for three new members with TLS: events with their leases, one after another and many at once, and
-// the deletion of a collection. It prints the times of ours and of the reference; times are compared by who reads them, on a quiet machine.
+// Measures how long a Kubernetes API server waits for three new members with TLS: for events with leases,
+// sequentially and concurrently, and for the deletion of a collection. It prints the times of etcd-ts and of
+// the Go etcd without judging them, because they are comparable only on a quiet machine.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// Clients of many kinds compete for one lock on a cluster of three, and a tenth of the holders is killed. LOCK_ROUNDS sets the size.
+// Clients of many kinds compete for one lock on a cluster of three, and a tenth of the holders is killed.
+// LOCK_ROUNDS sets the size.
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { LockContest } from "../../client/lock-contest.js";

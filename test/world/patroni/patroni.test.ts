@@ -1,5 +1,6 @@
-// Patroni keeps its PostgreSQL cluster's state in etcd through the JSON gateway. Two PostgreSQL servers on a cluster of three members,
-// whose leader is killed again and again. Replication is synchronous, so that no acknowledged row may be lost.
+// Patroni keeps its PostgreSQL cluster's state in etcd through the JSON gateway. Two PostgreSQL servers on a
+// cluster of three members, whose leader is killed again and again. Replication is synchronous, so that no
+// acknowledged row may be lost.
 
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";

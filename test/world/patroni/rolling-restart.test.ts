@@ -1,5 +1,6 @@
-// Rolling restarts of an etcd cluster on a machine that has too much to do: the PostgreSQL primary under Patroni keeps its role.
-// Three members with TLS and users, beside four programs that take every processor time they get.
+// Tests that a PostgreSQL primary under Patroni keeps its role during rolling restarts of etcd on an
+// overloaded machine. Three members with TLS and authentication run beside four processes that use all the
+// CPU they get.
 
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,7 +18,10 @@ const BUSY_PROGRAMS = 4;
 const FLAGS = ["--client-cert-auth=false", "--trusted-ca-file="];
 const ROOT = { name: "root", password: "secret" };
 
-/** A restarted member of the reference knows no token that it gave before. This Patroni does not log in again to renew its lease. */
+/**
+ * A restarted member of the reference knows no token that it gave before. This Patroni does not log in again
+ * to renew its lease.
+ */
 const TARGETS = selectedTargets().filter((name) => name !== "reference");
 
 describe.runIf(have("patroni")).each(TARGETS)("patroni beside busy programs on %s", (target) => {

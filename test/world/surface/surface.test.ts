@@ -1,5 +1,5 @@
-// What people see of etcd is the same here, but for the differences that tools/compare-surface.md explains: flags, commands, metrics and health
-// endpoints. Needs the release that this project implements: REFERENCE_ETCD_BIN.
+// Tests that our flags, commands, metrics and health endpoints equal etcd's, except for the differences that
+// tools/compare-surface.md explains. Needs the release that this project implements in REFERENCE_ETCD_BIN.
 
 import { spawnSync } from "node:child_process";
 import { resolve } from "node:path";

@@ -1,5 +1,5 @@
-// The unit of contrib/ under a program that plays systemd, with the unit's restrictions: see play_systemd.py. The user is `nobody`, who must be
-// allowed to read this checkout.
+// The unit of contrib/ under a program that plays systemd, with the unit's restrictions: see play_systemd.py.
+// The user is `nobody`, who must be allowed to read this checkout.
 
 import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
-// Ranges whose answers are too long for one turn, or for memory, and those in several messages. The limits are smaller here than in
-// production.
+// Tests range responses that are too long for one event-loop iteration or for memory, and those that consist
+// of several messages. The limits are lower here than in production.
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
