@@ -1,15 +1,16 @@
-// A limit for one client, as `etcdctl throttle` and the flag --client-limits describe it.
+// Defines, parses and validates the rate limit of one client, as set by `etcdctl throttle` and by the flag
+// --client-limits. A limit applies to a user or to an address.
 
 import { quoteText, ValueError } from "#base";
 
-/** In place of a user or an address: each one has this limit, unless it has its own. */
+/** The wildcard for a user or an address. The limit applies to each one that has no limit of its own. */
 export const ANY_CLIENT = "*";
 
 export interface ClientLimit {
   /** Exactly one of the two is not empty. */
   readonly user: string;
   readonly address: string;
-  /** On each member; 0 means no limit. The bytes are those of requests and of unary responses. */
+  /** The rates apply on each member, and 0 means no limit. Bytes count requests and unary responses. */
   readonly requestsPerSecond: number;
   readonly bytesPerSecond: number;
 }
@@ -31,7 +32,10 @@ export function targetOf({ user, address }: Pick<ClientLimit, "user" | "address"
   return user === "" ? `address=${address}` : `user=${user}`;
 }
 
-/** An IP address as a member sees it, however it was written. Undefined for anything else, except "local" and "*". */
+/**
+ * An IP address as a member sees it, however it was written. Undefined for anything else, except "local" and
+ * "*".
+ */
 export function normalAddress(text: string): string | undefined {
   if (text === ANY_CLIENT || text === "local") return text;
   const plain = text.replace(/^\[(.*)\]$/, "$1").replace(/^::ffff:(?=\d+\.)/i, "");
@@ -41,7 +45,10 @@ export function normalAddress(text: string): string | undefined {
   return URL.canParse(url) ? new URL(url).hostname.replace(/[[\]]/g, "") : undefined;
 }
 
-/** Why a limit is not valid. @param needsRate false for one that is being lifted */
+/**
+ * Returns why a limit is invalid, or undefined.
+ * @param needsRate false for a limit that is being lifted
+ */
 export function limitFault(limit: ClientLimit, needsRate: boolean): string | undefined {
   const { user, address, requestsPerSecond, bytesPerSecond } = limit;
   if ((user === "") === (address === "")) return "name either a user or an address";

@@ -1,5 +1,6 @@
-// Whether a heavy client has light company. A short pipeline costs throughput, because every fsync and every round trip is shared
-// by fewer requests. That price is worth paying only while somebody profits from the low latency.
+// Detects whether any light client ("company") uses a gate besides the heavy ones. A short pipeline costs
+// throughput, because fewer requests share each fsync and each round trip. The gate pays that price only
+// while there is a light client that benefits from the lower latency.
 
 import { COMPANY_EPOCH_MS, COMPANY_MEMORY_MS, LIGHT_RATIO } from "./limits.js";
 
@@ -30,7 +31,7 @@ export class Company {
     this.wasBusy ||= isBusy;
   }
 
-  /** Somebody who does not pass this gate depends on its latency. */
+  /** Records a client that does not pass this gate, but depends on its latency. */
   noteBystander(): void {
     this.hasLightElsewhere = true;
   }

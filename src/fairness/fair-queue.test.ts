@@ -1,4 +1,4 @@
-// The fair queue against a model that only counts what each client and connection was served.
+// Compares the fair queue with a model that only counts how much each client and connection was served.
 
 import { expect, test } from "vitest";
 import { SeededRandom } from "#base";

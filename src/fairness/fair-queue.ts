@@ -1,6 +1,7 @@
-// A backlog that is served fairly by cost, on two levels: clients get equal shares, and so do the connections of one
-// client. Opening more connections therefore gains nothing against other clients, and an application is not starved by
-// a batch job that runs on the same host or as the same user. The requests of one connection stay in order.
+// A backlog that is served fairly by cost, on two levels: clients get equal shares, and so do the connections
+// of one client. Opening more connections therefore gains nothing against other clients, and an application
+// is not starved by a batch job that runs on the same host or as the same user. The requests of one
+// connection stay in order.
 
 import { Ring } from "#base";
 import { Demand } from "./company.js";
@@ -9,7 +10,7 @@ import { Share, Shares } from "./shares.js";
 
 export interface Work {
   readonly cost: number;
-  /** Nobody waits for the result any more. Such work is dropped from the queue, free of charge. */
+  /** True if no client waits for the result any more. Such work is dropped without being charged. */
   readonly isAbandoned: boolean;
   /** Called when the work has left the queue and counts as in flight. */
   start(): void;
@@ -44,11 +45,12 @@ export class FairQueue {
     const { parties } = this;
     const { party } = flow;
     if (parties.isLight(party)) return true;
-    // A light connection of a heavy client spends that client's share, so the client must not be ahead of the others.
+    // A light connection of a heavy client spends that client's share, so the client must not be ahead of the
+    // others.
     return party.flows.isLight(flow) && party.served <= (parties.first ?? party).served + QUANTUM;
   }
 
-  /** Records a request that was served while the queue was empty and there was room for it. */
+  /** Records a request that was served while the queue was empty and the window had space for it. */
   forgive(flow: Flow): void {
     this.parties.forgive(flow.party);
     flow.party.flows.forgive(flow);
@@ -68,7 +70,10 @@ export class FairQueue {
     this.cost += work.cost;
   }
 
-  /** Moves about one quantum of the next flow's requests to `batch`, and charges for them. The queue must not be empty. */
+  /**
+   * Moves about one quantum of the next flow's requests to `batch`, and charges for them. The queue must not
+   * be empty.
+   */
   takeBatch(batch: Work[]): void {
     const party = this.parties.pick();
     const flow = party.flows.pick();

@@ -1,4 +1,5 @@
-// The gate in front of a model of a log with group commit, whose disk and network are drawn from a seed.
+// Tests the gate in front of a model of a log with group commit, whose disk and network are drawn from a
+// seed.
 
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
@@ -14,7 +15,9 @@ interface Hardware {
   readonly costPerMs: number;
 }
 
-/** Everything that arrives during one fsync shares the next. The responses come one network round trip later. */
+/**
+ * Everything that arrives during one fsync shares the next. The responses come one network round trip later.
+ */
 class ModelLog {
   nowMs = 0;
   private readonly events: { readonly atMs: number; readonly run: () => void }[] = [];
@@ -114,7 +117,10 @@ function hardwareOf(random: SeededRandom): Hardware {
   return { fsyncMs: between(0.2, 30), networkMs: between(0.1, 100), costPerMs: between(20_000, 100_000) };
 }
 
-/** What a light client may have to wait: a small multiple of the idle latency, and the time for the minimal window. */
+/**
+ * What a light client may have to wait: a small multiple of the idle latency, and the time for the minimal
+ * window.
+ */
 function allowedMs({ fsyncMs, networkMs, costPerMs }: Hardware, members = 1): number {
   return 4 * (fsyncMs + networkMs) + (3.5 * members * WINDOW_MIN) / costPerMs;
 }
@@ -123,8 +129,10 @@ function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1];
 }
 
-/** This model is the worst case for a short pipeline: the disk idles for a whole round trip per window, which costs up to
- *  1 / WINDOW_GAIN, and the probes and the window's growth at the start come on top. */
+/**
+ * This model is the worst case for a short pipeline: the disk idles for a whole round trip per window, which
+ * costs up to 1 / WINDOW_GAIN, and the probes and the window's growth at the start come on top.
+ */
 const SHARED_THROUGHPUT = 0.6;
 const RUN_MS = 4 * PROBE_INTERVAL_MS;
 

@@ -1,7 +1,9 @@
-// The gate in front of a first-in first-out pipeline, such as the Raft log. It keeps the pipeline short (window.ts) and
-// the backlog in front of it (fair-queue.ts). A light client does not even wait for the window: it may overdraw it.
+// Admission control for a FIFO pipeline, such as the Raft log. The gate limits the work in flight to a window
+// (window.ts), and keeps the backlog in a fair queue (fair-queue.ts), where requests can still be reordered.
+// A light client need not wait at all, because it may exceed the window.
 //
-// Hot: without a backlog a request costs one `tryEnter` and one `leave` (bench: put rows of `npm run bench`).
+// This is on the hot path: without a backlog, a request costs one `tryEnter` and one `leave` (see the put
+// rows of `npm run bench`).
 
 import { Company } from "./company.js";
 import { FairQueue, type Flow, type Work } from "./fair-queue.js";
@@ -31,7 +33,9 @@ export class Gate {
     return this.queue.length;
   }
 
-  /** Lets work enter if it need not wait. The caller then starts it, and calls `leave` or `abort` at its end. */
+  /**
+   * Lets work enter if it need not wait. The caller then starts it, and calls `leave` or `abort` at its end.
+   */
   tryEnter(flow: Flow, cost: number): boolean {
     const { inFlight, queue } = this;
     const { size, limit } = this.window;
@@ -65,7 +69,10 @@ export class Gate {
     if (this.queue.length > 0) this.release(nowMs);
   }
 
-  /** While paused, only light clients enter. For a bottleneck behind the pipeline, which its latency does not show. */
+  /**
+   * While paused, only light clients enter. For a bottleneck behind the pipeline, which its latency does not
+   * show.
+   */
   setPaused(isPaused: boolean, nowMs: number): void {
     this.isPaused = isPaused;
     this.release(nowMs);
@@ -86,8 +93,8 @@ export class Gate {
   }
 
   /**
-   * Starts waiting work while the window has room. When the pipeline has stalled, as during an
-   * election, the whole backlog enters, so that requests get their usual timeouts and errors at the usual time.
+   * Starts waiting work while the window has space. When the pipeline has stalled, as during an election, the
+   * whole backlog enters, so that requests get their usual timeouts and errors at the usual time.
    */
   private release(nowMs: number): void {
     // Work that fails as soon as it starts comes back here.

@@ -1,4 +1,5 @@
-// fairness: shares a member between its clients. Pure: time is an argument. Start with DESIGN.md, then gate.ts.
+// The fairness module shares a member between its clients, with fair queues, admission control, rate limits
+// and usage counters. It is pure: the time is passed in. Start reading at DESIGN.md and gate.ts.
 
 export {
   ANY_CLIENT,

@@ -1,4 +1,5 @@
-// The part of a key that says which application it belongs to, for the usage table.
+// Finds the prefix of a key that identifies its application, such as /registry/pods/. The usage table
+// (usage.ts) groups each client's load by this prefix.
 
 import { PREFIX_BYTES_MAX } from "./limits.js";
 
@@ -9,8 +10,9 @@ const SEGMENTS_MAX = 2;
 const WORD_BYTES_MIN = 3;
 
 /**
- * The length of the prefix of the key `bytes[start, end)`: up to its second slash, or its only one, not counting a leading
- * slash. Of a key without one, the leading word. The prefix is printable ASCII, and may be empty.
+ * The length of the prefix of the key `bytes[start, end)`: up to its second slash, or its only one, not
+ * counting a leading slash. Of a key without one, the leading word. The prefix is printable ASCII, and may be
+ * empty.
  */
 export function prefixLength(bytes: Uint8Array, start: number, end: number): number {
   const last = Math.min(end, start + PREFIX_BYTES_MAX);

@@ -5,20 +5,30 @@ import { assert } from "#base";
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The fixed cost of a request. A cluster spends about as much CPU time on an empty put as on this many more bytes. */
+/**
+ * The fixed cost of a request. A cluster spends about as much CPU time on an empty put as on this many more
+ * bytes.
+ */
 export const REQUEST_COST = KIB;
 /** For ranking clients: a millisecond of CPU time weighs as much as 200 small requests. */
 export const COST_PER_CPU_MS = 200 * REQUEST_COST;
 /** How much a connection is served in one go. Responses that leave together share a system call. */
 export const QUANTUM = 32 * KIB;
-/** How far a client that asks for less than its share may fall behind the others. It may use that as a burst. */
+/**
+ * How far a client that asks for less than its share may fall behind the others. It may use that as a burst.
+ */
 export const CREDIT = 2 * QUANTUM;
 
-/** The window on top of what the measured latency calls for. It keeps the pipeline busy between two batches. */
+/**
+ * The window on top of what the measured latency calls for. It keeps the pipeline busy between two batches.
+ */
 export const WINDOW_MIN = 128 * KIB;
 export const WINDOW_MAX = 64 * MIB;
-/** The window holds this many times what is completed in one unloaded round trip. The fixed part of a round trip (fsync and
- *  network) then takes at most a quarter of the time, and a light client waits for less than the whole window. */
+/**
+ * The window holds this many times what is completed in one unloaded round trip. The fixed part of a round
+ * trip (fsync and network) then takes at most a quarter of the time, and a light client waits for less than
+ * the whole window.
+ */
 export const WINDOW_GAIN = 4;
 /** While there is no light client, the window is this many times larger, and at least ALONE_WINDOW_MIN. */
 export const ALONE_FACTOR = 8;
@@ -32,11 +42,17 @@ export const COMPANY_EPOCH_MS = 1000;
 export const COMPANY_MEMORY_MS = 10_000;
 /** How often the unloaded latency is measured again while clients wait. */
 export const PROBE_INTERVAL_MS = 5000;
-/** Requests that may wait at one gate, and their cost. Beyond that, only a connection with nothing waiting is accepted. */
+/**
+ * Requests that may wait at one gate, and their cost. Beyond that, only a connection with nothing waiting is
+ * accepted.
+ */
 export const WAITING_COST_MAX = 256 * MIB;
 
-/** Calls that may wait for one throttle, and the bytes of their requests. Both are below what one connection may have in
- *  flight, so that the member goes on reading a throttled connection, and with it the lease renewals on it. */
+/**
+ * Calls that may wait for one throttle, and the bytes of their requests. Both are below what one connection
+ * may have in flight, so that the member keeps reading a throttled connection, and with it the lease renewals
+ * on it.
+ */
 export const THROTTLE_QUEUE_CALLS = 1000;
 export const THROTTLE_QUEUE_BYTES = 2 * MIB;
 /** A throttled client may use up this much of its rate at once. */
@@ -46,7 +62,10 @@ export const THROTTLES_MAX = 256;
 
 /** Clients in the usage table. Further ones share one entry. */
 export const USAGE_CLIENTS_MAX = 16_384;
-/** Rows (a method and a key prefix) per client, and in the whole table. Beyond that, a client's calls share one row. */
+/**
+ * Rows (a method and a key prefix) per client, and in the whole table. Beyond that, a client's calls share
+ * one row.
+ */
 export const USAGE_ROWS_PER_CLIENT_MAX = 24;
 export const USAGE_ROWS_MAX = 32_768;
 /** Rates are averages over one to two of these periods. */

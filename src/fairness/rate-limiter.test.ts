@@ -1,4 +1,4 @@
-// Rate limits: how they are written, and how they slow a client down.
+// Tests the syntax of rate limits, and how they slow a client down.
 
 import { expect, test } from "vitest";
 import { SeededRandom } from "#base";

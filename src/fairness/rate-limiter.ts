@@ -1,5 +1,6 @@
-// Slows one client down to a rate of requests and a rate of bytes. Calls above the rate wait in order, and are rejected
-// only when the queue is full. Each rate is a token bucket, kept as the time up to which its tokens are spent.
+// Slows one client down to a rate of requests and a rate of bytes. Calls above the rate wait in order, and
+// are rejected only when the queue is full. Each rate is a token bucket, kept as the time up to which its
+// tokens are spent.
 
 import { Ring } from "#base";
 import type { ClientLimit } from "./client-limit.js";
@@ -7,7 +8,7 @@ import { THROTTLE_BURST_MS, THROTTLE_QUEUE_BYTES, THROTTLE_QUEUE_CALLS } from ".
 
 export interface Delayed {
   readonly bytes: number;
-  /** Nobody waits for the result any more. Such a call is dropped, free of charge. */
+  /** True if no client waits for the result any more. Such a call is dropped without being charged. */
   readonly isAbandoned: boolean;
   start(): void;
 }
@@ -36,7 +37,9 @@ export class RateLimiter {
     return true;
   }
 
-  /** Charges for bytes whose size is known only afterwards: those of a response. Later calls wait for them. */
+  /**
+   * Charges for bytes whose size is known only afterwards: those of a response. Later calls wait for them.
+   */
   chargeBytes(bytes: number, nowMs: number): void {
     this.bytesSpentMs = spend(this.bytesSpentMs, bytes, this.limit.bytesPerSecond, nowMs);
   }

@@ -1,7 +1,7 @@
-// One level of start-time fair queuing (Goyal, Vin and Cheng, SIGCOMM 1996). Every competitor has a counter of the cost
-// that it was served, and the waiting competitor with the lowest counter is next. The virtual time is the counter of the
-// one that was picked last. A competitor that returns from idleness starts at most CREDIT behind the virtual time, so it
-// goes first for a while but cannot save up.
+// One level of start-time fair queuing (Goyal, Vin and Cheng, SIGCOMM 1996). Every competitor has a counter
+// of the cost that it was served, and the waiting competitor with the lowest counter is next. The virtual
+// time is the counter of the one that was picked last. A competitor that returns from idleness starts at most
+// CREDIT behind the virtual time, so it goes first for a while but cannot save up.
 
 import { CREDIT } from "./limits.js";
 
@@ -63,7 +63,10 @@ export class Shares<T extends Share> {
     if (last !== first) this.moveDown(last, 0);
   }
 
-  /** A newcomer gets half of the credit, so that a crowd of new connections does not overtake the known light ones. */
+  /**
+   * A newcomer gets half of the credit, so that a crowd of new connections does not overtake the known light
+   * ones.
+   */
   private limitCredit(share: T): void {
     if (share.served === NEW) share.served = this.virtualTime - CREDIT / 2;
     else share.served = Math.max(share.served, this.virtualTime - CREDIT);

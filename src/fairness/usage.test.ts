@@ -1,4 +1,4 @@
-// The usage table and its key prefixes.
+// Tests the usage table and its key prefixes.
 
 import { expect, test } from "vitest";
 import { utf8 } from "#base";

@@ -1,6 +1,7 @@
-// Who causes the load: counters per client (a user at an address), split by method and key prefix. Clients choose their
-// keys and can have many addresses, so every dimension is bounded, and what does not fit is counted in a shared row. A
-// client with random prefixes therefore still shows up with its whole load.
+// The usage table, which shows who causes a member's load. It has counters per client (a user at an address),
+// split by method and key prefix. Clients choose their keys and can have many addresses, so every dimension
+// is bounded, and what does not fit is counted in a shared row. A client with random prefixes therefore still
+// shows up with its whole load.
 
 import {
   COST_PER_CPU_MS,
@@ -21,7 +22,10 @@ export interface Rates {
   cpuMs: number;
 }
 
-/** One number for a load, to rank clients by. It is the cost of the fair queues, with CPU time converted to it. */
+/**
+ * One number for a load, to rank clients by. It is the cost of the fair queues, with CPU time converted to
+ * it.
+ */
 export function weightOf({ requests, receivedBytes, sentBytes, cpuMs }: Rates): number {
   return requests * REQUEST_COST + receivedBytes + sentBytes + cpuMs * COST_PER_CPU_MS;
 }
@@ -57,7 +61,10 @@ export class ClientUsage {
 
 export class UsageTable {
   readonly clients = new Map<string, ClientUsage>();
-  /** As of the end of the last period: the heaviest client's part of the whole load, and its CPU time per second. */
+  /**
+   * As of the end of the last period: the heaviest client's part of the whole load, and its CPU time per
+   * second.
+   */
   busiest = { share: 0, cpuMs: 0 };
   private rowCount = 0;
   private currentSinceMs: number;

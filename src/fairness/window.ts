@@ -1,11 +1,13 @@
-// How much work may be in flight: enough to keep disks and network busy, and no more, because the excess would only
-// queue where nothing can overtake it. The window is derived from measurements, as in TCP BBR (Cardwell et al., 2016):
+// Computes how much work a gate (gate.ts) may have in flight: enough to keep disks and network busy, and no
+// more, because the excess would only queue where nothing can overtake it. The window is derived from
+// measurements, as in TCP BBR (Cardwell et al., 2016):
 //
 //   window = WINDOW_MIN + WINDOW_GAIN * throughput * unloaded latency
 //
-// The unloaded latency is the lowest one of the last two probe intervals. Under constant load every sample would include
-// the queue that the window itself allows, and the window would grow without end. So each interval starts with a probe:
-// the window closes for about one round trip. Intervals follow the wall clock, so that all members probe together.
+// The unloaded latency is the lowest one of the last two probe intervals. Under constant load every sample
+// would include the queue that the window itself allows, and the window would grow without end. So each
+// interval starts with a probe: the window closes for about one round trip. Intervals follow the wall clock,
+// so that all members probe together.
 
 import {
   ALONE_FACTOR,
@@ -17,7 +19,10 @@ import {
   WINDOW_MIN,
 } from "./limits.js";
 
-/** A probe lasts this many times the loaded latency: enough for the pipeline to drain and for one batch to enter alone. */
+/**
+ * A probe lasts this many times the loaded latency: enough for the pipeline to drain and for one batch to
+ * enter alone.
+ */
 const PROBE_LATENCIES = 1.5;
 
 export class AdaptiveWindow {
@@ -68,7 +73,8 @@ export class AdaptiveWindow {
   observe(cost: number, latencyMs: number, inFlight: number, nowMs: number): void {
     const interval = Math.floor((nowMs + this.wallOffsetMs) / PROBE_INTERVAL_MS);
     if (interval !== this.interval) this.beginInterval(interval, nowMs);
-    // A client alone has a deep pipeline, and so a long probe. It ends with the first sample of a drained pipeline.
+    // A client alone has a deep pipeline, and so a long probe. It ends with the first sample of a drained
+    // pipeline.
     if (this.isAlone && latencyMs < this.loadedMs / ALONE_FACTOR) this.probeEndMs = nowMs;
     this.advance(nowMs);
     if (latencyMs < this.lowestMs) this.lowestMs = latencyMs;

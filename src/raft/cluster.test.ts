@@ -1,13 +1,18 @@
-// A cluster under random trouble: messages lost, repeated and reordered, members crashing at any point of a Ready (losing what
-// was not synced), partitions, snapshots, configuration changes, reads and transfers, all drawn from one seed. After every
-// step the promises of Figure 3 of the paper, and a few more, are checked:
+// Runs a Raft cluster under random faults, all drawn from one seed: lost, duplicated and reordered messages,
+// crashes at any point of a Ready (which lose what was not fsynced), and partitions, together with snapshots,
+// configuration changes, reads and transfers. After every step it checks the guarantees in Figure 3 of the
+// paper, and a few more:
 //
-//   election safety        one leader per term                       leader append-only   a leader never replaces its entries
-//   log matching           same index and term, same log before      leader completeness  a leader has all committed entries
-//   state machine safety   all members apply the same                vote                 one vote per term, across crashes
-//   commit                 never goes back while a member runs       reads                never older than what was applied before
+//   election safety        one leader per term
+//   leader append-only     a leader never replaces its entries
+//   log matching           same index and term, same log before
+//   leader completeness    a leader has all committed entries
+//   state machine safety   all members apply the same entries
+//   vote                   one vote per term, across crashes
+//   commit                 never goes back while a member runs
+//   reads                  never older than what was applied before
 //
-// When the trouble ends, the cluster has to agree and to go on.
+// When the faults end, the cluster must converge and make progress.
 
 import { describe, expect, test } from "vitest";
 import { type Random, SeededRandom, utf8, utf8Text } from "#base";

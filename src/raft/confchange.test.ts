@@ -1,5 +1,5 @@
-// Configuration changes as properties: after any sequence of accepted changes the configuration keeps its invariants, and
-// every quorum meets every quorum of the configuration before.
+// Property tests of configuration changes. After any sequence of accepted changes, the configuration keeps
+// its invariants, and every quorum overlaps every quorum of the previous configuration.
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -67,7 +67,8 @@ describe("accepted changes", () => {
         let single = start;
         for (const one of steps) {
           const result = changeConfiguration(single, new ConfChangeV2(ConfChangeTransition.Auto, [one]));
-          // The last voter cannot be removed on the way, though it can if another one is added in the same change.
+          // The last voter cannot be removed on the way, though it can if another one is added in the same
+          // change.
           if (!result.ok) return;
           single = result.configuration;
         }

@@ -1,4 +1,5 @@
-// The log and its parts against plain arrays: windows, storage, the log with its stable and unstable parts, in-flight windows.
+// Compares the Raft log and its parts (entry windows, storage, unstable entries, in-flight windows) with
+// plain arrays.
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,5 +1,6 @@
-// One test per claim of the Raft paper ("In Search of an Understandable Consensus Algorithm", extended version), in its order
-// and named for it. A member is driven alone, its peers being messages. Scenarios of several members are in testdata/.
+// One test per claim of the Raft paper ("In Search of an Understandable Consensus Algorithm", extended
+// version), in its order and named for it. A member is driven alone, its peers being messages. Scenarios of
+// several members are in testdata/.
 
 import { describe, expect, test } from "vitest";
 import { type Random, SeededRandom, utf8 } from "#base";
@@ -315,7 +316,8 @@ describe("§5.3 Log replication", () => {
   });
 
   test.each([
-    // The commit index that a follower takes is limited to the entries of this request, which are known to match.
+    // The commit index that a follower takes is limited to the entries of this request, which are known to
+    // match.
     [1, 0, 0],
     [1, 1, 1],
     [1, 9, 1],

@@ -1,5 +1,5 @@
-// Quorum decisions against brute force: the commit index by trying every index, the election by trying every way in which
-// the missing votes may still come in.
+// Compares quorum decisions with brute force: the commit index by trying every index, and the election by
+// trying every way in which the missing votes may still arrive.
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -93,7 +93,8 @@ describe("a joint quorum", () => {
         const joint = new JointQuorum(Majority.of(incoming), Majority.of(outgoing));
         const given = votesOf(answers);
         const result = joint.voteResult(given);
-        // A lost half settles it, but two halves may also exclude each other without either being lost by itself.
+        // A lost half settles it, but two halves may also exclude each other without either being lost by
+        // itself.
         const exact = voteByTrying([incoming, outgoing], given);
         if (result !== VoteResult.Pending) expect(result).toBe(exact);
         else expect(exact).not.toBe(VoteResult.Won);

@@ -1,4 +1,4 @@
-// RawNode as a driver sees it: what a Ready contains, in which round, and what may not happen before `advance`.
+// Tests RawNode as its driver sees it: what each Ready contains, and what must not happen before `advance`.
 
 import { describe, expect, test } from "vitest";
 import { SeededRandom, utf8, utf8Text } from "#base";

@@ -1,22 +1,28 @@
-// Scenarios: commands drive small clusters, and every message and every Ready is printed and compared with the text behind
-// the command (testdata/*.txt). After REWRITE=1 compare the diff with the paper.
+// Runs the scenario files in testdata. Their commands drive small clusters, and every message and Ready is
+// printed and compared with the expected output. After REWRITE=1, check the diff against the paper.
 //
-//   cluster voters=1,2,3 [learners=4] [prevote] [checkquorum] [async [ahead]] [lease] [stepdown] [noforward] [novalidation]
-//           [inflight=N] [inflight-bytes=N] [message-bytes=N] [uncommitted=N] [applying=N]    all members, empty logs
-//           [lazy]              a commit index is saved only with the next entry, term or vote, as by the server
-//   member 1 [terms=1,1,2|keep=N] [term=T] [vote=V] [commit=C] [voters=..] [learners=..] [empty]  (re)creates one with that
-//                        log, or with the first N entries of its present one
+//   cluster voters=1,2,3 [learners=4] [prevote] [checkquorum] [async [ahead]] [lease] [stepdown] [noforward]
+//           [novalidation] [inflight=N] [inflight-bytes=N] [message-bytes=N] [uncommitted=N] [applying=N]
+//           [lazy]
+//       creates all members, with empty logs; with `lazy`, a commit index is saved only with the next entry,
+//       term or vote, as by the server
+//   member 1 [terms=1,1,2|keep=N] [term=T] [vote=V] [commit=C] [voters=..] [learners=..] [empty]
+//       (re)creates a member with that log, or with the first N entries of its current one
 //   campaign 1 | tick 1 [N] | propose 1 a b | change 1 v4 l5 r2 [implicit|explicit] [v1] | leave 1
 //   read 1 ctx | transfer 1 2 | forget 2 | unreachable 1 2 | snapshot-status 1 2 ok|failed
-//   abstain 1 | take-part 1 TERM INDEX TERM-OF-ENTRY    no elections until another member has said what is committed
+//   abstain 1 | take-part 1 TERM INDEX TERM-OF-ENTRY
+//       no elections until another member has reported what is committed
 //   timeout 2 N          its election timeouts are N ticks over the minimum from the next draw on
 //   ready 1              one Ready: send, persist, apply, advance
-//   work 1 [fails=N]     every Ready; the power fails before sync N, counted from 0
-//   deliver 2 [from=1] [type=App] [last|reverse]    messages waiting for 2 | drop likewise | duplicate likewise
+//   work 1 [fails=N]     every Ready; the power fails before fsync N, counted from 0
+//   deliver 2 [from=1] [type=App] [last|reverse]
+//       delivers the messages that wait for member 2; `drop` and `duplicate` take the same arguments
 //   receive [again] 1->2 App ...    the waiting message that is printed like this; with "again" it stays
-//   send <from> <to> <Type> [field=value...] [terms=1,1]    an invented message | network    what is waiting
-//   settle [1 2 3]       ready and deliver until nothing is left | quiet [1 2 3]  the same, printing the end state only
-//   thread 1 append|apply [N]   asynchronous storage: the thread does N pieces of work
+//   send <from> <to> <Type> [field=value...] [terms=1,1]    an invented message
+//   network              prints the waiting messages
+//   settle [1 2 3]       ready and deliver until nothing is left
+//   quiet [1 2 3]        the same, but prints only the final state
+//   thread 1 append|apply [N]   asynchronous storage: the thread does N units of work
 //   compact 1 INDEX [keep=K]    snapshot at INDEX; keeps K entries before it | crash 1 | restart 1
 //   status [1] | log 1 | progress 1 | applied 1 | config 1
 

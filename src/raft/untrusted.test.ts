@@ -1,9 +1,10 @@
-// Any process can send bytes to a peer port, and none of them may stop a member. Random messages of every type go to
-// members of every role. Their senders are members, strangers, the receiver itself and the addresses of its storage
-// threads.
+// Any process can send bytes to a peer port, and none of them may stop a member. Random messages of every
+// type go to members of every role. Their senders are members, strangers, the receiver itself and the
+// addresses of its storage threads.
 //
-// Two panics are correct: for a heartbeat with a commit index past the end of the log, since this member has then lost entries
-// that it had acknowledged (lost_log.txt), and for an append that contradicts a committed entry (forgotten_log.txt).
+// Two panics are correct: for a heartbeat with a commit index past the end of the log, since this member has
+// then lost entries that it had acknowledged (lost_log.txt), and for an append that contradicts a committed
+// entry (forgotten_log.txt).
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,5 +1,6 @@
 // Raft's "append thread": it writes entries, hard state and received snapshots in the order in which Raft
-// issued them, while Raft and the clients go on. The WAL merges the writes that queue up behind a slow fsync.
+// issued them, while Raft and the clients continue. The WAL merges the writes that queue up behind a slow
+// fsync.
 //
 // Each write carries the messages that promise its durability, such as acknowledgements and votes. They are
 // released only after that write and all earlier ones are on disk (Raft paper, Figure 2).

@@ -1,15 +1,17 @@
 // An optional wrapper around the links to other members that halves the messages of sequential writes. Raft
-// allows any message to be late or lost, so the wrapper affects only timing (docs/mechanisms.md has the gain).
+// allows any message to be late or lost, so the wrapper affects only timing (docs/mechanisms.md has the
+// gain).
 //
-// A write takes two round trips to each follower: the entry and its acknowledgement, and then a "commit update"
-// (an append without entries that carries the new commit index) and the same acknowledgement again.
+// A write takes two round trips to each follower: the entry and its acknowledgement, and then a "commit
+// update" (an append without entries that carries the new commit index) and the same acknowledgement again.
 //
 //   - A follower does not send that second acknowledgement.
-//   - While writes follow each other closely, the leader holds a commit update for up to COMMIT_UPDATE_DELAY_MS,
-//     and drops it if the next append comes first, because that carries the commit index too.
+//   - While writes follow each other closely, the leader holds a commit update for up to
+//     COMMIT_UPDATE_DELAY_MS, and drops it if the next append comes first, because that carries the commit
+//     index too.
 //
-// An update is never held when a client of the follower waits for it: when the follower has forwarded the write,
-// or when any other message goes to it, such as the response to a ReadIndex. Entries are never held.
+// An update is never held when a client of the follower waits for it: when the follower has forwarded the
+// write, or when any other message goes to it, such as the response to a ReadIndex. Entries are never held.
 
 import type { Clock, Timer } from "#base";
 import { type MemberId, MessageType, type RaftMessage } from "#proto";
@@ -17,8 +19,8 @@ import { COMMIT_UPDATE_DELAY_MS } from "./limits.js";
 import type { Links } from "./ports.js";
 
 /**
- * Updates are held once this many were closely followed by an append. One that was held in vain costs as many, so
- * a client that waits for the watch event of each write on another member is rarely delayed.
+ * Updates are held once this many were closely followed by an append. One that was held in vain costs as
+ * many, so a client that waits for the watch event of each write on another member is rarely delayed.
  */
 const CREDIT_NEEDED = 8;
 const CREDIT_MAX = 4 * CREDIT_NEEDED;
@@ -94,8 +96,9 @@ export class CommitUpdates {
   }
 
   /**
-   * Whether an acknowledgement only repeats the last one after a commit update. A leader that has lost the last
-   * one asks again after each heartbeat. The commit index cannot be new every time, so it does get a response.
+   * Whether an acknowledgement only repeats the last one after a commit update. A leader that has lost the
+   * last one asks again after each heartbeat. The commit index cannot be new every time, so it does get a
+   * response.
    */
   private isRedundantAck(ack: RaftMessage): boolean {
     const { lastAck, commitAtLastAck } = this;

@@ -1,4 +1,4 @@
-// When the backend is committed, and when it gives its memory back.
+// Tests when the backend is committed, and when it releases its memory.
 
 import { expect, test, vi } from "vitest";
 import { Histogram } from "#base";

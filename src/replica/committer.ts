@@ -35,7 +35,7 @@ import type { Quota } from "./quota.js";
 export interface CommitterLog {
   /** Resolves once the WAL has the entries up to `index`. Undefined if it has them already. */
   whenDurable(index: number): Promise<void> | undefined;
-  /** A commit has ended, so proposals that waited for it may go on. */
+  /** A commit has ended, so proposals that waited for it may continue. */
   onCommitted(): void;
 }
 

@@ -1,4 +1,4 @@
-// Database snapshots that arrive: several at once, and some that never end well.
+// Tests incoming database snapshots, including concurrent ones and those that fail.
 
 import { beforeEach, describe, expect, test } from "vitest";
 import { SILENT } from "#base";

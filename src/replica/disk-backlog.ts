@@ -6,7 +6,7 @@
 //   clients, and sends them to other members until it has caught up.
 // - A leader stops taking proposals at half of the bound, so that equally slow followers are never overrun.
 //   Long before that, it lets proposals wait for its database, which keeps commits short under a flood of
-//   writes. It does not wait for a disk that has stalled while the others go on.
+//   writes. It does not wait for a disk that has stalled while the others keep working.
 
 import type { Logger } from "#base";
 import type { RaftMessage } from "#proto";

@@ -1,14 +1,14 @@
-// What the driver does without waiting for the disk, and what has to wait for it.
+// Tests what the driver does without waiting for the disk, and what has to wait for it.
 
 import { describe, expect, test, vi } from "vitest";
 import { ConfState, Entry, EntryType, type HardState, MessageType, RaftMessage, Snapshot } from "#proto";
 import type { LogWriter } from "./append-queue.js";
 import {
-  ANSWERED_TOGETHER,
   DATABASE_STALL_MS,
   DISK_BACKLOG_BYTES_MAX,
   PROPOSAL_BATCH_ENTRIES_MIN,
   REQUEST_TIMEOUT_MS,
+  RESPONSES_TOGETHER,
   WAL_STALL_MS,
 } from "./limits.js";
 import { ReadCallbacks } from "./reads.js";
@@ -169,7 +169,7 @@ describe("RaftDriver", () => {
     await propose(count, "a");
     expect(log.saved).toEqual([1, count / 2, count / 2]);
     await log.endSave(1);
-    expect(member.answered).toEqual(expect.arrayContaining([1, 2, 3, 4].map((n) => n * ANSWERED_TOGETHER)));
+    expect(member.answered).toEqual(expect.arrayContaining([1, 2, 3, 4].map((n) => n * RESPONSES_TOGETHER)));
     expect(member.applied).toHaveLength(count / 2);
   });
 

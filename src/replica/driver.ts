@@ -21,7 +21,7 @@ import { CommitUpdates } from "./commit-updates.js";
 import type { Committer } from "./committer.js";
 import { DiskBacklog } from "./disk-backlog.js";
 import { ForwardedProposals } from "./forwarded-proposals.js";
-import { ANSWERED_TOGETHER, DISK_BACKLOG_BYTES_MAX } from "./limits.js";
+import { DISK_BACKLOG_BYTES_MAX, RESPONSES_TOGETHER } from "./limits.js";
 import type { Links, ReplicaObserver } from "./ports.js";
 import type { Proposals } from "./proposals.js";
 import type { LinearizableReads } from "./reads.js";
@@ -228,9 +228,9 @@ export class RaftDriver implements AppendListener {
   }
 
   private apply(entries: readonly Entry[]): void {
-    if (entries.length <= ANSWERED_TOGETHER) return this.host.applyCommitted(entries);
-    for (let at = 0; at < entries.length; at += ANSWERED_TOGETHER) {
-      this.host.applyCommitted(entries.slice(at, at + ANSWERED_TOGETHER));
+    if (entries.length <= RESPONSES_TOGETHER) return this.host.applyCommitted(entries);
+    for (let at = 0; at < entries.length; at += RESPONSES_TOGETHER) {
+      this.host.applyCommitted(entries.slice(at, at + RESPONSES_TOGETHER));
       this.host.observer.onTurnEnd();
     }
   }

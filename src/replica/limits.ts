@@ -67,7 +67,7 @@ export const PROPOSAL_BATCH_ENTRIES_MIN = 256;
  * How many committed entries are applied before their responses are flushed, so that those clients can
  * continue while the rest is applied.
  */
-export const ANSWERED_TOGETHER = 128;
+export const RESPONSES_TOGETHER = 128;
 /** How long a leader may hold a commit update, in case the next append supersedes it (commit-updates.ts). */
 export const COMMIT_UPDATE_DELAY_MS = 5;
 /** Interval for timeouts, expired leases and progress notices. */

@@ -1,4 +1,5 @@
-// What becomes of a request whose leader is lost: the member is a follower, and the test plays its leaders.
+// Tests what happens to a request whose leader is lost. The member is a follower, and the test acts as its
+// leaders.
 
 import { describe, expect, test } from "vitest";
 import { EMPTY_BYTES, utf8 } from "#base";

@@ -1,10 +1,12 @@
-// A request on its way through the replicas of a cluster (testdata/*.txt): what each member writes, sends, applies and answers, in this order.
+// Runs the scenario files in testdata, which follow a request through the replicas of a cluster. They show
+// what each member writes, sends, applies and responds, in that order.
 //
 //   cluster N          members 1 to N, of which the first one leads
 //   propose 2 red      a client of member 2 asks for this
 //   read 2             a client of member 2 wants to read what is there now
 //   turn 1             member 1 does all that it can without a message from another one
-//   deliver 1          the messages that wait for member 1, and the turns that follow | lose 1   they are lost
+//   deliver 1          the messages that wait for member 1, and the turns that follow
+//   lose 1             those messages are lost
 //   transfer 1 2       member 1 hands leadership to member 2
 //   settle             all turns and messages, until nothing is left
 //   hang 1             the disk of member 1 finishes no more writes | thaw 1   it finishes them

@@ -1,11 +1,11 @@
-// The ring of waiters against a Map that keeps insertion order.
+// Compares the ring buffer of waiters with a Map, which keeps insertion order.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { ErrStopped, type RpcError } from "#proto";
 import { Waiter, Waiters } from "./waiters.js";
 
-const PATIENCE_MS = 100;
+const TIMEOUT_MS = 100;
 
 class Listener extends Waiter {
   failedWith: RpcError | undefined = undefined;
@@ -32,7 +32,7 @@ const steps = fc.array(
 test("is a map in order of arrival", () => {
   fc.assert(
     fc.property(steps, (script) => {
-      const waiters = new Waiters(PATIENCE_MS);
+      const waiters = new Waiters(TIMEOUT_MS);
       const model = new Map<number, Listener>();
       let counter = 2 ** 40;
       let now = 0;
@@ -67,7 +67,7 @@ test("is a map in order of arrival", () => {
 });
 
 test("one that fails may make room for another", () => {
-  const waiters = new Waiters(PATIENCE_MS);
+  const waiters = new Waiters(TIMEOUT_MS);
   const later = new Listener();
   class Again extends Listener {
     override onFailed(error: RpcError): void {

@@ -118,7 +118,7 @@ export class AimedFaults {
     if (leader === undefined || configuration === undefined || configuration.isJoint) return false;
     const voters = hostsOf(cluster, configuration.voters.ids());
     const others = voters.filter((host) => host !== leader);
-    // A leader that was demoted goes on leading, but is no voter.
+    // A leader that was demoted keeps leading, but is not a voter.
     if (voters.length < 3 || voters.some((host) => !host.isServing)) return false;
     const deaf = pick(random, others);
     for (const host of cluster.active) if (host !== deaf) network.block(host, deaf, true);

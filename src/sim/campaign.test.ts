@@ -1,4 +1,5 @@
-// What a campaign adds up, how its range is named, and where the table of planted bugs goes.
+// Tests the totals of a campaign, the syntax of its seed range, and where the table of planted bugs is
+// written.
 
 import { describe, expect, test } from "vitest";
 import { describeTable, replaceTable } from "./bug-table.js";

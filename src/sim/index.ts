@@ -1,6 +1,6 @@
-// sim: simulates whole clusters in one process, on a virtual clock, network and disk, from one seed. Start
-// with simulation.ts. history.ts describes the result of a run, and check/ has the checkers. Tests of real
-// processes use the same workload, history and checkers.
+// The sim module simulates whole clusters in one process, on a virtual clock, network and disk, from one
+// seed. Start reading at simulation.ts. history.ts describes the result of a run, and check/ has the
+// checkers. Tests of real processes use the same workload, history and checkers.
 
 export { errorOutcome, METHOD_NAMES } from "./caller.js";
 export { ALL_CHECKERS, type Checker, type Violation, withEarliestPoints } from "./check/index.js";

@@ -15,7 +15,7 @@ import type { World } from "./world.js";
 const VOTERS_MIN = 2;
 const NOTHING = new Uint8Array(0);
 /** Interval of the check whether a joint configuration must be left. */
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 
 export class JointChanges {
   /** Voters that this class turned into learners. */
@@ -89,9 +89,9 @@ export class JointChanges {
         driver.report((node) =>
           node.proposeConfChange(new ConfChangeV2(ConfChangeTransition.Auto, [], NOTHING)),
         );
-      this.world.after(LOOK_MS, EventKind.Operator, leave);
+      this.world.after(CHECK_INTERVAL_MS, EventKind.Operator, leave);
     };
-    this.world.after(LOOK_MS, EventKind.Operator, leave);
+    this.world.after(CHECK_INTERVAL_MS, EventKind.Operator, leave);
   }
 
   private describe({ type, nodeId }: ConfChangeSingle): string {

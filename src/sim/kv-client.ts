@@ -12,7 +12,7 @@ import { Workload } from "./workload.js";
 import type { World } from "./world.js";
 
 /** Longer than a member keeps any request. */
-const LONG_PATIENCE_MS = 15_000;
+const LONG_TIMEOUT_MS = 15_000;
 
 export interface ClientParts {
   readonly world: World;
@@ -59,7 +59,7 @@ export class KvClient {
     if (!isUsable || random.below(20) === 0) this.endpoint = endpoints[random.below(endpoints.length)];
     const op = this.workload.next();
     if (op.type === "leaseRevoke") parts.knowledge.forgetLease(op.id);
-    const timeoutMs = random.below(4) === 0 ? 500 + random.below(3000) : LONG_PATIENCE_MS;
+    const timeoutMs = random.below(4) === 0 ? 500 + random.below(3000) : LONG_TIMEOUT_MS;
     const isLeaders = op.type === "leaseKeepAlive" || op.type === "leaseTimeToLive";
     const leader = isLeaders && random.below(5) !== 0 ? parts.leader() : undefined;
     const endpoint = leader ?? this.endpoint;

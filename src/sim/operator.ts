@@ -18,7 +18,7 @@ import type { World } from "./world.js";
 
 /** Client number of the operator in the history. */
 export const OPERATOR = 1000;
-const PATIENCE_MS = 15_000;
+const CALL_TIMEOUT_MS = 15_000;
 const VOTERS_MAX = 5;
 
 export class Operator {
@@ -68,7 +68,7 @@ export class Operator {
       OPERATOR,
       host,
       { type: "compact", revision, physical: random.below(2) === 0 },
-      PATIENCE_MS,
+      CALL_TIMEOUT_MS,
       () => {},
     );
   }
@@ -197,7 +197,7 @@ export class Operator {
   /** @param memberId 0 for a member that is to be added */
   private change(action: ReconfigureOp["action"], memberId: MemberId): Promise<OperationRecord | undefined> {
     const peerUrl = action === "addLearner" ? this.cluster.nextPeerUrl : "";
-    // Learners refuse the request.
+    // Learners reject the request.
     const voters = this.cluster.leader?.server?.replica.node.configuration.voters;
     const hosts = this.cluster.serving.filter((host) => voters?.has(host.memberId));
     if (hosts.length === 0) return Promise.resolve(undefined);
@@ -212,10 +212,10 @@ export class Operator {
   }
 
   private askHost(host: Host, op: Op): Promise<OperationRecord> {
-    return new Promise((resolve) => this.caller.call(OPERATOR, host, op, PATIENCE_MS, resolve));
+    return new Promise((resolve) => this.caller.call(OPERATOR, host, op, CALL_TIMEOUT_MS, resolve));
   }
 
-  /** A learner refuses what the operator asks. */
+  /** A learner rejects the operator's requests. */
   private anyone(): Host | undefined {
     const voters = this.cluster.serving.filter(({ life }) => life?.server?.replica.isLearner === false);
     return voters.length === 0 ? undefined : pick(this.random, voters);

@@ -134,7 +134,7 @@ export interface Plan {
   readonly skipFaults: readonly number[];
   readonly skipClients: readonly number[];
   readonly skipWatchClients: readonly number[];
-  /** The operator neither compacts nor makes room. */
+  /** The operator neither compacts nor frees space. */
   readonly isOperatorIdle: boolean;
 }
 

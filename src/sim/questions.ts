@@ -18,7 +18,7 @@ import type { World } from "./world.js";
  */
 const PATIENCE_MS = 1000;
 const ANSWER_MS_MAX = 7000;
-/** Only a member that joins looks at the cluster's id, and the simulation tells it. */
+/** Only a joining member reads the cluster ID, and the simulation supplies it directly. */
 const NOT_ASKED = 0n;
 
 export function questionsOf(world: World, network: Network, life: Life, hosts: readonly Host[]): Questions {

@@ -3,7 +3,7 @@
 
 import { planOf, runPlan } from "./run.js";
 
-/** A request to the worker. Its answer is a SeedReport. */
+/** A request to the worker. Its response is a SeedReport. */
 export interface SeedOrder {
   readonly seed: number;
   readonly size: number;

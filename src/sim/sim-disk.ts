@@ -28,9 +28,9 @@ export interface DiskFault {
 
 export class SimDisk {
   pages = new FaultyDisk();
-  /** Milliseconds added to each sync while the disk is slow. */
+  /** Milliseconds added to each fsync while the disk is slow. */
   slowSyncMs = 0;
-  /** No sync is delayed beyond this time, at which all faults end. */
+  /** No fsync is delayed beyond this time, at which all faults end. */
   slowUntil = 0;
   /** No operation that changes the disk completes before this time, as on a frozen file system. */
   hungUntil = 0;
@@ -60,7 +60,7 @@ export class SimDisk {
     this.pages = this.pages.kill();
   }
 
-  /** Cuts the power. Each page that was not synced survives or is lost at random. */
+  /** Cuts the power. Each page that was not fsynced survives or is lost at random. */
   losePower(): void {
     this.pages = this.pages.crash(this.random);
   }

@@ -10,7 +10,7 @@ import type { Life } from "./life.js";
 import type { World } from "./world.js";
 
 /** The sender gives up after this long without a response. */
-const PATIENCE_MS = 5000;
+const SEND_TIMEOUT_MS = 5000;
 
 export class SnapshotDelivery {
   private readonly arrived: Uint8Array[] = [];
@@ -64,7 +64,7 @@ export class SnapshotDelivery {
       if (this.lateMs > 0) return this.completeLate(target);
       this.isComplete = true;
       this.wake?.();
-      this.world.after(PATIENCE_MS, EventKind.Snapshot, () => this.report(false), from);
+      this.world.after(SEND_TIMEOUT_MS, EventKind.Snapshot, () => this.report(false), from);
     } finally {
       await this.transfer.close();
     }

@@ -1,10 +1,13 @@
-// Scenario files: cases/*.txt. A case is a comment that names it, commands, `----` and the full output. Where a reference
-// answers differently, a second block follows with the reason, and the reference is held to that one: `---- 3.5: reason` when
-// 3.7 answers as ours does, `---- etcd: reason` when none does. A case that has no meaning on some side says so:
-// `@only ours: reason`, `@only 3.7: reason` (ours and 3.7), `@only reference: reason`. `@alone` marks one whose answer a cluster of several gives differently: it names members, or
-// leases in the order in which this member learned of them. Cases are separated by empty lines.
+// Parses and rewrites the contract's scenario files, cases/*.txt. A case consists of a comment that names it,
+// commands, `----` and the full output. Cases are separated by empty lines.
 //
-//   @flags --max-txn-ops=8        in the head of the file: flags of the member that serves its cases
+// Where the Go etcd responds differently, a second block follows with the reason, and the Go etcd is checked
+// against that one: `---- 3.5: reason` if 3.7 responds as we do, and `---- etcd: reason` if no version does.
+// A case that applies only to some servers has `@only ours: reason`, `@only 3.7: reason` (ours and 3.7) or
+// `@only reference: reason`. `@alone` marks a case whose output differs in a cluster of several members,
+// because it names members, or lists leases in the order in which this member learned of them.
+//
+//   @flags --max-txn-ops=8        at the top of the file: flags of the member that serves its cases
 //   @flags35 --max-txn-ops=8      the same for the reference, when flags were renamed since 3.5
 //
 //   # a range of one key
@@ -15,13 +18,13 @@
 //   ---- 3.5: reason
 //   ...
 //
-// Run with REWRITE=1 and TARGETS=reference, the outputs are written from what the reference answers; the diff is then
-// for a human to judge.
+// With REWRITE=1 and TARGETS=reference, the outputs are recorded from the Go etcd's responses. Review the
+// diff afterwards.
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 
-/** Who answers: this project's server or a release of the Go etcd. */
+/** Which server responds: this project's server or a release of the Go etcd. */
 export type Side = "ours" | "3.5" | "3.7";
 
 export interface Scenario {

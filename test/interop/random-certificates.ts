@@ -24,7 +24,7 @@ interface Issuer {
   readonly key: Key;
 }
 
-// -- DER -----------------------------------------------------------------------------------------------------------------
+// -- DER ----------------------------------------------------------------------------------------------------
 
 function element(tag: number, ...content: readonly Uint8Array[]): Buffer {
   const whole = Buffer.concat(content);
@@ -43,7 +43,7 @@ function time(ms: number): Buffer {
   return element(0x18, Buffer.from(`${digits}Z`));
 }
 
-// -- what certificates contain ----------------------------------------------------------------------------------------------
+// -- what certificates contain ------------------------------------------------------------------------------
 
 const EC = { sha1: "2a8648ce3d0401", sha256: "2a8648ce3d040302", sha384: "2a8648ce3d040303" };
 const RSA = { sha1: "2a864886f70d010105", sha224: "2a864886f70d01010e", sha256: "2a864886f70d01010b" };

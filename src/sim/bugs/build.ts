@@ -45,14 +45,14 @@ function isCode(path: string): boolean {
   return path.endsWith(".js") || statSync(path).isDirectory();
 }
 
-/** The text with the patch in it. Throws unless the text has `find` exactly once. */
+/** Applies the patch to the text. Throws unless the text contains `find` exactly once. */
 export function patched(text: string, { file, find, replace }: Patch): string {
   const parts = text.split(find);
   if (parts.length !== 2) throw new Error(`${file} has ${parts.length - 1} times, not once: ${find}`);
   return parts.join(replace);
 }
 
-/** The simulation as a build has it, loaded into this process. */
+/** Loads the simulation of a build into this process. */
 export async function runPlanOf(dist: string): Promise<RunPlan> {
   const module = (await import(pathToFileURL(join(dist, "sim", "run.js")).href)) as { runPlan: RunPlan };
   return module.runPlan;

@@ -1,4 +1,4 @@
-// Safe and unsafe commits, from the logs of all machines.
+// Tests the commit checker with safe and unsafe commits.
 
 import { describe, expect, test } from "vitest";
 import { ConfState, type MemberId } from "#proto";

@@ -1,4 +1,4 @@
-// Everything that a client has seen must be durable: acknowledged writes, and every value in a read, a
+// Checks that everything a client has seen is durable: acknowledged writes, and every value in a read, a
 // previous value or a watch event, across any power loss.
 //
 // 1. Each record with modification revision M is what the log wrote to its key at M.

@@ -11,7 +11,10 @@ function check(history: History): string[] {
   return findings(linearizability, withEarliestPoints(history));
 }
 
-/** Short and long calls, most of them deletions of two keys that seldom exist. Some get no answer, and some of these have no entry. */
+/**
+ * Short and long calls, most of them deletions of two keys that seldom exist. Some get no answer, and some of
+ * these have no entry.
+ */
 function linearizable(seed: number): History {
   const random = new SeededRandom(seed);
   const script = new Script();

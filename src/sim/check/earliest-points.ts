@@ -48,7 +48,7 @@ class Points {
   private readonly equals: ReadonlyMap<Step, Equals>;
   /** When the last read began that did not see an entry. */
   private readonly unseenAt = new Map<Step, number>();
-  /** When the answered call began that needs this entry or an earlier one. */
+  /** The start time of the completed call that needs this entry or an earlier one. */
   private readonly neededAt = new Map<Step, number>();
   /** Index of the last entry that a read or an event shows. */
   private lastSeen = 0;
@@ -168,7 +168,7 @@ function removeCallOf(
   return first;
 }
 
-/** The group of each entry. An entry that fits no answered call is left out. */
+/** The group of each entry. An entry that fits no call with a response is left out. */
 function equalsOf(allSteps: readonly Step[], calls: readonly OperationRecord[]): Map<Step, Equals> {
   const byText = new Map<string, Step[]>();
   for (const step of allSteps) addTo(byText, step.text, step);

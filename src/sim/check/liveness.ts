@@ -14,7 +14,7 @@ import { isWrite } from "./matching.js";
 import { Report } from "./report.js";
 
 const NAME = "liveness";
-const ANSWER_MS = 10_000;
+const RESPONSE_MS_MAX = 10_000;
 const ELECTION_MS = 10_000;
 /** Time to elect a leader, with several split votes, and to reconnect. */
 const SETTLE_ELECTIONS = 10;
@@ -47,7 +47,7 @@ function checkAnswered(
   const { id, op, calledAt, returnedAt, member } = operation;
   const waited = Math.min(returnedAt, history.endedAt) - Math.max(calledAt, settledFrom);
   const isOpen = returnedAt === Number.POSITIVE_INFINITY;
-  if (waited > ANSWER_MS)
+  if (waited > RESPONSE_MS_MAX)
     report.add(
       `call ${id} (${op.type} to member ${member}) had no answer for ${Math.round(waited)} ms`,
       returnedAt,

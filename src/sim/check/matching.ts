@@ -29,7 +29,7 @@ export interface Matching {
   /** The call of each entry, by the entry's place in `replay.steps`. */
   readonly operations: ReadonlyMap<Step, OperationRecord>;
   readonly steps: ReadonlyMap<OperationRecord, Step>;
-  /** Answered calls without an entry. */
+  /** Calls that have a response but no entry. */
   readonly mismatches: readonly Mismatch[];
   /** Entries that only clients cause, without a call. A revocation may come from an expiry instead. */
   readonly orphans: readonly Step[];

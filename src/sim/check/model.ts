@@ -156,13 +156,13 @@ export class Model {
     return kvs;
   }
 
-  /** Answers a range at the newest revision or at the requested one. @param current the newest revision */
+  /** Evaluates a range at the newest revision or at the requested one. @param current the newest revision */
   range(op: RangeOp, current = this.revision): RangeResult {
     const revision = op.revision > 0 ? op.revision : current;
     return evaluateRange(op, this.live(op.key, op.rangeEnd, revision), current);
   }
 
-  /** Answers a transaction that only reads, at the state of a revision. */
+  /** Evaluates a read-only transaction at a revision. */
   readTxn(op: TxnOp, current: number): TxnResult {
     const succeeded = op.compare.every((compare) => this.holds(compare, current));
     const responses = (succeeded ? op.success : op.failure).map((inner) =>
@@ -365,7 +365,7 @@ export class Model {
   }
 }
 
-/** Returns true if NOSPACE refuses the request: any that may put. */
+/** Returns true if the NOSPACE alarm rejects the request, which it does for any that may put. */
 function growsStore(op: KvOp): boolean {
   return op.type === "put" || (op.type === "txn" && [...op.success, ...op.failure].some(growsStore));
 }

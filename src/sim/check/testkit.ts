@@ -105,7 +105,7 @@ export class Script {
     return this.write(putOp(key, value, times.op), times);
   }
 
-  /** Adds a read, answered from the newest state or by `outcome`. */
+  /** Adds a read, whose response is `outcome` or else comes from the newest state. */
   read(op: RangeOp, times: CallTimes = {}): OperationRecord {
     return this.call(op, times.outcome ?? { kind: "ok", result: this.model.range(op) }, times);
   }

@@ -6,7 +6,8 @@ import { watch } from "./watch.js";
 const LATE = 100_000;
 
 /**
- * Revisions 2 a=1, 3 b=1, 4 c=1 (not watched), 5 a deleted and b=2 in one transaction, 6 a=3. Watched: [a, c).
+ * Revisions 2 a=1, 3 b=1, 4 c=1 (not watched), 5 a deleted and b=2 in one transaction, 6 a=3. Watched: [a,
+ * c).
  * @returns the script, and the events of each revision for a watcher of [a, c)
  */
 function story(): { script: Script; events: Map<number, WatchEventRecord[]> } {

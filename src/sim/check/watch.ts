@@ -169,7 +169,7 @@ class StreamCheck {
 
   // Created.
 
-  /** Creations are answered in order. The client or the member chooses the ids. */
+  /** Create requests get their responses in order. The client or the member chooses the IDs. */
   private checkCreated(response: WatchResponseRecord): void {
     const create = this.creates[this.created++];
     const { watchId, time } = response;

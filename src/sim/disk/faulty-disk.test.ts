@@ -1,4 +1,5 @@
-// What a crash and a failed sync leave. storage/disk/disk.test.ts has what this disk has in common with others.
+// Tests what a crash and a failed fsync leave on the disk. storage/disk/disk.test.ts covers what this disk
+// has in common with the others.
 
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";

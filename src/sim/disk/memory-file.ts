@@ -11,12 +11,12 @@ const SECTORS_PER_PAGE = PAGE_BYTES / SECTOR_BYTES;
 const ALL_SECTORS = (1 << SECTORS_PER_PAGE) - 1;
 const ZERO_PAGE: Uint8Array = new Uint8Array(PAGE_BYTES);
 
-/** What becomes of the unsynced sectors in one crash. */
+/** What a crash does to the sectors that were not fsynced. */
 export const Survival = { None: 0, All: 1, Mixed: 2 } as const;
 export type Survival = (typeof Survival)[keyof typeof Survival];
 
 type Pages = Map<number, Uint8Array>;
-/** Page number to a bit for each sector in question. */
+/** Maps a page number to a bitmask of its affected sectors. */
 type Sectors = Map<number, number>;
 
 export class MemoryFile {
@@ -25,7 +25,7 @@ export class MemoryFile {
   private durableSize = 0;
   private pages: Pages = new Map();
   private durable: Pages = new Map();
-  /** Written since the last sync. */
+  /** The sectors written since the last fsync. */
   private dirty: Sectors = new Map();
   /** Sectors that a failed fsync has lost. Reads still see them, but only a new write makes them durable. */
   private lost: Sectors = new Map();
@@ -87,7 +87,7 @@ export class MemoryFile {
     this.durableSize = this.size;
   }
 
-  /** What a failed sync does: the dirty bytes never reach the medium, and later syncs succeed. */
+  /** Simulates a failed fsync: the dirty bytes never reach the medium, and later fsyncs succeed. */
   loseDirty(): void {
     for (const [number, mask] of this.dirty) this.lost.set(number, (this.lost.get(number) ?? 0) | mask);
     this.dirty.clear();

@@ -1,4 +1,5 @@
-// `npm run explore` searches larger bounds, and finds planted mistakes.
+// Runs the exhaustive search with small bounds. `npm run explore` searches larger ones, and finds planted
+// bugs.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

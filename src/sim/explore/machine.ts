@@ -60,7 +60,7 @@ export interface Effects {
   readonly acknowledged: { readonly write: number; readonly index: number }[];
   /** Indexes up to which a read shows all writes. */
   readonly reads: number[];
-  /** Writes to the disk that need a sync. */
+  /** Writes to the disk that need an fsync. */
   syncs: number;
   /** Set if the member begins to vote in this step, with the conditions of its vote. */
   part: { readonly term: number; readonly required: LogPosition } | undefined;
@@ -73,7 +73,7 @@ const NOTHING: LogPosition = { index: 0, term: 0 };
 /** No entry has this number of a start. */
 export const NO_START = 99;
 
-/** The power fails before a write is synced. */
+/** The power fails before a write is fsynced. */
 class PowerFailure extends Error {}
 
 /** The state of a process's poll of the others, until it may vote. */
@@ -89,7 +89,7 @@ interface Process {
   hardState: HardState;
   /** StorageAppend messages whose writes are not durable yet, oldest first. */
   readonly pending: RaftMessage[];
-  /** Writes of clients that wait for an answer. */
+  /** Writes of clients that wait for a response. */
   readonly waiting: Set<number>;
   /** Undefined once it is decided. */
   question: Question | undefined;
@@ -125,7 +125,7 @@ export class Machine {
     this.log = new DiskLog(new ConfState(rules.voters, rules.learners));
   }
 
-  /** @param failsAt the power fails before this sync, counted from 0 */
+  /** @param failsAt the power fails before this fsync, counted from 0 */
   step(input: Input, failsAt = NEVER): Effects {
     const effects: Effects = { messages: [], acknowledged: [], reads: [], syncs: 0, part: undefined };
     this.effects = effects;

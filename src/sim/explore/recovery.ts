@@ -98,7 +98,7 @@ export class Recovery {
   problemOf(state: State): string | undefined {
     const { cluster } = this;
     if (!this.canServe(state)) return "no leader can be elected any more";
-    // A member that has forgotten something and another one that is lost are two faults.
+    // One member that has lost data and another that is gone are two faults.
     if (cluster.all(state).some(({ machine }) => machine.hasForgotten)) return undefined;
     for (let place = 0; place < cluster.ids.length; place++) {
       const without = state.slice();
@@ -120,7 +120,7 @@ export class Recovery {
     };
     if (isKnown(state)) return true;
     const { state: end, isServing } = recover(this.cluster, state, undefined, isKnown);
-    // Members that have forgotten something may have been refused meanwhile.
+    // Members that have lost data may have refused to start in the meantime.
     const mayLack = this.cluster.all(end).some(({ machine }) => machine.hasForgotten);
     if (!isServing && !(mayLack && !hasMajority(this.cluster, end))) return false;
     for (let i = 0; i < passed.length; i += 2) this.known.add(passed[i], passed[i + 1]);

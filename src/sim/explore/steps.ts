@@ -77,7 +77,7 @@ class Numbered<T> {
   }
 }
 
-/** More than the syncs of a step. */
+/** More than the number of fsyncs in any step. */
 const SYNCS_MAX = 8;
 
 export class Steps {

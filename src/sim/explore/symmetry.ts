@@ -31,7 +31,7 @@ export function hashState(
   for (let renaming = 0; renaming < count; renaming++) {
     let a = history;
     let b = Math.imul(history, 0x85ebca6b);
-    // Sums, as neither members nor messages have an order.
+    // The hashes are added, because neither members nor messages have an order.
     for (let i = 0; i < members; i++) {
       const at = 2 * (state[i] * count + renaming);
       a = (a + locals.hashes[at]) | 0;
