@@ -169,4 +169,26 @@ describe("in memory", () => {
       expect(await image.list("/a/b/d/member")).toEqual(["snap"]);
     }
   });
+
+  test("directories that an interrupted start made without an fsync survive a power loss", async () => {
+    for (let seed = 0; seed < 20; seed++) {
+      const disk = new FaultyDisk();
+      await disk.makeDirectory("/a/b/d/member/snap");
+      await disk.makeDirectory("/w/x");
+      await openDataDir(disk, { dataDir: "/a/b/d", walDir: "/w/x/wal" });
+      const image = disk.crash(new SeededRandom(seed));
+      expect(await image.list("/a/b/d/member")).toContain("snap");
+      expect(await image.list("/w")).toEqual(["x"]);
+    }
+  });
+
+  test.each(["EACCES", "EROFS", "EINVAL"])(
+    "a parent whose fsync fails with %s is tolerated",
+    async (fail) => {
+      const disk = new FaultyDisk();
+      await disk.makeDirectory("/a/d");
+      disk.plan = ({ path: file }) => (file === "/a" ? { fail } : {});
+      expect(await refusal(openDataDir(disk, { dataDir: "/a/d" }))).toBe("");
+    },
+  );
 });

@@ -12,7 +12,7 @@
 // uses the directory.
 
 import { type Disk, DiskError, type DiskLock, errorText, type Logger, SILENT, systemReason } from "#base";
-import { makeDurableDirectory, parentOf } from "./disk/directories.js";
+import { makeDurableDirectory, parentOf, syncAncestors } from "./disk/directories.js";
 import { flockOwner } from "./disk/flock-owner.js";
 import { NodeDisk } from "./disk/node-disk.js";
 import { listSegments } from "./wal/names.js";
@@ -75,7 +75,7 @@ export function dataDirPaths(dataDir: string, walDir?: string): DataDirPaths {
 export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<DataDir> {
   const { dataDir, logger = SILENT } = options;
   const paths = dataDirPaths(dataDir, options.walDir);
-  await prepare(disk, dataDir, "cannot access data directory", logger);
+  const existed = await prepare(disk, dataDir, "cannot access data directory", logger);
   await warnOfUnknownFiles(disk, dataDir, logger);
   await prepare(disk, paths.member, "cannot access member directory", logger);
   const locks: DiskLock[] = [];
@@ -88,6 +88,9 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
     const complaint = "cannot write to WAL directory";
     const hasWal = (await attempt(complaint, () => listSegments(disk, paths.wal))).length > 0;
     if (hasWal) await checkWritable(disk, paths.wal, complaint);
+    else if (existed)
+      for (const path of [paths.snap, paths.wal])
+        await attempt("cannot access data directory", () => syncAncestors(disk, path));
     await attempt(complaint, () => disk.removeTree(`${paths.wal}.tmp`));
     return new DataDir(paths, hasWal, locks);
   } catch (error) {
@@ -141,10 +144,13 @@ function locked(directory: string, owner: string): DataDirError {
   );
 }
 
-/** Creates the directory, or checks the permissions of an existing one, and verifies that it is writable. */
-async function prepare(disk: Disk, path: string, complaint: string, logger: Logger): Promise<void> {
+/**
+ * Creates the directory, or checks the permissions of an existing one, and verifies that it is writable.
+ * @returns whether it existed
+ */
+async function prepare(disk: Disk, path: string, complaint: string, logger: Logger): Promise<boolean> {
+  const stat = await attempt(complaint, () => disk.stat(path));
   await attempt(complaint, async () => {
-    const stat = await disk.stat(path);
     if (stat === undefined) return makeDurableDirectory(disk, path);
     if (!stat.isDirectory) throw new DiskError("ENOTDIR", "mkdir", path);
     if (stat.mode === 0o700) return;
@@ -153,6 +159,7 @@ async function prepare(disk: Disk, path: string, complaint: string, logger: Logg
     });
   });
   await checkWritable(disk, path, complaint);
+  return stat !== undefined;
 }
 
 async function checkWritable(disk: Disk, path: string, complaint: string): Promise<void> {

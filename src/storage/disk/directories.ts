@@ -1,7 +1,10 @@
 // Creates directories so that they survive a power loss. A new directory is durable only once its parent
 // directory has been fsynced.
 
-import type { Disk } from "#base";
+import { type Disk, DiskError } from "#base";
+
+/** An fsync fails like this on a directory that we cannot read, or whose file system has nothing to write. */
+const NOT_OURS: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS", "EINVAL", "ENOTSUP"]);
 
 export function parentOf(path: string): string {
   const slash = path.lastIndexOf("/");
@@ -15,4 +18,12 @@ export async function makeDurableDirectory(disk: Disk, path: string): Promise<vo
   if (missing.length === 0) return;
   await disk.makeDirectory(path, 0o700);
   for (const made of missing.reverse()) await disk.syncDirectory(parentOf(made));
+}
+
+/** Makes an existing path durable, which someone else or an interrupted start may have created just now. */
+export async function syncAncestors(disk: Disk, path: string): Promise<void> {
+  for (let at = path; parentOf(at) !== at; at = parentOf(at))
+    await disk.syncDirectory(parentOf(at)).catch((error: unknown) => {
+      if (!(error instanceof DiskError && NOT_OURS.has(error.code))) throw error;
+    });
 }
