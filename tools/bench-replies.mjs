@@ -57,7 +57,7 @@ async function measure(name, port, window, inFlight) {
   const { user, system } = process.cpuUsage(before);
   client.kill();
   const rate = `${(replies / seconds).toFixed(0)} replies/s, ${(bytes / seconds / 2 ** 20).toFixed(0)} MiB/s`;
-  const cost = `${((user + system) / replies).toFixed(0)} us of processor time each (user ${(user / replies).toFixed(0)})`;
+  const cost = `${((user + system) / replies).toFixed(0)} us of CPU time each (user ${(user / replies).toFixed(0)})`;
   console.log(`${name}, window ${window}: ${rate}, ${cost}`);
 }
 

@@ -37,7 +37,7 @@ export async function measureClients(pair, report, { rounds, loadShare }) {
       const pairs = results.map((found) => [found[0], found[i + 1]]);
       const name = `${method} ${inFlight} in flight, beside ${library}`;
       report.addMedian({ name: `${name}: rate`, unit: "calls/s", target: atLeast(1) }, pairs, "rate");
-      report.addMedian({ name: `${name}: processor`, unit: "us/call", better: "lower" }, pairs, "cpu");
+      report.addMedian({ name: `${name}: CPU time`, unit: "us/call", better: "lower" }, pairs, "cpu");
     }
   }
 }

@@ -36,7 +36,7 @@ async function measureStarts(pair, report) {
   const add = (name, rounds, bare) => {
     const [ours, other] = [0, 1].map((side) => median(rounds.map((round) => round[side])) * 1000);
     const note = `${(ours / (median(bare) * 1000)).toFixed(2)} times a bare node`;
-    const row = { name, unit: "ms of processor time", better: "lower", ours, other, note };
+    const row = { name, unit: "ms of CPU time", better: "lower", ours, other, note };
     report.add({ ...row, isShown: true, raw: { rounds, bare } });
   };
   const [starts, gets, bare] = [[], [], []];
@@ -81,7 +81,7 @@ async function measureCalls(pair, report) {
       const [ours, other] = [0, 1].map((side) => median(costs.map((round) => of(round[side]))));
       report.add({
         name: `${kind}: ${name}`,
-        unit: "ms of processor time",
+        unit: "ms of CPU time",
         better: "lower",
         ours,
         other,

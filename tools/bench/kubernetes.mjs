@@ -86,7 +86,7 @@ async function measureSizes(pair, report, rounds, loadShare) {
     const name = `put of ${size} KB`;
     const target = size < 100 ? atLeast(1.5) : NO_WORSE;
     report.addMedian({ name, unit: "req/s", better: "higher", target }, results, "rate");
-    const ofProcessor = { name: `${name}: processor`, unit: "ms/req", better: "lower", target: NO_WORSE };
+    const ofProcessor = { name: `${name}: CPU time`, unit: "ms/req", better: "lower", target: NO_WORSE };
     report.addMedian(ofProcessor, results, "cpu");
     // This is a mean, because the last database commit of a round falls into the next one.
     const [ours, other] = [0, 1].map(

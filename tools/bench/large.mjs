@@ -190,7 +190,7 @@ function addRows(report, our, their) {
   for (const [name, ours] of our.works) {
     const other = their.works.get(name) ?? {};
     add(name, "s", ours.seconds, other.seconds);
-    if (COMPARED.includes(name)) add(`${name}: processor`, "s", ours.cpu, other.cpu, NO_WORSE);
+    if (COMPARED.includes(name)) add(`${name}: CPU time`, "s", ours.cpu, other.cpu, NO_WORSE);
     add(`${name}: p99 of the updates`, "ms", ours.p99, other.p99, atMost(P99_MS_MAX, "ms"));
   }
   const failed = ({ works }) => [...works.values()].reduce((sum, work) => sum + work.failed, 0);

@@ -65,7 +65,7 @@ function addLoad(report, name, results) {
   const row = (label, unit, better, field, target) =>
     report.addMedian({ name: `${name}: ${label}`, unit, better, target }, results, field);
   row("rate", "lists/s", "higher", "rate", LIST_TARGET);
-  row("processor", "us/list", "lower", "cpu", NO_WORSE);
+  row("CPU time", "us/list", "lower", "cpu", NO_WORSE);
 }
 
 /** The 99th percentile of the time from a put to its event while `work` runs, in ms. */

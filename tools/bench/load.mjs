@@ -70,7 +70,7 @@ function addRows(report, name, results, rateTarget) {
     report.addMedian({ name: `${name} in flight: ${label}`, unit, better, target }, results, field);
   row("rate", "req/s", "higher", "rate", rateTarget);
   row("p99", "ms", "lower", "p99", NO_WORSE);
-  row("processor", "us/req", "lower", "cpu", CPU_TARGETS[name]);
+  row("CPU time", "us/req", "lower", "cpu", CPU_TARGETS[name]);
 }
 
 /**

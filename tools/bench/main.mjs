@@ -44,11 +44,11 @@ const USAGE = `usage: npm run bench -- [options]
   --json FILE           where the result goes (default bench-results/NAME.json)
   --markdown FILE       also write the main figures, and each missed target, into the table at the end of FILE
   --other HOST:PORT     compare with this running endpoint instead of starting the reference
-  --other-pid N         its process, for memory and processor time
+  --other-pid N         its process, for memory and CPU time
   --ours FILE           the program to measure (default bin/etcd of this checkout)
   --dir FOLDER          where the members' data goes (default .cache in the current folder)
   --ports N             take ports from N on (default: any free ones)
-  --cpu-prof FOLDER     have our member write a processor profile at each of its ends (slows it a little)
+  --cpu-prof FOLDER     have our member write a CPU profile whenever it exits (slows it a little)
   --keep                leave data and logs behind
 
 The reference is looked for in REFERENCE_ETCD_BIN, or where scripts/reference-etcd puts it.`;

@@ -96,7 +96,7 @@ function addDelivery(report, name, rounds) {
       raw: rounds,
     });
   row("delivered", "events/s", "higher", "rate", DELIVERY_TARGET, note);
-  row("processor", "us/event", "lower", "cpu", NO_WORSE);
+  row("CPU time", "us/event", "lower", "cpu", NO_WORSE);
   row("puts meanwhile", "puts/s", "higher", "putsPerSecond", undefined);
   for (const [label, field] of [
     ["lost", "missing"],

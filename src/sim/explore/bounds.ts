@@ -18,7 +18,7 @@ const FORGETFUL = { members: 3, messages: 3, asks: true, isOld: true, blackouts:
 export const BOUNDS: readonly Row[] = [
   {
     name: "pair",
-    what: "two members, power failures before and after each sync",
+    what: "two members, power failures before and after each fsync",
     members: 2,
     messages: 4,
     timeouts: 2,
@@ -84,7 +84,7 @@ export const BOUNDS: readonly Row[] = [
   },
   {
     name: "power",
-    what: "three members, a power failure before or after any sync",
+    what: "three members, a power failure before or after any fsync",
     members: 3,
     messages: 3,
     timeouts: 2,
@@ -104,7 +104,7 @@ export const BOUNDS: readonly Row[] = [
   },
   {
     name: "transfers",
-    what: "the leader hands over its office",
+    what: "the leader transfers leadership",
     members: 3,
     messages: 3,
     isOld: true,
