@@ -1,6 +1,6 @@
 // Applies the log entries of the Auth service: decodes each request, checks that the caller may make it,
-// calls `Auth`, and encodes the response. Read-only methods go through the log too, which makes them
-// linearizable.
+// executes it on the users and roles, and encodes the response. Read-only methods go through the log too,
+// which makes them linearizable.
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, Secret, type WireWriter } from "#base";

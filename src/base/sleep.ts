@@ -1,4 +1,5 @@
-// Promise-based waiting on the injected `Clock`, so that it runs on virtual time in the simulation.
+// Promise-based sleeps and timeouts. They use the `Clock` that the caller passes instead of Node's timers, so
+// that tests can run them on virtual time.
 
 import type { Clock } from "./ports.js";
 

@@ -1,5 +1,6 @@
-// Exports a metric that shows whether the peer port accepts the certificates of clients. RBAC does not apply
-// at that port, so `etcdctl doctor`, the console and an alert report such a member.
+// Exports a metric that shows whether the peer port trusts a CA of the client port, and so accepts the
+// certificates of clients. That is a security risk, because RBAC does not apply at the peer port. `etcdctl
+// doctor`, the web console and a Prometheus alert report such a member.
 
 import type { Metrics } from "#server";
 import type { ServerCertificates } from "./certificates.js";

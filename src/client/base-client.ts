@@ -1,6 +1,6 @@
 // The core of the client: the endpoints of a cluster, and one object for each of etcd's gRPC services (`kv`,
-// `watch`, `lease` and so on). It is separate from `Client` so that the recipes, such as locks and views, can
-// be built on it without an import cycle.
+// `watch`, `lease` and so on). It is separate from `Client` so that higher-level features, such as locks and
+// work queues, can be built on it without an import cycle.
 
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { AuthClient } from "./auth.js";

@@ -1,5 +1,5 @@
-// `byKey` builds a codec that picks a schema by the name of the key. With it, one view or namespace can hold
-// values of different types, and TypeScript infers the type of each value from its key.
+// `byKey` builds a value codec that picks a schema by the name of the key. With it, the keys under one prefix
+// can hold values of different types, and TypeScript infers the type of each value from its key.
 
 import { type Codec, checkCodec, json } from "./codec.js";
 import { isSchema, type StandardSchema } from "./schema.js";

@@ -1,6 +1,7 @@
 // `Client` is the class that applications use. It inherits the calls of etcd's gRPC services from
-// base-client.ts, and adds the recipes that are built on them: locks, leader election, service registration,
-// work queues, live views, namespaces and optimistic transactions. The recipes themselves are in recipes/.
+// base-client.ts, and adds the higher-level features ("recipes") that are built on them: locks, leader
+// election, service registration, work queues, live views, namespaces and optimistic transactions. The
+// recipes themselves are in recipes/.
 
 import { BaseClient } from "./base-client.js";
 import type { Formats, KeyedCodec } from "./by-key.js";

@@ -1,6 +1,6 @@
 // Broadcasts items to any number of async iterators, each of which gets the items pushed after it subscribed.
-// It carries the changes of a view and the connection status. The backlog of a slow reader is coalesced, so
-// that it does not grow without bound.
+// It carries the changes of a `View` (a local cache of keys) and of the connection status. The backlog of a
+// slow reader is coalesced, so that it does not grow without bound.
 
 import { Queue } from "./queue.js";
 

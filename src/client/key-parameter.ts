@@ -1,4 +1,5 @@
-// Recognizes codecs that want the key but do not set `usesKey`.
+// Decides whether an application's value codec gets the key as a second argument, if the codec does not say
+// so with `usesKey`. This exists for backward compatibility.
 //
 // Release fafbd25b called codecs with one argument, so applications pass library functions whose second
 // parameter means something else, such as protobufjs's `decode(input, length)`. Release 8d5462df passed the

@@ -1,6 +1,6 @@
-// Wraps a gRPC stream so that its link (link.ts) sees the messages and failures, from which it judges the
-// member's health. On failover the link fails every `movable` stream, and the stream's owner reopens it on
-// another link.
+// Wraps a gRPC stream so that the connection that carries it (a "link") sees its messages and failures, and
+// can judge the member's health from them. On failover the link fails every stream that is marked `movable`,
+// and the stream's owner reopens it on another member.
 
 import type { CallFailure, ClientStream, StreamObserver } from "./transport.js";
 

@@ -1,5 +1,5 @@
-// The entry point `etcd-ts/parts`. It exports the client's low-level building blocks, such as the caller, the
-// message codecs and the transport interfaces, for authors of proxies and custom transports.
+// The entry point `etcd-ts/parts`. It exports the client's low-level building blocks, such as the retry loop,
+// the message codecs and the transport interfaces, for authors of proxies and custom transports.
 
 export { type Caller, createCaller, pathOf, type UnaryMethod } from "./caller.js";
 export { dialTimeoutOfFlag, keepaliveOfFlag } from "./config.js";

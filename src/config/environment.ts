@@ -1,5 +1,5 @@
 // Defines the environment that every component of a member receives: the configuration, and the interfaces to
-// the clock, randomness and logging. The simulation passes virtual implementations of them.
+// the clock, randomness and logging. Tests that simulate a cluster pass virtual implementations of them.
 
 import type { Clock, Failure, Logger, Random } from "#base";
 import type { EtcdConfig } from "./settings.js";

@@ -1,4 +1,5 @@
-// Works out which key ranges the signed-in user may read, so that the views request only those.
+// Works out from the roles of the web console's signed-in user which key ranges that user may read, so that
+// the page requests only those.
 
 import { ApiError, call, session } from "./api.js";
 import { EVERYTHING, LAST, type Range } from "./bytes.js";

@@ -1,5 +1,6 @@
-// The client of the cluster's JSON API. The token of the logged-in user is kept in this tab's session storage
-// and sent in a header, not in a cookie, so other sites can never use it.
+// The client through which the web console calls the cluster's JSON API from the browser. The token of the
+// logged-in user is kept in this tab's session storage and sent in a header, not in a cookie, so other sites
+// can never use it.
 
 /** The JSON API encodes 64-bit integers as strings. */
 type Int64 = string;

@@ -1,6 +1,6 @@
-// Helpers for keys and values, which are bytes. The page represents them as binary strings with one character
-// per byte, because those sort and concatenate like the bytes, and `btoa` and `atob` convert them to and from
-// base64.
+// Helpers for keys and values, which are bytes. The web console represents them as binary strings with one
+// character per byte, because those sort and concatenate like the bytes, and `btoa` and `atob` convert them
+// to and from base64.
 
 export type Bytes = string;
 

@@ -1,5 +1,6 @@
-// Shows which clients cause the most load on the member that serves this page. Under `etcdctl console` any
-// member may respond, so the page keeps the latest report of each.
+// The Clients view of the web console, which shows the clients that cause the most load on the member that
+// serves the page. When `etcdctl console` serves the page, any member may respond, so the view keeps the
+// latest report of each.
 
 import { size } from "#diagnosis";
 import { ApiError, call, session } from "./api.js";

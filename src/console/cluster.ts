@@ -1,5 +1,6 @@
-// Polls the server's samples of every member while the page is open. The result also tells the rest of the
-// page whether the server is reachable, and whether the cluster has a leader.
+// While the web console is open, polls its server for the health and recent metrics of every member. The
+// result also tells the rest of the page whether the server is reachable, and whether the cluster has a
+// leader.
 
 import { type EndpointResponse, figureOf } from "#diagnosis";
 import { events } from "./api.js";

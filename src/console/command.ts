@@ -1,5 +1,5 @@
-// Builds the shell commands that the console offers for copying into a terminal. They rely on the ETCDCTL_
-// variables of that shell for the endpoints and the user.
+// Builds the shell commands that the web console offers for copying into a terminal. They rely on the
+// ETCDCTL_ variables of that shell for the endpoints and the user.
 
 import type { Bytes } from "./bytes.js";
 import { textOf } from "./bytes.js";

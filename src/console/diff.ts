@@ -1,4 +1,5 @@
-// A line-based diff of two strings, for the history of a key.
+// A line-based diff of two strings, with which the web console shows what changed between two versions of a
+// key.
 
 export interface DiffLine {
   readonly sign: " " | "+" | "-";

@@ -1,5 +1,5 @@
-// Helpers for building DOM elements. Strings always become text nodes or plain attributes, so data from a
-// cluster is never parsed as HTML.
+// The web console's helpers for building DOM elements, such as forms, buttons and tables. Strings always
+// become text nodes or plain attributes, so data from a cluster is never parsed as HTML.
 
 export type Child = Node | string | number | undefined | false;
 type Handler = (event: Event) => unknown;

@@ -1,6 +1,6 @@
-// Runs the same diagnosis as `etcdctl doctor` on the data that the page polls anyway, and shows its findings
-// as cards. This needs neither a login nor a quorum. The member list, if it is available, only adds the
-// members' names.
+// Shows the cluster's faults and their remedies as cards in the web console. It runs the same diagnosis as
+// `etcdctl doctor`, on the metrics that the page polls anyway, so it needs neither a login nor a quorum. The
+// member list, if it is available, only adds the members' names.
 
 import {
   type ClusterFacts,

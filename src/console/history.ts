@@ -1,5 +1,5 @@
-// The history of a key: its versions, each with a diff against the previous one, and a form for viewing it at
-// any revision that has not been compacted. This works for deleted keys too.
+// The history of a key in the web console: its versions, each with a diff against the previous one, and a
+// form for viewing it at any revision that has not been compacted. This works for deleted keys too.
 
 import type { KeyValue, RangeResponse } from "./api.js";
 import type { Bytes } from "./bytes.js";

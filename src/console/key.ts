@@ -1,5 +1,5 @@
-// The detail pane of one key: its value, updated live; an editor that never overwrites a change that the user
-// has not seen; and its history.
+// The web console's detail pane for one key: its value, updated live; an editor that never overwrites a
+// change that the user has not seen; and its history.
 
 import { refusalView } from "./access.js";
 import { ApiError, change, follow, type KeyValue, type WatchEvent } from "./api.js";

@@ -1,5 +1,5 @@
-// The Keys view: the tree of keys, next to a pane that shows whatever the URL fragment selects (see
-// names.ts). That is one key, the keys with a prefix, search results, or sizes.
+// The Keys view of the web console: the tree of keys, next to a pane that shows whatever the URL fragment
+// selects. That is one key, the keys with a prefix, search results, or the space that each directory uses.
 
 import { readableRanges, rightsText } from "./access.js";
 import { type Bytes, bytesOf, common, prefixed, type Range } from "./bytes.js";

@@ -1,4 +1,4 @@
-// The Leases view: each lease with its remaining TTL and its attached keys.
+// The Leases view of the web console, which lists each lease with its remaining TTL and its attached keys.
 
 import { ApiError, call, change } from "./api.js";
 import { button, fill, h, plural, sureButton, table } from "./dom.js";

@@ -1,4 +1,5 @@
-// The frame of the page: the header with navigation, the current user and the editing switch; the login form;
+// The entry point of the web console, a browser UI for a cluster's members, keys, leases and users. It draws
+// the frame of the page: the header with navigation, the current user and the editing switch; the login form;
 // and the banner about a lost connection or leader. A view is a function that fills an element and keeps it
 // up to date until its signal is aborted.
 

@@ -1,4 +1,5 @@
-// The table of members on the start page: one row per member, one entry of COLUMNS per column.
+// The table on the web console's start page. It has one row per cluster member, with figures from that
+// member's metrics, such as its version and its Raft lag.
 
 import {
   behindOf,

@@ -1,5 +1,5 @@
-// The Members view, which is the start page: the cluster's health, its findings, a table of the members, and
-// plots of the last few hours.
+// The Members view, which is the web console's start page. It shows the cluster's health, the faults that
+// were detected, a table of the members, and plots of the last few hours.
 
 import { duration, figureOf, gapTexts, type Health, type Listed, noResponse, size } from "#diagnosis";
 import { ApiError, call } from "./api.js";

@@ -1,5 +1,5 @@
-// Formats keys for display and for the URL fragment. A displayed key fits on one line, and two different keys
-// never look the same.
+// Formats keys for display in the web console and for its URL fragment. A displayed key fits on one line, and
+// two different keys never look the same.
 
 import { type Bytes, EVERYTHING, LAST, prefixEnd, type Range, textOf } from "./bytes.js";
 import { type Child, h } from "./dom.js";

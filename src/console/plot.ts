@@ -1,4 +1,4 @@
-// Draws the console's time series plots with uPlot, one line per member. A plot follows the width of its
+// Draws the web console's time series plots with uPlot, one line per member. A plot follows the width of its
 // container and the browser's light or dark theme.
 
 import uPlot from "uplot";

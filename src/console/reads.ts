@@ -1,5 +1,5 @@
-// Reads keys linearizably. Without a leader it falls back to serializable reads, and the page warns that the
-// data may be stale.
+// Reads keys for the web console, linearizably if possible. Without a leader it falls back to serializable
+// reads, and the page warns that the data may be stale.
 
 import { ApiError, call, type RangeResponse } from "./api.js";
 import { type Bytes, type Range, rangeFields } from "./bytes.js";

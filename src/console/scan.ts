@@ -1,5 +1,5 @@
-// Scans any number of keys page by page, for queries that no index can serve. It shows a progress bar and a
-// Stop button.
+// Scans any number of keys page by page, for the web console's queries that no index can serve, such as a
+// substring search. It shows a progress bar and a Stop button.
 
 import type { KeyValue } from "./api.js";
 import type { Range } from "./bytes.js";

@@ -1,5 +1,5 @@
-// The search pane of the console's Keys view. It lists the keys that contain a substring, ignoring case. etcd
-// has no index for that, so the keys are scanned page by page (scan.ts).
+// The search pane of the web console's Keys view. It lists the keys that contain a substring, ignoring case.
+// etcd has no index for that, so the keys are scanned page by page (scan.ts).
 
 import type { KeyValue } from "./api.js";
 import { type Bytes, bytesOf, type Range } from "./bytes.js";

@@ -1,4 +1,5 @@
-// Shows what takes up space: the bytes of keys and values in each directory below a prefix, largest first.
+// The pane of the web console that shows what takes up space: the bytes of keys and values in each directory
+// below a prefix, largest first.
 
 import { size } from "#diagnosis";
 import type { KeyValue } from "./api.js";

@@ -1,5 +1,6 @@
-// The tree of keys, in which "/" separates directories. No directory is ever read in full: it is listed one
-// page at a time, and the listing skips over each subdirectory, however many keys that contains.
+// The web console's tree of keys, in which "/" separates directories. No directory is ever read in full: it
+// is listed one page at a time, and the listing skips over each subdirectory, however many keys that
+// contains.
 
 import { type Bytes, common, EVERYTHING, folderOf, LAST, prefixEnd, prefixed, type Range } from "./bytes.js";
 import { button, fill, h, messageOf } from "./dom.js";

@@ -1,5 +1,5 @@
-// The Users view: users with their roles, and roles with their permissions. A user without the root role sees
-// only their own.
+// The Users view of the web console: users with their roles, and roles with their permissions. A user without
+// the root role sees only their own.
 
 import { type Permission, permissionsOf, rangeOf, rolesOf } from "./access.js";
 import { ApiError, call, change, session } from "./api.js";

@@ -1,4 +1,5 @@
-// Displays a value: JSON is pretty-printed, text is shown as it is, and anything else as a hex dump.
+// Displays the value of a key in the web console: JSON is pretty-printed, text is shown as it is, and
+// anything else as a hex dump.
 
 import { size } from "#diagnosis";
 import { type Bytes, hexDump, indentedJson, textOf } from "./bytes.js";

@@ -1,4 +1,5 @@
-// The Changes view: a live list of changes to keys, newest first.
+// The Changes view of the web console, which watches keys and lists their changes as they happen, newest
+// first.
 
 import { readableRanges } from "./access.js";
 import { follow, type WatchEvent } from "./api.js";

@@ -1,7 +1,8 @@
-// The faults of `causes.ts` as Prometheus alerting rules, for members that are scraped as the job "etcd".
-// `alerts.test.ts` generates contrib/prometheus/alerts.yml from this table. Like `findings.ts`, each
-// expression excludes the cases that another alert explains. The parameters of the texts are Prometheus
-// templates.
+// Defines the Prometheus alerting rules for a cluster's faults, such as a lost quorum or a full disk, for
+// members that are scraped as the job "etcd". Each alert has the same explanation and remedy as in `etcdctl
+// doctor`, with Prometheus templates for values such as the member's name. Its expression excludes the cases
+// that another alert explains, so that operators are alerted to the cause and not to its symptoms.
+// `alerts.test.ts` generates contrib/prometheus/alerts.yml from this table.
 
 import { CAUSES, type CauseName, type ParamsOf, PEER_TLS_FILES, type Severity, textsOf } from "./causes.js";
 import { NEED_LEADER } from "./findings.js";

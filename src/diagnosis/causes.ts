@@ -1,6 +1,7 @@
-// The catalogue of faults, with the texts that `etcdctl doctor`, the console and the Prometheus alerts show
-// for each. All three identify a fault by the name of its alert. The texts take parameters: the rules
-// (`rules.ts`) pass values from the cluster, and the alerts (`alerts.ts`) pass Prometheus templates.
+// The catalogue of the faults that a cluster can have, such as a lost quorum or an expired certificate. For
+// each, it has the explanation and the remedy that `etcdctl doctor`, the web console and the Prometheus
+// alerts show. All three identify a fault by the name of its alert. The texts have placeholders, which are
+// filled with values from the cluster or, in alerts, with Prometheus templates.
 //
 // Every text is a sentence without its initial capital and final period, because it may follow a member's
 // name.

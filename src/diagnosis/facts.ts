@@ -1,6 +1,7 @@
-// The input of the diagnosis: what an observer has learned about a cluster. The observer is `etcdctl doctor`
-// or the console. The facts come from each member's /metrics, which needs neither a login nor a quorum, and
-// from a linearizable read through it, because a member that is stuck still exports healthy metrics.
+// The types of the facts from which a cluster's faults are diagnosed: what an observer, either `etcdctl
+// doctor` or the web console, has learned about each member. The facts come from each member's /metrics,
+// which needs neither a login nor a quorum, and from a linearizable read through it, because a member that is
+// stuck still exports healthy metrics.
 
 export interface Sample {
   readonly labels: Readonly<Record<string, string>>;

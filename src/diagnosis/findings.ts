@@ -1,5 +1,7 @@
-// Turns facts into findings. It runs every rule, drops the faults that are only a consequence of another one,
-// merges identical faults of several members, and sorts by severity. The first finding is the one to act on.
+// Produces the list of faults ("findings") that `etcdctl doctor` and the web console show, from the members'
+// metrics and probe results. It runs every detection rule, drops the faults that are only a consequence of
+// another one, merges identical faults of several members, and sorts by severity. The first finding is the
+// one to act on.
 
 import { CAUSES, type CauseName, type ParamsOf, type Severity, textsOf } from "./causes.js";
 import type { ClusterFacts, MemberFacts } from "./facts.js";

@@ -1,5 +1,6 @@
-// The diagnosis turns facts about a cluster into findings: what is wrong, and how to fix it. Start with
-// causes.ts, which lists the faults, and then rules.ts, which detects them.
+// The diagnosis module detects a cluster's faults from its members' metrics, and says what is wrong and how
+// to fix it. `etcdctl doctor`, the web console and the Prometheus alerts use it. Start with causes.ts, which
+// lists the faults, and then rules.ts, which detects them.
 
 export { ALERTS, type Alert } from "./alerts.js";
 export * from "./causes.js";

@@ -1,5 +1,5 @@
-// Groups slow network links by their likely cause. A slow member makes all of its links slow, which is one
-// fault and not one per link.
+// Finds the pairs of members with a high round-trip time, and groups these slow links by their likely cause
+// for `etcdctl doctor`. A slow member makes all of its links slow, which is one fault and not one per link.
 
 import type { MemberFacts } from "./facts.js";
 

@@ -1,6 +1,7 @@
-// Matches the responses of endpoints to the members of the cluster. Normally the member list says who the
-// members are. With authentication enabled, reading it takes a login and therefore a quorum; without one, the
-// members are inferred from the peers that each endpoint reports in its metrics.
+// Works out which member is behind each endpoint that `etcdctl doctor` or the web console has probed.
+// Normally the member list says who the members are. With authentication enabled, reading it takes a login
+// and therefore a quorum; without one, the members are inferred from the peers that each endpoint reports in
+// its metrics.
 
 import { type MemberFacts, samplesOf } from "./facts.js";
 import { tlsFailureOf } from "./tls-failures.js";

@@ -1,6 +1,6 @@
-// A grace period for transient faults. A member that is restarting, or an election in progress, looks like a
-// fault for a few seconds. Such findings count only after they have persisted for the time that `--patience`
-// sets.
+// A grace period before `etcdctl doctor` and the web console report a transient fault. A member that is
+// restarting, or an election in progress, looks like a fault for a few seconds. Such findings count only
+// after they have persisted for the time that `--patience` sets.
 
 import type { CauseName } from "./causes.js";
 import type { Finding } from "./findings.js";

@@ -1,6 +1,7 @@
-// The table of rules, keyed by alert name. A rule decides from the facts whether its fault is present, and
-// supplies the parameters of its texts (`causes.ts`). Rules are independent of each other: `findings.ts`
-// later drops the faults that are only a consequence of another one.
+// The table of the rules that detect a cluster's faults for `etcdctl doctor` and the web console, keyed by
+// alert name. A rule decides from the members' metrics and probe results whether its fault is present, and
+// supplies the values for that fault's message. Rules are independent of each other; faults that are only a
+// consequence of another one are dropped later (findings.ts).
 //
 // To add a rule, put it in the file under `rules/` that covers its topic. The type of RULES makes the
 // compiler reject a cause that has no rule.

@@ -1,6 +1,7 @@
-// Conclusions from the facts that many rules share: which members are running, which are connected to each
-// other, and whether there is a quorum. A member that does not respond to the observer still counts as
-// running if a peer is connected to it. In that case the fault is in its client address or its certificate.
+// Derives from the members' metrics what many of the fault detection rules of `etcdctl doctor` need to know:
+// which members are running, which are connected to each other, and whether there is a quorum. A member that
+// does not respond to the tool still counts as running if a peer is connected to it. In that case the fault
+// is in its client address or its certificate.
 
 import {
   type ClusterFacts,

@@ -1,4 +1,5 @@
-// Builds the facts of a healthy cluster of three members for tests, which then change a few of its metrics.
+// Builds the metrics and probe results of a healthy three-member cluster, for the tests of fault detection. A
+// test then changes a few metrics to produce a fault.
 
 import { type ClusterFacts, type MemberFacts, metricsIn } from "./facts.js";
 

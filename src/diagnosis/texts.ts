@@ -1,4 +1,5 @@
-// Formats member names, sizes, durations and connection errors for findings.
+// Formats member names, sizes, durations and connection errors for the fault reports of `etcdctl doctor` and
+// the web console.
 
 import type { MemberFacts } from "./facts.js";
 

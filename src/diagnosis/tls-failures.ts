@@ -1,6 +1,6 @@
-// Recognizes TLS failures, and decides which member is at fault for one between peers. Both ends of such a
-// link see the failure, so the fault is attributed by looking at how each end gets on with the rest of the
-// cluster.
+// Recognizes TLS failures for `etcdctl doctor`, and decides which member is at fault for one between peers.
+// Both ends of such a link see the failure, so the fault is attributed by looking at how each end gets on
+// with the rest of the cluster.
 
 import { figureOf, type MemberFacts, samplesOf } from "./facts.js";
 

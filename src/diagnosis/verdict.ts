@@ -1,6 +1,6 @@
-// Decides whether a cluster may be called healthy. Having no findings is not enough: every check must also
-// have run, and no fault may be waiting out its grace period. `etcdctl doctor` derives its exit code from
-// this, and the console its headline.
+// Decides whether a cluster may be called healthy. Finding no fault is not enough: every check must also have
+// run, and no fault may be pending because it is too recent to count. `etcdctl doctor` derives its exit code
+// from this, and the web console its headline.
 
 import { type ClusterFacts, figureOf, type MemberFacts } from "./facts.js";
 import type { Judged } from "./patience.js";

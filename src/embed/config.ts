@@ -1,5 +1,5 @@
 // Completes the partial settings that an embedding application passes into a full configuration, and rejects
-// unknown names and wrong types. config-check.ts then validates the values.
+// unknown names and wrong types. The values themselves are validated in a later step (config-check.ts).
 
 import { isIP } from "node:net";
 import { nearestName } from "#base";

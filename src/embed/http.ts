@@ -1,4 +1,4 @@
-// Assembles a member's HTTP API: health checks, /metrics, the JSON gateway, the debug endpoints and the
+// Assembles a member's HTTP API: health checks, /metrics, the JSON gateway, the debug endpoints and the web
 // console. The server module implements the routing; this file plugs in the parts that depend on the
 // configuration and on the process.
 

@@ -1,6 +1,7 @@
-// Detects whether any light client ("company") uses a gate besides the heavy ones. A short pipeline costs
-// throughput, because fewer requests share each fsync and each round trip. The gate pays that price only
-// while there is a light client that benefits from the lower latency.
+// Detects whether a member's heavy clients share it with any light one ("company"), that is, a client that
+// sends far less than the average. Admission control tightens its limit on the requests in flight so that
+// light clients get low latency. That costs throughput, because fewer requests share each fsync and each
+// round trip, so it is done only while such a client is present.
 
 import { COMPANY_EPOCH_MS, COMPANY_MEMORY_MS, LIGHT_RATIO } from "./limits.js";
 

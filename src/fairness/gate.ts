@@ -1,6 +1,6 @@
 // Admission control for a FIFO pipeline, such as the Raft log. The gate limits the work in flight to a window
 // (window.ts), and keeps the backlog in a fair queue (fair-queue.ts), where requests can still be reordered.
-// A light client need not wait at all, because it may exceed the window.
+// A client that uses less than its share need not wait at all, because it may exceed the window.
 //
 // This is on the hot path: without a backlog, a request costs one `tryEnter` and one `leave` (see the put
 // rows of `npm run bench`).

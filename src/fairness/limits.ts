@@ -1,4 +1,6 @@
-// The constants of fair scheduling and of per-client accounting. Costs are in bytes: see `costOf`.
+// The constants by which a member is shared fairly between clients: how much work may be in flight or queued,
+// how many calls a rate-limited client may have waiting, and how many clients and key prefixes are tracked.
+// The cost of a request is measured in bytes: see `costOf`.
 
 import { assert } from "#base";
 

@@ -1,7 +1,8 @@
-// One level of start-time fair queuing (Goyal, Vin and Cheng, SIGCOMM 1996). Every competitor has a counter
-// of the cost that it was served, and the waiting competitor with the lowest counter is next. The virtual
-// time is the counter of the one that was picked last. A competitor that returns from idleness starts at most
-// CREDIT behind the virtual time, so it goes first for a while but cannot save up.
+// Picks the client or connection that is served next, by start-time fair queuing (Goyal, Vin and Cheng,
+// SIGCOMM 1996). Every competitor has a counter of the cost that it was served, and the waiting competitor
+// with the lowest counter is next. The virtual time is the counter of the one that was picked last. A
+// competitor that returns from idleness starts at most CREDIT behind the virtual time, so it goes first for a
+// while but cannot save up.
 
 import { CREDIT } from "./limits.js";
 

@@ -1,6 +1,6 @@
-// Computes how much work a gate (gate.ts) may have in flight: enough to keep disks and network busy, and no
-// more, because the excess would only queue where nothing can overtake it. The window is derived from
-// measurements, as in TCP BBR (Cardwell et al., 2016):
+// Computes how much client work a member admits at a time (the "window"): enough to keep disks and network
+// busy, and no more, because the excess would only queue where nothing can overtake it. The window is derived
+// from measurements, as in TCP BBR (Cardwell et al., 2016):
 //
 //   window = WINDOW_MIN + WINDOW_GAIN * throughput * unloaded latency
 //

@@ -1,5 +1,5 @@
-// Lease checkpoints. Every few minutes the primary replicates the remaining TTL of each long lease, so that a
-// new primary continues from there instead of restarting the full TTL. Without this, frequent elections could
+// Lease checkpoints. Every few minutes the leader replicates the remaining TTL of each long lease, so that a
+// new leader continues from there instead of restarting the full TTL. Without this, frequent elections could
 // keep a lease alive forever. Only leases whose TTL exceeds the checkpoint interval are checkpointed.
 //
 // A renewal makes the last checkpoint too short, so the server clears the checkpoint through the log before

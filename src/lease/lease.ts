@@ -1,5 +1,6 @@
-// One lease: its TTL, its expiry time (on the primary only), and its attached keys. Keys are stored as
-// Latin-1 strings, which take one byte per character and sort in the same order as the bytes.
+// One lease: its TTL, its expiry time (tracked only by the leader, here called the primary), and its attached
+// keys. Keys are stored as Latin-1 strings, which take one byte per character and sort in the same order as
+// the bytes.
 
 import { latin1Text, printable } from "#base";
 import type { LeaseId } from "#proto";

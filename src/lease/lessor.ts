@@ -1,5 +1,5 @@
-// The lessor manages this member's copy of the cluster's leases. Grants, revocations and checkpoints arrive
-// through the Raft log and are applied identically on every member.
+// The lease manager, called the lessor as in etcd, holds this member's copy of the cluster's leases. Grants,
+// revocations and checkpoints arrive through the Raft log and are applied identically on every member.
 //
 // Only the primary, which is the Raft leader, tracks expiry. On the other members leases never expire. A new
 // leader does not know how much of each TTL has elapsed, so it restarts every lease with its full TTL (or the

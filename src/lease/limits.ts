@@ -1,5 +1,6 @@
-// The limits and intervals of the lessor. They have etcd's values wherever clients or operators could notice
-// a difference.
+// The constants of lease expiry: the largest TTL, how often the leader scans for expired leases, how fast it
+// revokes them, and how often it replicates their remaining TTLs (checkpoints). They have etcd's values
+// wherever clients or operators could notice a difference.
 
 /** The largest TTL that a client may request. */
 export const TTL_SECONDS_MAX = 9_000_000_000;

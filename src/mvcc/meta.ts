@@ -1,6 +1,6 @@
 // Reads and writes the two compaction markers in the `meta` bucket, under etcd's names: the revision of the
-// last requested compaction, and that of the last finished one. Both are encoded like the keys of the
-// revision log.
+// last requested compaction, and that of the last finished one. Both are encoded like the revision keys in
+// the `key` bucket.
 //
 // The first marker is written before anything is deleted, and the second after the last delete. A member that
 // stops in between resumes the compaction at its next start.

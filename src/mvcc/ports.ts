@@ -1,4 +1,5 @@
-// The interfaces through which the store talks to the lease module and the watch hub without importing them.
+// The interfaces through which the key-value store attaches keys to leases and announces each revision's
+// changes to watchers, without importing the code for either.
 
 import type { LeaseId } from "#proto";
 import type { EventBatch } from "./watch/events.js";

@@ -1,6 +1,7 @@
-// Encodes and decodes the records of the revision log. A record is an encoded mvccpb.KeyValue; a tombstone
-// contains only the key. Each record is encoded once, when it is written. Reads copy those bytes into
-// responses, and watch events share them.
+// Encodes and decodes the records of the revision log, the database bucket that holds every version of every
+// key in revision order. A record is an encoded mvccpb.KeyValue; a tombstone contains only the key. Each
+// record is encoded once, when it is written. Reads copy those bytes into responses, and watch events share
+// them.
 
 import { WireReader, WireWriter } from "#base";
 import { KeyValue, type LeaseId, NO_LEASE } from "#proto";

@@ -1,5 +1,5 @@
-// The state that all parts of the store share: the current and compacted revisions, the key index, the
-// backend, and the readers that compaction must wait for.
+// The state that all parts of the MVCC key-value store share: the current and compacted revisions, the key
+// index, the backend, and the readers that compaction must wait for.
 
 import type { Backend } from "#proto";
 import { KeyRevision } from "./keys/history.js";

@@ -1,6 +1,7 @@
-// Presents a database file as a read-only backend, which is enough for the MVCC store to restore itself and
-// to hash its history. A store that resumes an unfinished compaction writes metadata; those writes are kept
-// in memory and never reach the file.
+// Lets offline tools such as `etcdutl hashkv` run the MVCC store on a database file without changing it. The
+// file is presented as a read-only storage backend, which is enough for the store to load itself and to hash
+// its history. A store that resumes an unfinished compaction writes metadata; those writes are kept in memory
+// and never reach the file.
 
 import { panic, readUint64BE } from "#base";
 import { type Backend, type BucketName, isTombstoneKey, type RevisionVisitor } from "#proto";

@@ -1,5 +1,6 @@
-// The HTTP handlers for peer requests other than Raft traffic: the member list, versions, standing, lease
-// renewal and TTL, hashes, and learner promotion. ask.ts is the client for these endpoints.
+// The HTTP handlers for peer requests other than Raft traffic: the member list, versions, this member's term
+// and log position (for a peer that has just started), lease renewal and TTL, hashes, and learner promotion.
+// ask.ts is the client for these endpoints.
 
 import type { IncomingMessage } from "node:http";
 import { fromBinary } from "@bufbuild/protobuf";

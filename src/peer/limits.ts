@@ -1,5 +1,6 @@
-// All size limits, timeouts and intervals of the peer transport. Those on which other members depend (the
-// link heartbeat interval and the stream read timeout) have etcd's values.
+// The limits of the transport between members: the sizes of messages and queues, the timeouts, and the
+// backoff for redialing. Those on which other members depend (the link heartbeat interval and the stream read
+// timeout) have etcd's values.
 
 import { assert } from "#base";
 

@@ -1,4 +1,5 @@
-// The context that the parts of the peer transport share. It has its own file to avoid an import cycle.
+// The dependencies that the connections to all other members share: this member's identity, the HTTP client,
+// the clock, the loggers and the stream timeouts. The type has its own file to avoid an import cycle.
 
 import type { Clock, LimitedLog, Logger } from "#base";
 import type { PeerHttpClient } from "./http-client.js";

@@ -1,6 +1,6 @@
-// The connection to one remote member: two streams in each direction, the pipeline for messages that cannot
-// use a stream, snapshot transfers, and the connection's state. Peers are independent of each other and all
-// their queues are bounded, so one slow member cannot block the rest.
+// The connection to one remote member: two streams in each direction, individual POST requests (the
+// "pipeline") for messages that cannot use a stream, snapshot transfers, and the connection's state. Peers
+// are independent of each other and all their queues are bounded, so one slow member cannot block the rest.
 
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";

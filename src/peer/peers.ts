@@ -1,8 +1,10 @@
-// The entry point of the peer transport. It maintains a `Peer` for every member that the host lists, and for
-// a few senders that are not known as members yet ("strangers"). Those are needed because a member that has
-// just joined must respond to members whose addition it has not yet seen in its log.
+// The entry point of the transport that carries Raft messages between members. It maintains a `Peer` for
+// every member that the local server (the "host") lists, and for a few senders that are not known as members
+// yet ("strangers"). Those are needed because a member that has just joined must respond to members whose
+// addition it has not yet seen in its log.
 //
-// Construction takes two steps, because the replica needs `Peers` to send, and the host needs the replica:
+// Construction takes two steps, because the Raft layer (the "replica") needs `Peers` to send, and the host
+// needs the replica:
 //
 //   const peers = new Peers({ identity, client, logger });
 //   const replica = new Replica({ links: peers, ... });

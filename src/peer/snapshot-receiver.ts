@@ -1,6 +1,6 @@
 // Parses the body of an incoming database snapshot: a length-prefixed Snap message followed by the bbolt file
-// (see snapshot-sender.ts). The file is streamed to the host, which stores it before it passes the message to
-// Raft.
+// (see snapshot-sender.ts). The file is streamed to the local server, which stores it before it passes the
+// message to Raft.
 
 import type { IncomingMessage } from "node:http";
 import { WireError } from "#base";

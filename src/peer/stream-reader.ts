@@ -1,5 +1,6 @@
-// The receiving end of a peer stream. It dials the peer, decodes messages until the stream breaks, and then
-// redials with exponential backoff, for as long as the peer is a member.
+// The receiving end of a long-lived HTTP stream of Raft messages from another member. It dials the peer,
+// decodes messages until the stream breaks, and then redials with exponential backoff, for as long as the
+// peer is a member.
 
 import type { Socket } from "node:net";
 import { copyBytes, errorCode, type Timer, utf8Text } from "#base";

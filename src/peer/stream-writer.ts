@@ -1,5 +1,6 @@
-// The sending end of a peer stream. The peer opens it with a GET, and the response never ends. Messages are
-// buffered, and each `flush` sends them in a single socket write, as one HTTP chunk:
+// The sending end of a long-lived HTTP stream of Raft messages to another member. The peer opens it with a
+// GET, and the response never ends. Messages are buffered, and each `flush` sends them in a single socket
+// write, as one HTTP chunk:
 //
 //   8 hex digits of length | CRLF | frames | CRLF
 //

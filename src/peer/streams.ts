@@ -1,6 +1,6 @@
-// Defines the two kinds of peer stream, one for appends and one for other messages. Each member opens both to
-// every other member in order to receive, so a pair of members has four connections. `LinkCodec` runs the
-// same encodings in memory for the simulation.
+// Defines the two kinds of HTTP stream that carry Raft messages between members, one for appends and one for
+// other messages. Each member opens both to every other member in order to receive, so a pair of members has
+// four connections. `LinkCodec` runs the same encodings in memory for tests on a simulated network.
 
 import { WireWriter } from "#base";
 import { type MemberId, MessageType, type RaftMessage } from "#proto";

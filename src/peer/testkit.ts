@@ -1,5 +1,5 @@
-// Test helpers: members that run `Peers` on the loopback interface, with a fake host that records what it
-// receives.
+// Test helpers that run the member-to-member transport on the loopback interface, with a fake server behind
+// it that records what it receives.
 
 import { type Logger, type Panic, SILENT } from "#base";
 import {

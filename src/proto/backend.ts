@@ -1,7 +1,7 @@
 // Defines `Backend`, the interface through which the MVCC store, leases, auth and membership read and write a
 // member's database. The storage module implements it. It lives here so that those pure modules need not
-// import storage. Writes become durable later, in order and in whole transactions; the replica decides when
-// to commit.
+// import storage. Writes become durable later, in order and in whole transactions; the code that applies the
+// Raft log decides when to commit.
 
 /** The small buckets, under etcd's names. The revisions themselves are in etcd's bucket "key". */
 export type BucketName =

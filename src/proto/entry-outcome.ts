@@ -1,5 +1,5 @@
-// The result of applying a log entry. The state machine fills it in, and the replica passes it to the request
-// that is waiting for the entry.
+// The result of applying a Raft log entry: an error, or the revision and body of the response. The state
+// machine fills it in, and it is then passed to the client request that is waiting for the entry.
 
 import type { WireWriter } from "#base";
 import type { RpcError } from "./errors.js";

@@ -1,4 +1,6 @@
-// Deprecated exports, retained so that applications written against earlier releases keep working.
+// Deprecated exports of the raft module, retained so that applications written against earlier releases keep
+// working: a status formatter, the names of vote results, and `raftBugs`, the former switches for injecting
+// bugs in tests.
 
 import { panic } from "#base";
 import { describeMember } from "./messages.js";

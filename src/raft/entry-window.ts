@@ -1,7 +1,7 @@
 // A ring buffer that holds the contiguous log entries [firstIndex, endIndex). Its capacity is a power of two,
 // so the low bits of a log index are the entry's slot. Appending, truncating the tail (after a conflict) and
-// dropping the head (after compaction, or once entries are durable) touch only the affected entries. Both the
-// unstable part of the log and the in-memory storage use it.
+// dropping the head (after compaction, or once entries are durable) touch only the affected entries. Raft
+// uses it both for the entries that are not durable yet and for its in-memory copy of the durable ones.
 // Unused slots hold a placeholder, so that dropped entries can be garbage collected.
 
 import { panic, slotsOf } from "#base";

@@ -1,5 +1,6 @@
-// The raft module: the consensus algorithm as a state machine without I/O. Callers feed ticks and messages to
-// a `RawNode` and carry out each `Ready` that it returns. See DESIGN.md.
+// The raft module: the consensus algorithm as a state machine without I/O. Callers feed clock ticks and
+// messages to a `RawNode`, and carry out each `Ready` (a batch of things to persist, send and apply) that it
+// returns. See DESIGN.md.
 
 export type { BootstrapPeer } from "./bootstrap.js";
 export {

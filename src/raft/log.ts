@@ -1,5 +1,6 @@
 // Raft's view of one member's log: the entries in storage, followed by the unstable ones. An entry is
-// unstable from the moment Raft accepts it until the driver reports that it is durable.
+// unstable from the moment Raft accepts it until the driver (the caller that does Raft's I/O) reports that it
+// is durable.
 //
 //   [unstable.firstIndex, inProgress)   handed to the driver, and being written
 //   [inProgress, lastIndex]             new; the next Ready contains them

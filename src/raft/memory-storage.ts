@@ -1,5 +1,5 @@
 // An in-memory `LogStorage`: a readable copy of the durable part of the Raft log. The server maintains it
-// alongside the WAL, and tests use it on its own. The driver appends entries once they are durable, and calls
+// alongside the WAL, and tests use it on its own. The caller appends entries once they are durable, and calls
 // `compact` to discard those that a snapshot covers.
 //
 // The snapshot covers [1, snapshot.index], and `window` holds [boundary + 1, lastIndex], where the boundary

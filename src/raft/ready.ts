@@ -1,5 +1,5 @@
-// A Ready is the work that Raft has pending for its driver. The order of the steps is part of the algorithm
-// (§5.1: a member responds only after it has updated stable storage):
+// A Ready is the work that Raft has pending for its driver, the caller that does all I/O for it. The order of
+// the steps is part of the algorithm (§5.1: a member responds only after it has updated stable storage):
 //
 //   1. Send `messages`. This may overlap with step 2, so that followers write while the leader does
 //      (thesis §10.2.1).

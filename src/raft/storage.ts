@@ -1,7 +1,6 @@
 // The interface through which Raft reads the durable part of its log. Raft never writes to it: new entries
-// are handed to the driver in a Ready (or a StorageAppend message), and the driver adds them once they are
-// durable. Reads are synchronous, so an implementation should keep the entries that Raft is likely to need in
-// memory.
+// are handed to the caller to persist, and the caller adds them once they are durable. Reads are synchronous,
+// so an implementation should keep the entries that Raft is likely to need in memory.
 
 import type { ConfState, Entry, HardState, Snapshot } from "#proto";
 

@@ -5,7 +5,8 @@
 // because the WAL has everything that is not committed. Above half of the quota, commits no longer wait,
 // because the quota is compared with a size that only commits update.
 //
-// Two rules hold for every commit, also for one that a view or a defragmentation asks for:
+// Two rules hold for every commit, also for one that a snapshot of the database or a defragmentation asks
+// for:
 //
 // - It contains the applied index and term. After a crash the WAL is replayed from exactly there, so that no
 //   entry is applied twice or skipped.

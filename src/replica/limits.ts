@@ -1,5 +1,6 @@
-// The limits and intervals of the replica, with the relations between them asserted at startup. Every queue
-// in this module must have a limit here.
+// The limits of a member's replicated log: how many proposals and reads may wait and for how long, how much
+// of the log is kept for slow followers, and when it is compacted. The relations between them are asserted at
+// startup. Every queue in this module must have a limit here.
 
 import { assert } from "#base";
 

@@ -1,5 +1,5 @@
-// Defines `Origin`, the open files and recovered WAL contents from which a replica starts, and builds Raft's
-// in-memory log and its RawNode from them.
+// Defines `Origin`, the open files and recovered WAL contents with which a member starts, and builds the Raft
+// node and its in-memory log from them.
 
 import type { Disk } from "#base";
 import type { Environment } from "#config";

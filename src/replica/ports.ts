@@ -1,6 +1,6 @@
-// The interfaces between a replica and the rest of the server: the state machine that executes the entries,
-// the links to other members, and the observer that is notified of events. They keep this module independent
-// of keys, services and the network.
+// The interfaces between the replica (a member's Raft log and the code that runs it) and the rest of the
+// server: the state machine that executes the entries, the links to other members, and the observer that is
+// notified of events. They keep this module independent of keys, services and the network.
 
 import type { Environment } from "#config";
 import type {

@@ -1,7 +1,7 @@
-// Tracks this member's proposals from admission to result. It queues them until Raft can accept them, hands
-// them over in batches, proposes them again if they were lost with a leader, and fails them when they time
-// out. An applied entry is ours if it names this run as its proposer (request-ids.ts). This is on the hot
-// path of every write (benchmark: the put rows of `npm run bench`).
+// Tracks the writes that this member proposes to Raft, from admission to result. It queues them until Raft
+// can accept them, hands them over in batches, proposes them again if they were lost with a leader, and fails
+// them when they time out. An applied entry is ours if it names this run of the process as its proposer
+// (request-ids.ts). This is on the hot path of every write (benchmark: the put rows of `npm run bench`).
 
 import { type Environment, requestTimeoutMs } from "#config";
 import {

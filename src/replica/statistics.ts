@@ -1,5 +1,6 @@
-// The counters and latency histograms of a replica, which the metrics expose. It also remembers recent
-// delays, such as a slow fsync, so that the log line of a slow request can name the likely cause.
+// The counters and latency histograms of a member's Raft log and disk writes, which the metrics expose. It
+// also remembers recent delays, such as a slow fsync, so that the log line of a slow request can name the
+// likely cause.
 
 import { type Clock, exponentialBounds, Histogram } from "#base";
 

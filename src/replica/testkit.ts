@@ -1,5 +1,5 @@
-// Test helpers that run a real Raft driver and its proposals without files or other members. The test
-// controls the clock, and when WAL writes become durable.
+// Test helpers that run one member's real Raft loop and proposal queue without files or other members. The
+// test controls the clock, and when WAL writes become durable.
 
 import { type Clock, EMPTY_BYTES, Failure, SeededRandom, SILENT, utf8, utf8Text } from "#base";
 import { defaultConfig, type Environment, type EtcdConfig } from "#config";

@@ -1,6 +1,7 @@
-// The gate in front of the Raft log (fairness/gate.ts). The writes of this member's clients pass it, and on
-// the leader so do the proposals that followers forward: each follower competes as one client. An etcd-ts
-// follower limits what it forwards by its own gate, but a Go follower forwards everything at once.
+// Admission control in front of the Raft log: a "gate" that limits the writes in flight and queues the rest
+// fairly by client. The writes of this member's clients pass it, and on the leader so do the proposals that
+// followers forward: each follower competes as one client. An etcd-ts follower limits what it forwards by its
+// own gate, but a Go follower forwards everything at once.
 //
 // What the member proposes itself, such as the revocation of an expired lease, does not pass the gate and so
 // goes first.

@@ -1,10 +1,10 @@
-// Defines every limit and timeout of the rpc module. A peer may be slow, broken or hostile, so all memory,
-// work and time that it can consume is counted against a number in this file. A connection that exceeds a
-// limit is throttled or closed without harming the others. The relations between the numbers are asserted at
-// load time.
+// Defines every limit and timeout of gRPC and HTTP/2 connections. A peer may be slow, broken or hostile, so
+// all memory, work and time that it can consume is counted against a number in this file. A connection that
+// exceeds a limit is throttled or closed without harming the others. The relations between the numbers are
+// asserted at load time.
 //
-// Rates are enforced by token buckets that refill once a second (abuse.ts). Times are in milliseconds, but
-// the sweep checks them only once a second (connection-group.ts), so they are accurate to one second.
+// Rates are enforced by token buckets that refill once a second (abuse.ts). Times are in milliseconds, but a
+// timer checks them only once a second (connection-group.ts), so they are accurate to one second.
 
 import { assert } from "#base";
 import { DEFAULT_HEADER_TABLE_BYTES, FRAME_BYTES_MIN, WINDOW_BYTES_MAX } from "./protocol.js";

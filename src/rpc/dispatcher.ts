@@ -1,6 +1,6 @@
 // Shares the event loop between connections when many calls arrive at once.
 //
-// The calls of a chunk are handled as soon as the chunk has been read, for up to `dispatchQuantumMs`. All
+// The calls that one socket read delivers are handled immediately, for up to `dispatchQuantumMs`. All
 // connections together may use `dispatchTurnMs` of one event-loop iteration in this way; after that only
 // those with a few calls are served on arrival. The other calls wait here, and their connections are served
 // round robin, one quantum each, for up to `dispatchTurnMs` per iteration.

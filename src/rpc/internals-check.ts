@@ -1,6 +1,7 @@
-// The startup check of node-internals.ts. It runs three handshakes in memory with throwaway certificates, and
-// compares each verdict with the known one. A Node release that changes how certificates are verified is thus
-// noticed before the member listens, even if the change raises no error.
+// Checks at startup that the undocumented Node APIs on which mTLS relies (node-internals.ts) still work. It
+// runs three handshakes in memory with throwaway certificates, and compares each verdict with the known one.
+// A Node release that changes how certificates are verified is thus noticed before the member listens, even
+// if the change raises no error.
 
 import { generateKeyPairSync, sign, X509Certificate } from "node:crypto";
 import { errorText, type Logger } from "#base";

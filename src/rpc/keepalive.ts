@@ -1,6 +1,6 @@
 // Implements gRPC keepalive, which detects dead connections. It sends a PING when nothing has been received
 // for the interval, and closes the connection if nothing arrives within the timeout after that. Both are
-// measured by the once-a-second sweep (connection-group.ts).
+// measured by a shared timer that fires once a second.
 
 import type { Http2Connection } from "./connection.js";
 import { sweeps } from "./connection-group.js";

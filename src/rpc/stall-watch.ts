@@ -1,6 +1,5 @@
 // Detects connections that make no progress, such as a peer that stops in the middle of a frame or does not
-// read its responses, so that they can be closed. The sweep (connection-group.ts) calls each detector once a
-// second.
+// read its responses, so that they can be closed. A shared timer calls each detector once a second.
 
 import { BUDGETS } from "./budgets.js";
 import { sweeps } from "./connection-group.js";

@@ -1,7 +1,7 @@
-// The messages of one connection's streaming calls that wait for their handlers. The first few messages of a
-// chunk are delivered as they are parsed. The others wait here and are delivered in the dispatcher's turns,
-// so a client that sends thousands of watch requests at once delays other clients no more than a flood of
-// calls does.
+// Queues the incoming messages of one connection's streaming gRPC calls. The first few messages of each
+// socket read are delivered as they are parsed. The others wait here until it is this connection's turn
+// again, so a client that sends thousands of watch requests at once delays other clients no more than a flood
+// of calls does.
 //
 // The connection is not read while messages wait, which bounds their number.
 

@@ -1,5 +1,7 @@
-// The limits on the queues, buffers and time slices of the services. The relations between them are asserted
-// at startup. Every queue must have a limit here, in replica/limits.ts or in rpc/budgets.ts.
+// The limits of the gRPC services: how many requests may be queued, how large response buffers may be, and
+// how many keys a long range or hash may process before it yields to other requests. The relations between
+// them are asserted at startup. Every queue must have a limit here, in replica/limits.ts or in
+// rpc/budgets.ts.
 
 import { assert } from "#base";
 import { REQUEST_COST } from "#fairness";

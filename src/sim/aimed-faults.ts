@@ -1,6 +1,6 @@
-// Faults that the simulation injects at a precisely chosen moment. They watch the messages that members send,
-// and strike when Raft is most vulnerable, for example right after a vote or a new leader's first append.
-// Random faults reach the same moments, but too rarely.
+// Faults that the cluster simulator injects at a precisely chosen moment. They watch the messages that
+// members send, and strike when Raft is most vulnerable, for example right after a vote or a new leader's
+// first append. Random faults reach the same moments, but too rarely.
 
 import type { SeededRandom } from "#base";
 import { type MemberId, MessageType, type RaftMessage } from "#proto";

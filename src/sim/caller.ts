@@ -1,6 +1,6 @@
-// Carries the calls of simulated clients to a member's services and back, and records them in the history.
-// Requests and responses are delayed or lost, and a member that stops breaks its clients' connections. A
-// client that times out never learns whether its call had an effect.
+// Carries the calls of simulated clients to a member's services and back, and records them in the history
+// that is checked after the run. Requests and responses are delayed or lost, and a member that stops breaks
+// its clients' connections. A client that times out never learns whether its call had an effect.
 
 import { ErrDiskBehind, ErrNoLeader, StatusCode } from "#proto";
 import { HeaderField, Metadata } from "#rpc";

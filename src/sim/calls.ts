@@ -1,5 +1,5 @@
-// The simulation's implementation of the gRPC calls that a member's services see, in place of HTTP/2. A
-// service may reuse its buffers after a call returns, so responses are copied immediately. Requests are
+// The cluster simulator's implementation of the gRPC calls that a member's services see, in place of HTTP/2.
+// A service may reuse its buffers after a call returns, so responses are copied immediately. Requests are
 // overwritten after the handler returns, which exposes a service that keeps a view of them.
 
 import { concatBytes, copyBytes, EMPTY_BYTES } from "#base";

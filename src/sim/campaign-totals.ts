@@ -1,6 +1,6 @@
-// Adds up and prints the results of a campaign, which is a run of many seeds. Reports are counted in the
-// order of their seeds, so an interrupted campaign has counted exactly the seeds before `next`, and can be
-// resumed there.
+// Adds up and prints the results of a campaign, which is a series of cluster simulations with consecutive
+// random seeds. Reports are counted in the order of their seeds, so an interrupted campaign has counted
+// exactly the seeds before `next`, and can be resumed there.
 
 import type { SeedReport } from "./seed-worker.js";
 

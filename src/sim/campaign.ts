@@ -1,5 +1,6 @@
-// Runs many seeds on all cores. Each core has a process that runs one seed after the other. A campaign ends
-// after the last seed, after a given time, or after too many failures.
+// Runs a "campaign": many cluster simulations, each with its own random seed, on all cores. Each core has a
+// process that runs one seed after the other. A campaign ends after the last seed, after a given time, or
+// after too many failures.
 
 import { type ChildProcess, fork } from "node:child_process";
 import { availableParallelism } from "node:os";

@@ -1,5 +1,6 @@
-// Runs the same seeds twice in different processes and compares their traces. A run that depends on more than
-// its seed could not be replayed.
+// Checks that cluster simulations are reproducible. It runs the same random seeds twice, in different
+// processes, and compares the hashes of their events. A run that depends on more than its seed could not be
+// replayed.
 
 import { DIST } from "./bugs/build.js";
 import { Campaign } from "./campaign.js";

@@ -1,5 +1,6 @@
-// The simulation's queue of future events: a binary heap ordered by time, and then by order of scheduling, so
-// that runs are deterministic. A cancelled event stays in the heap, and is skipped when its time comes.
+// The cluster simulator's queue of future events: a binary heap ordered by time, and then by order of
+// scheduling, so that runs are deterministic. A cancelled event stays in the heap, and is skipped when its
+// time comes.
 
 import type { Life } from "./life.js";
 

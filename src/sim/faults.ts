@@ -1,6 +1,6 @@
 // Injects the faults of a simulated run: crashes, pauses, disk failures, network partitions and more. At
-// random times it starts one of the kinds that the plan allows. Most faults end by themselves after a while,
-// and several may be active at once. `stop` ends all of them and restarts every machine.
+// random times it starts one of the kinds that are enabled for this run. Most faults end by themselves after
+// a while, and several may be active at once. `stop` ends all of them and restarts every machine.
 
 import type { SeededRandom } from "#base";
 import { EntryType } from "#proto";

@@ -1,5 +1,5 @@
 // Ends a simulated run. It detects when the cluster has become idle, with all entries applied and all leases
-// expired, and then records each member's state for the checkers to compare.
+// expired, and then records each member's state so that the states can be compared.
 
 import { WireWriter } from "#base";
 import { hexId } from "#cluster";

@@ -1,6 +1,6 @@
-// The types of a run's history: every client call, watch response, applied entry and member event, which the
-// checkers then read. A history does not depend on how it was produced, so the checkers also judge real
-// clusters and hand-written histories.
+// The types of the history that a simulated cluster run records: every client call, watch response, applied
+// entry and member event. Checkers then search it for violations of etcd's guarantees. A history does not
+// depend on how it was produced, so the checkers also judge real clusters and hand-written histories.
 //
 // Times are milliseconds of the simulation. Members do not see them, because their clocks have offset, drift
 // and jumps. Keys and values are strings, because the workload is ASCII only. Members are identified by their

@@ -1,6 +1,7 @@
-// The sim module simulates whole clusters in one process, on a virtual clock, network and disk, from one
-// seed. Start reading at simulation.ts. history.ts describes the result of a run, and check/ has the
-// checkers. Tests of real processes use the same workload, history and checkers.
+// The sim module tests whole clusters under random faults in one process, on a virtual clock, network and
+// disk. One random seed determines a run, so every failure can be replayed. Start reading at simulation.ts.
+// history.ts describes the result of a run, and check/ has the checkers. Tests of real processes use the same
+// workload, history and checkers.
 
 export { errorOutcome, METHOD_NAMES } from "./caller.js";
 export { ALL_CHECKERS, type Checker, type Violation, withEarliestPoints } from "./check/index.js";

@@ -1,5 +1,5 @@
-// A simulated client that runs the workload. It sends a request, waits for the response or times out, pauses,
-// and sends the next one. It stays with one member until a call to that member fails.
+// A simulated client of the cluster under test. It sends a random request, waits for the response or times
+// out, pauses, and sends the next one. It stays with one member until a call to that member fails.
 
 import type { SeededRandom } from "#base";
 import { type Caller, REFUSED } from "./caller.js";

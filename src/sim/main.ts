@@ -1,6 +1,7 @@
-// The command line of the simulation (`npm run sim`). It runs one seed and shrinks a failure, runs a campaign
-// of many seeds, checks that runs are deterministic, or checks that planted bugs are found. options.ts has
-// the flags.
+// The command line of the cluster simulator (`npm run sim`), which looks for bugs by running whole clusters
+// under random faults on a virtual clock, network and disk. A seed determines a run completely. The command
+// runs one seed and reduces a failure to a smaller run, runs many seeds, checks that runs are reproducible,
+// or checks that the simulator detects bugs that were inserted on purpose. options.ts has the flags.
 
 import { describeRow, describeTable, findBug, replaceTable } from "./bug-table.js";
 import { bugNamed, CANARY, PLANTED_BUGS } from "./bugs/all.js";

@@ -1,7 +1,7 @@
 // Profiles steer a simulated run toward a situation that random faults rarely produce, such as several
 // leaders in a row that are partitioned at their first append. A profile is a choice of faults and timings
-// that overrides the seed's plan. Half of the seeds get one, and the others use the general mix, in which
-// most of the same faults also occur.
+// that overrides those drawn from the run's random seed. Half of the seeds get one, and the others use the
+// general mix, in which most of the same faults also occur.
 
 import { type Random, SeededRandom } from "#base";
 import { type Plan, pick } from "./plan.js";

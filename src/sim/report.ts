@@ -1,5 +1,5 @@
-// Formats the output for a failed seed: its violations, the command that replays it, and the lines of the
-// trace around the first violation.
+// Formats the output for a cluster simulation that has failed: the violated guarantees, the command that
+// replays the run, and the events around the first violation.
 
 import { inspect } from "node:util";
 import type { Plan } from "./plan.js";

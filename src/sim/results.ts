@@ -1,5 +1,5 @@
-// Decodes the protobuf responses of etcd's API into the plain results that a history records and the checkers
-// compare (history.ts). requests.ts encodes the requests.
+// Decodes the protobuf responses of etcd's API into the plain results that a simulated run records and later
+// checks (history.ts). requests.ts encodes the requests.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { utf8Text } from "#base";

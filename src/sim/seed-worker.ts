@@ -1,5 +1,5 @@
-// The entry point of a campaign's worker process (campaign.ts). It receives seeds from its parent, simulates
-// one after the other, and sends back a report for each.
+// The entry point of the worker processes, one per core, that run cluster simulations. Each receives random
+// seeds from its parent, simulates one after the other, and sends back a report for each.
 
 import { planOf, runPlan } from "./run.js";
 

@@ -1,6 +1,7 @@
-// Shrinks a failing run while the same checker still fails. It ends the safety phase at the violation, then
-// leaves out faults, clients and watchers, first in halves, then one by one. Each of them has its own random
-// numbers, so the rest of the run stays nearly the same.
+// Reduces a failing cluster simulation to a smaller one that violates the same guarantee, so that it is
+// easier to debug. It stops injecting faults at the time of the violation, then leaves out faults, clients
+// and watchers, first in halves, then one by one. Each of them has its own random numbers, so the rest of the
+// run stays nearly the same.
 
 import type { Plan } from "./plan.js";
 import type { RunPlan, RunResult } from "./run.js";

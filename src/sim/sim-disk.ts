@@ -1,6 +1,6 @@
-// The disk of a simulated machine: a FaultyDisk whose operations take virtual time, and which can be made to
-// slow down, hang, fail or lose power. Its content outlives the process. Each process gets a new FaultyDisk
-// over that content, so that an earlier one can no longer write to it.
+// The disk of a simulated machine: an in-memory disk (FaultyDisk) whose operations take virtual time, and
+// which can be made to slow down, hang, fail or lose power. Its content outlives the process. Each process
+// gets a new FaultyDisk over that content, so that an earlier one can no longer write to it.
 
 import type { AsyncFile, Disk, SeededRandom } from "#base";
 import { DirectFile } from "#storage";

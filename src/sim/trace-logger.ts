@@ -1,5 +1,5 @@
-// A Logger that writes a simulated member's log lines into the run's trace, so that they appear next to the
-// faults and messages that caused them.
+// A Logger that writes a simulated member's log lines into the event trace of the simulation, so that they
+// appear next to the faults and messages that caused them.
 
 import type { Logger } from "#base";
 import type { Life } from "./life.js";

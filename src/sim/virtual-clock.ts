@@ -1,5 +1,6 @@
-// The Clock port of a simulated process, driven by the simulation's virtual time. Like real clocks, it drifts
-// at its own rate, its monotonic time starts at an arbitrary value, and its wall clock may be wrong.
+// The clock and timers of a simulated member's process, driven by the simulation's virtual time. Like real
+// clocks, it drifts at its own rate, its monotonic time starts at an arbitrary value, and its wall clock may
+// be wrong.
 
 import type { Clock, Timer } from "#base";
 import { EventKind, SimEvent } from "./event-queue.js";

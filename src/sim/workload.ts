@@ -1,5 +1,6 @@
-// Generates the random operations of the simulated clients, with the weights of the run's plan. Every put
-// writes a different value, so that a read shows which write it returned.
+// Generates the random operations of the simulated clients, such as puts, ranges and transactions, in
+// proportions that are chosen for each run. Every put writes a different value, so that a read shows which
+// write it returned.
 
 import type { Random } from "#base";
 import type { CompareOp, DeleteOp, KvOp, Op, PutOp, RangeOp, TxnOp } from "./history.js";

@@ -1,8 +1,8 @@
-// The event loop of a simulation: one virtual time, one queue of events, and one trace. Events run in order
-// of time, and then in the order in which they were scheduled. An event together with all its immediate
-// consequences is one step.
+// The event loop of the cluster simulator: one virtual time, one queue of events, and one trace. Events run
+// in order of time, and then in the order in which they were scheduled. An event together with all its
+// immediate consequences is one step.
 //
-// The product waits for nothing real here: events settle its promises, and the code that awaits them
+// The server code waits for nothing real here: events settle its promises, and the code that awaits them
 // continues as microtasks. Node runs all microtasks between two callbacks of setImmediate, so `run` makes
 // each event such a callback. It queues many at once, because an iteration of the real event loop takes
 // longer than an event.

@@ -1,5 +1,7 @@
-// Everything in the `cli` module that relies on behavior which Node does not guarantee. A member works
-// without any of it. ARCHITECTURE.md lists these uses under "Node's internals".
+// The two places where the `etcd` process relies on behavior that Node does not guarantee. It calls V8's
+// garbage collector to return memory when idle, and it enlarges libuv's thread pool so that a hung disk
+// cannot occupy every thread. A member works without either. ARCHITECTURE.md lists both under "Node's
+// internals".
 
 import { runInNewContext } from "node:vm";
 import { errorText, type Logger } from "#base";

@@ -1,5 +1,6 @@
-// Flags of etcd 3.4 to 3.6 that etcd 3.7 no longer has. A takeover keeps the old command line, variables and
-// configuration file, so each of these flags is translated to its successor, with a warning that names it.
+// Flags of etcd 3.4 to 3.6 that etcd 3.7 no longer has. An operator who replaces such an etcd with etcd-ts
+// keeps its command line, variables and configuration file, so each of these flags is translated to its
+// successor, with a warning that names it.
 
 import { ConfigError } from "#embed";
 import { type FlagValue, type FlagValues, flag } from "../flags/index.js";

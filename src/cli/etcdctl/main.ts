@@ -1,5 +1,5 @@
-// The entry point of `etcdctl`. It builds a `Host` from the real process, with its standard input, signals,
-// arguments and environment, runs the command (run.ts), and exits with the command's exit code.
+// The entry point of `etcdctl`. It runs the command with the real process's standard input, signals,
+// arguments and environment, and exits with the command's exit code.
 
 import { readSync } from "node:fs";
 import { isatty } from "node:tty";

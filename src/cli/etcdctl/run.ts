@@ -1,5 +1,6 @@
-// Runs one etcdctl command line on a `Host`. It rejects invalid UTF-8 in arguments that are not keys or
-// values, creates the command's context, prints its result, and closes its clients.
+// Runs one etcdctl command line, with the arguments, environment and streams that the caller supplies. It
+// rejects invalid UTF-8 in arguments that are not keys or values, creates the command's context, prints its
+// result, and closes its clients.
 
 import { systemErrorText, utf8Text } from "#base";
 import { badArgs, ExitCode, ExitError } from "../command/command.js";

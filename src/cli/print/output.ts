@@ -1,6 +1,7 @@
-// The results that commands pass to printers. Results of get, put, del and txn are still encoded, so that the
-// simple printer can decode them without loading the protobuf schemas. Watch responses are messages. Every
-// other result carries its own representation for each format that it supports.
+// The types of the results that etcdctl's commands return, which are then printed in the format that
+// `--write-out` selects. Results of get, put, del and txn are still encoded, so that the simple printer can
+// decode them without loading the protobuf schemas. Watch responses are messages. Every other result carries
+// its own representation for each format that it supports.
 
 import type { DescMessage, Message } from "@bufbuild/protobuf";
 import type { rpcpb } from "#proto";

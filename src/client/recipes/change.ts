@@ -1,6 +1,6 @@
-// Turns raw watch events into the `Change` objects that views and namespaces report, with string keys and
-// decoded values. A value that the codec rejects becomes an "invalid" change, so that one bad write does not
-// stop a watch.
+// Turns raw watch events into the `Change` objects that applications receive from the client's typed APIs
+// (`View` and `Namespace`), with string keys and decoded values. A value that cannot be decoded becomes an
+// "invalid" change, so that one bad write does not stop a watch.
 
 import { errorText } from "#base";
 import { type Codec, decodeValue } from "../codec.js";

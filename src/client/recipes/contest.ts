@@ -1,6 +1,6 @@
-// The acquisition algorithm that locks, semaphores and elections share. A session creates its key (claim.ts),
-// and then waits until fewer than `holders` older keys remain. If it gives up, it deletes the key so that it
-// does not block the sessions behind it.
+// The acquisition algorithm that locks, semaphores and elections share. Each competing session creates a
+// leased key under the lock's name, and then waits until fewer older keys remain than the lock may have
+// holders. If it gives up, it deletes the key so that it does not block the sessions behind it.
 
 import type { KeyValue, ResponseHeader } from "#proto";
 import { type BytesLike, bytesOf } from "../check.js";

@@ -1,5 +1,6 @@
-// Iterates over a watch for recipes that re-read their keys whenever it ends. For them, a compaction or an
-// unavailable cluster is not an error, so it simply ends the iteration.
+// Iterates over a watch for code that re-reads its keys whenever the watch ends, such as a client that waits
+// for a lock. For such code, a compaction or an unavailable cluster is not an error, so it simply ends the
+// iteration.
 
 import { type KeyValue, type ResponseHeader, StatusCode } from "#proto";
 import { EtcdError, WatchCanceledError } from "../errors.js";

@@ -1,6 +1,7 @@
-// Implements `client.lock` and `client.lead`, which manage a session for the caller and retry through
-// outages. `Hold` monitors the key that was won, and aborts a signal as soon as it is lost: the key was
-// deleted, manually or with its lease, or the lease could not be renewed in time.
+// Implements `client.lock` and `client.lead`, which acquire a distributed lock or win a leader election. They
+// manage the lease for the caller and retry through outages. `Hold` monitors the key that was won, and aborts
+// a signal as soon as it is lost: the key was deleted, manually or with its lease, or the lease could not be
+// renewed in time.
 
 import { ErrLeaseNotFound, type KeyValue } from "#proto";
 import type { BaseClient } from "../base-client.js";

@@ -1,6 +1,7 @@
-// Converts between binary keys and the strings that namespaces and views use for them. A byte that is not
-// valid UTF-8 becomes a lone surrogate from U+DC80 to U+DCFF, as with Python's surrogateescape. Every key
-// therefore has a distinct name, which converts back to the same bytes.
+// Converts between binary keys and the strings by which applications name them in the client's typed APIs
+// (`Namespace` and `View`). A byte that is not valid UTF-8 becomes a lone surrogate from U+DC80 to U+DCFF, as
+// with Python's surrogateescape. Every key therefore has a distinct name, which converts back to the same
+// bytes.
 
 import { sequenceLength, utf8, utf8Text } from "#base";
 import type { KeyValue } from "#proto";

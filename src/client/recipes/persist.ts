@@ -1,5 +1,6 @@
-// The retry loop of the recipes. Locks, views, registrations and workers have to survive outages of any
-// length, so they retry transient errors with jittered exponential backoff until their signal is aborted.
+// The retry loop of the client's long-running features. Locks, cached views, service registrations and queue
+// workers have to survive outages of any length, so they retry transient errors with jittered exponential
+// backoff until their signal is aborted.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { ErrNoSpace } from "#proto";

@@ -1,5 +1,6 @@
-// The queue of calls that want the same lock on the same session. They have to be ordered inside the process,
-// because a lock's key is named after the session and the cluster cannot tell them apart.
+// A FIFO queue for the calls in one process that want the same distributed lock on the same session (that is,
+// under the same lease). They have to be ordered inside the process, because a lock's key is named after the
+// session and the cluster cannot tell them apart.
 
 import { canceled } from "../errors.js";
 import { firstOf, onAbort } from "../within.js";

@@ -1,4 +1,5 @@
-// etcd3's `Role` and `User` classes, which manage RBAC through the Auth service.
+// The `Role` and `User` classes of our drop-in replacement for the npm package etcd3. They manage RBAC
+// through the Auth service.
 
 import { type ICallable, serviceClient } from "./calls.js";
 import type { Permission } from "./enums.js";

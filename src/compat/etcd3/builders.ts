@@ -1,5 +1,6 @@
-// etcd3's fluent request builders for gets, puts, deletes and transactions. Except for a transaction, which
-// needs `commit()`, a builder sends its request when it is awaited: `await client.get("key")`.
+// The fluent request builders of the npm package etcd3, reimplemented on our client, for gets, puts, deletes
+// and transactions. Except for a transaction, which needs `commit()`, a builder sends its request when it is
+// awaited: `await client.get("key")`.
 
 import type { ICallable } from "./calls.js";
 import { CompareResult, CompareTarget, SortOrder, SortTarget } from "./enums.js";

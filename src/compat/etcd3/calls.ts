@@ -1,5 +1,6 @@
-// The bridge between the etcd3 API and our client. It executes calls by service and method name, as etcd3's
-// low-level clients make them, and converts their options, messages and errors.
+// The bridge between our replacement for the npm package etcd3 and our own client. It executes calls by
+// service and method name, as etcd3's low-level clients make them, and converts their options, messages and
+// errors.
 
 import type { DescMessage } from "@bufbuild/protobuf";
 import { type CallOptions, Client, type ConnectionStatus, type UnaryMethod } from "#client";

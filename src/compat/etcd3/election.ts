@@ -1,5 +1,6 @@
-// etcd3's leader election. It uses the same keys as the etcd3 package, election/NAME/LEASE, so candidates
-// from both libraries can take part in one election. The candidate with the oldest key is the leader.
+// Leader election with the API of the npm package etcd3. It uses the same keys as that package,
+// election/NAME/LEASE, so candidates from both libraries can take part in one election. The candidate with
+// the oldest key is the leader.
 
 import { type EventEmitter, once } from "node:events";
 import { type Watcher as ClientWatch, WatchCanceledError } from "#client";

@@ -1,5 +1,5 @@
-// EventEmitters with typed events for the etcd3-compatible API, so that the compiler and editors can check an
-// application's listeners.
+// EventEmitters with typed events for our replacement of the npm package etcd3, so that the compiler and
+// editors can check an application's listeners.
 
 import { EventEmitter } from "node:events";
 

@@ -1,4 +1,4 @@
-// etcd's protobuf enums, under the names that the etcd3 package gives them.
+// etcd's protobuf enums, under the names that the npm package etcd3 gives them.
 
 export enum AlarmType {
   None = 0,

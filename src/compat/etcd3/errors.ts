@@ -1,5 +1,5 @@
-// etcd3's error classes, and the conversion of our client's errors to them. There is one class per gRPC
-// status, and one for each etcd error that applications commonly handle.
+// The error classes of the npm package etcd3, and the conversion of our client's errors to them. There is one
+// class per gRPC status, and one for each etcd error that applications commonly handle.
 
 import { type EtcdError as ClientError, StatusCode, WatchCanceledError } from "#client";
 import { STATUS_NAMES } from "#proto";

@@ -1,5 +1,5 @@
-// etcd3's `Lease`, which is requested as soon as it is constructed, and is kept alive until it is revoked or
-// released.
+// The `Lease` class of the npm package etcd3, reimplemented on our client. A lease is requested as soon as it
+// is constructed, and is kept alive until it is revoked or released.
 
 import { setTimeout as pause } from "node:timers/promises";
 import { EtcdError, type KeepAliveResponse, type LeaseKeepAlive } from "#client";

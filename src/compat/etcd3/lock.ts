@@ -1,5 +1,6 @@
-// etcd3's `Lock`, a try-lock that fails instead of waiting if another client holds it. It uses the same key
-// as the etcd3 package, so clients of both libraries exclude each other.
+// The `Lock` class of the npm package etcd3, reimplemented on our client. It is a try-lock that fails instead
+// of waiting if another client holds it. It uses the same key as the etcd3 package, so clients of both
+// libraries exclude each other.
 
 import { ComparatorBuilder } from "./builders.js";
 import type { Calls } from "./calls.js";

@@ -1,5 +1,5 @@
-// etcd3's client for the Maintenance service. It adds the streaming `snapshot` method to the generated unary
-// ones.
+// The Maintenance service client of our replacement for the npm package etcd3. It adds the streaming
+// `snapshot` method to the generated unary ones.
 
 import { Readable } from "node:stream";
 import { fromBinary } from "@bufbuild/protobuf";

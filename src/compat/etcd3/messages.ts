@@ -1,6 +1,6 @@
-// Converts between our protobuf messages and etcd3's representation of them: plain objects with the field
-// names of etcd's schema, integers as strings, bytes as Buffers, and enums by name. Both the conversions and
-// the TypeScript types are derived from the generated schema.
+// Converts between our protobuf messages and their representation in the npm package etcd3: plain objects
+// with the field names of etcd's schema, integers as strings, bytes as Buffers, and enums by name. Both the
+// conversions and the TypeScript types are derived from the generated schema.
 
 import {
   create,

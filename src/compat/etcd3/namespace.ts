@@ -1,5 +1,6 @@
-// etcd3's `Namespace`, which provides the key, lease, lock, watch and election operations under a key prefix.
-// The `Etcd3` client is a namespace with an empty prefix.
+// The `Namespace` class of the npm package etcd3, reimplemented on our client. It provides the key, lease,
+// lock, watch and election operations under a key prefix. The `Etcd3` client is a namespace with an empty
+// prefix.
 
 import * as builders from "./builders.js";
 import { type Calls, serviceClient } from "./calls.js";

@@ -1,6 +1,6 @@
-// etcd3's options, and their translation to our client's configuration. Our client does its own failover and
-// backoff, so `faultHandling.host` and `watchBackoff` have no effect. `faultHandling.global` wraps each call,
-// as it does in etcd3.
+// The client options of the npm package etcd3, and their translation to our client's configuration. Our
+// client does its own failover and backoff, so `faultHandling.host` and `watchBackoff` have no effect.
+// `faultHandling.global` wraps each call, as it does in etcd3.
 
 import { splitAddresses } from "#base";
 import type { CallOptions, ClientConfig } from "#client";

@@ -1,4 +1,5 @@
-// etcd3's `Range` class for key ranges, and the helpers that add and remove a namespace's key prefix.
+// The npm package etcd3's `Range` class for key ranges, and the helpers that add and remove a namespace's key
+// prefix.
 
 import { prefixEnd } from "#client";
 

@@ -1,5 +1,6 @@
-// etcd3's software transactional memory (STM). A function reads and writes keys, and its writes are committed
-// in one transaction. If anything that it read has changed by then, the function is run again.
+// Software transactional memory (STM) with the API of the npm package etcd3. A function reads and writes
+// keys, and its writes are committed in one transaction. If anything that it read has changed by then, the
+// function is run again.
 
 import { DeleteBuilder, PutBuilder, SingleRangeBuilder, type Target } from "./builders.js";
 import type { ICallable } from "./calls.js";

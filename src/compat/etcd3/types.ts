@@ -1,4 +1,4 @@
-// Type aliases that give etcd's messages, services and methods the names that the etcd3 package exports.
+// Type aliases that give etcd's messages, services and methods the names that the npm package etcd3 exports.
 
 import type { DescMessage, DescService, MessageShape } from "@bufbuild/protobuf";
 import { type authpb, type mvccpb, rpcpb } from "#proto";

@@ -1,4 +1,5 @@
-// Converts the headers, key-value pairs and watch events of our client to etcd3's representation.
+// Converts the headers, key-value pairs and watch events of our client to the plain objects that users of the
+// npm package etcd3 expect.
 
 import { create } from "@bufbuild/protobuf";
 import type { KeyValue, WatchEvent, WatchResponse } from "#client";

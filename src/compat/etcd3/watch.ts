@@ -1,6 +1,7 @@
-// etcd3's event-based watchers. After a disconnect, our client resumes a watch on any member without missing
-// events. If it cannot, because the history has been compacted or the cluster was restored from a backup, the
-// watcher resynchronizes: it lists the keys, and emits events for those that have changed or were deleted.
+// The event-based watchers of the npm package etcd3, reimplemented on our client. After a disconnect, our
+// client resumes a watch on any member without missing events. If it cannot, because the history has been
+// compacted or the cluster was restored from a backup, the watcher resynchronizes: it lists the keys, and
+// emits events for those that have changed or were deleted.
 
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import {

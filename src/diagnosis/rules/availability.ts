@@ -1,5 +1,5 @@
-// The diagnosis rules (see ../rules.ts) that detect faults in quorum, leadership, membership and the
-// connections between members.
+// The rules by which `etcdctl doctor` and the web console detect faults in quorum, leadership, membership and
+// the connections between members.
 
 import { behindOf, figureOf, type MemberFacts } from "../facts.js";
 import { missingSince } from "../situation.js";

@@ -1,4 +1,5 @@
-// The diagnosis rules (see ../rules.ts) that detect problems with TLS certificates and their CAs.
+// The rules by which `etcdctl doctor` and the web console detect TLS problems: certificates that have expired
+// or soon will, a wrong CA, and a peer port that trusts the clients' CA.
 
 import { type ParamsOf, PEER_TLS_FILES } from "../causes.js";
 import { certificatesOf, figureOf, type MemberFacts } from "../facts.js";

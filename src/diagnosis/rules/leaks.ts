@@ -1,6 +1,7 @@
-// Rules about clients that create leases or watchers and never release them. One examination cannot see
-// growth, so these rules look for the shape of a leak instead: many leases that hold no key, or many watchers
-// on few streams. Beyond a much higher count, the number alone is reported.
+// The rules by which `etcdctl doctor` and the web console detect clients that create leases or watchers and
+// never release them. One examination cannot see growth, so these rules look for the shape of a leak instead:
+// many leases that hold no key, or many watchers on few streams. Beyond a much higher count, the number alone
+// is reported.
 
 import { figureOf, type MemberFacts } from "../facts.js";
 import { perMember, type Rules } from "./rule.js";

@@ -1,5 +1,5 @@
-// The diagnosis rules (see ../rules.ts) for routine maintenance: backups, clock synchronization, upgrades and
-// downgrades.
+// The rules by which `etcdctl doctor` and the web console detect problems with routine maintenance: backups,
+// clock synchronization, upgrades and downgrades.
 
 import { figureOf, labelOf, type MemberFacts } from "../facts.js";
 import type { Situation } from "../situation.js";

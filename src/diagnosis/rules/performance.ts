@@ -1,5 +1,5 @@
-// The diagnosis rules (see ../rules.ts) for latency and load: slow disks, slow links, queued writes, and
-// resources that are running out.
+// The rules by which `etcdctl doctor` and the web console detect problems with latency and load: slow disks,
+// slow links, queued writes, and resources that are running out.
 
 import { figureOf, type MemberFacts, samplesOf } from "../facts.js";
 import { slowLinks } from "../links.js";

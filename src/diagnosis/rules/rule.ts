@@ -1,5 +1,5 @@
-// Defines the type of a diagnosis rule: a pure function from the state of the cluster to the occurrences of
-// one fault. The other files in this directory implement the rules.
+// Defines the type of a rule of `etcdctl doctor`: a pure function from the state of the cluster to the
+// occurrences of one fault. The other files in this directory implement the rules.
 
 import type { CauseName, ParamsOf, Severity } from "../causes.js";
 import type { MemberFacts } from "../facts.js";

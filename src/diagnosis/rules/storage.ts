@@ -1,5 +1,5 @@
-// The diagnosis rules (see ../rules.ts) for storage: alarms, hung and full disks, the space quota,
-// compaction, and whether the members hold the same data.
+// The rules by which `etcdctl doctor` and the web console check storage: alarms, hung and full disks, the
+// space quota, compaction, and whether the members hold the same data.
 
 import { figureOf, type MemberFacts, samplesOf } from "../facts.js";
 import type { Alarm } from "../situation.js";

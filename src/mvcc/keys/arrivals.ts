@@ -1,6 +1,6 @@
-// Buffers the records that are read from the revision log at startup, until they are merged into the key
-// index. Each record first gets its own block, as if its key were new. The blocks are then looked up in the
-// hash table in batches, so that the CPU can overlap their cache misses.
+// Speeds up rebuilding the in-memory key index at startup, by buffering the records that are read from the
+// database. Each record first gets its own block of index memory, as if its key were new. The blocks are then
+// looked up in the index's hash table in batches, so that the CPU can overlap their cache misses.
 
 const BATCH = 64;
 

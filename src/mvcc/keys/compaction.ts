@@ -1,7 +1,8 @@
-// Compacts the key index incrementally, so that requests can run in between. It walks the ordered keys leaf
-// by leaf, so the smallest step is one leaf of up to 127 keys. Keys may be added or removed between steps, so
-// the walk remembers the first key of the next leaf instead of a position. Visiting a key twice is harmless,
-// and a key that was created in the meantime has nothing to compact.
+// Removes compacted revisions from the in-memory key index incrementally, so that requests can run in
+// between. It walks the index's B+tree leaf by leaf, so the smallest step is one leaf of up to 127 keys. Keys
+// may be added or removed between steps, so the walk remembers the first key of the next leaf instead of a
+// position. Visiting a key twice is harmless, and a key that was created in the meantime has nothing to
+// compact.
 
 import { copyBytes, EMPTY_BYTES } from "#base";
 import type { KeyIndex } from "./key-index.js";

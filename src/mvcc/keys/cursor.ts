@@ -1,7 +1,8 @@
-// Iterates over the keys of a range as they were at one revision, in either direction, or counts them.
+// Iterates over the keys of a range in the in-memory key index as they were at one revision, in either
+// direction, or counts them.
 //
-// A position in the ordered keys is valid only while the index is unchanged. A caller that lets other work
-// run must call `suspend()` before and `resume()` afterwards. Iteration then continues after the last visited
+// A position in the sorted keys is valid only while the index is unchanged. A caller that lets other work run
+// must call `suspend()` before and `resume()` afterwards. Iteration then continues after the last visited
 // key, even if that key has been removed.
 
 import { compareBytes, copyBytes, EMPTY_BYTES } from "#base";

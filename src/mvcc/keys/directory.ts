@@ -1,6 +1,7 @@
-// The root level of the ordered keys (order.ts): all leaves in key order, each with the ref of its first key.
-// It is one flat array. Ten million keys need about 110,000 leaves, so a split moves at most 1.8 MB about
-// once in sixty inserts, which is cheaper than maintaining more tree levels.
+// The root level of the two-level B+tree that keeps the keys of the in-memory index sorted (order.ts). It
+// lists all leaves in key order, each with the address ("ref") of its first key. It is one flat array. Ten
+// million keys need about 110,000 leaves, so a split moves at most 1.8 MB about once in sixty inserts, which
+// is cheaper than maintaining more tree levels.
 //
 // Keys are scattered in memory, so each key that a search compares is a cache miss. To avoid most of those,
 // the directory stores a numeric tag for each leaf: the six bytes of its first key that follow the prefix

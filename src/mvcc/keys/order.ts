@@ -1,5 +1,6 @@
-// All keys in sorted order, for range scans and counts: a B+tree with two levels. A leaf holds up to 127 refs
-// of key blocks, and the root is a flat directory of leaves (directory.ts).
+// All keys of the in-memory key index in sorted order, for range scans and counts: a B+tree with two levels.
+// A leaf holds up to 127 addresses ("refs") of keys' memory blocks, and the root is a flat directory of
+// leaves (directory.ts).
 //
 //   word       content of a leaf
 //   0          number of keys

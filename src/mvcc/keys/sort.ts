@@ -1,5 +1,5 @@
-// Sorts key refs for the bulk load at startup, where inserting the keys one by one would dominate the startup
-// time.
+// Sorts all keys, given by their addresses ("refs"), to bulk load the in-memory key index at startup, where
+// inserting the keys one by one would dominate the startup time.
 //
 // Each key in a group gets a 64-bit tag: the seven bytes after the group's common prefix, followed by how
 // many of those bytes the key has. The group is sorted by tag with an LSD radix sort that skips the bytes on

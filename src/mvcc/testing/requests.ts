@@ -1,5 +1,5 @@
-// Parses store requests from text and formats responses as text, for the scenario files and for the failure
-// output of property tests.
+// Parses store requests from text and formats responses as text, for data-driven tests (the scenario files in
+// testdata/) and for the failure output of property tests.
 //
 //   get <key> [<end>] [rev=N] [limit=N] [sort=[-]target] [keys] [count]
 //       [minmod= maxmod= mincreate= maxcreate=N]

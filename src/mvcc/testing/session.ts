@@ -1,5 +1,6 @@
-// Runs the commands of the scenario files against a store with a test backend, fake leases and an event
-// listener. A simulated crash loses everything since the last `commit` command.
+// Runs the commands of data-driven tests (the scenario files in testdata/) against an MVCC store with a test
+// backend, fake leases and an event listener. A simulated crash loses everything since the last `commit`
+// command.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { printable, utf8, WireWriter } from "#base";

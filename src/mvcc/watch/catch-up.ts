@@ -1,10 +1,11 @@
-// Feeds lagging watchers from the revision log until they reach the hub's revision and become synced.
+// Sends past events from the database to lagging watchers, which started at an old revision or whose clients
+// read slowly. Once a watcher reaches the current revision, it is "synced" and gets new events directly.
 //
 // The work is done in slices, so that it does not delay other requests. Streams are served round-robin. A
-// slice starts at the oldest cursor among the watchers of the next stream, reads a limited section of the log
-// once, and serves every lagging watcher, on any stream, whose cursor lies in that section. Watchers that
-// replay the same history therefore soon share their reads. A stream whose queue is full is skipped until its
-// client reads, and meanwhile costs only the memory of its cursors.
+// slice starts at the oldest cursor (next revision to send) among the watchers of the next stream, reads a
+// limited section of the log once, and serves every lagging watcher, on any stream, whose cursor lies in that
+// section. Watchers that replay the same history therefore soon share their reads. A stream whose queue is
+// full is skipped until its client reads, and meanwhile costs only the memory of its cursors.
 //
 // A slice always ends on a revision boundary, and each watcher receives its events from the slice as one
 // response. Watchers that get the same events share the response, so it is encoded only once.

@@ -1,6 +1,6 @@
-// The events that the store passes to the watch hub: one batch per revision, with that revision's changes in
-// sub revision order. The hub holds references to their buffers for as long as a slow watcher needs them, so
-// the store must not reuse those buffers.
+// The events that the store passes to the watch hub, which delivers them to watchers: one batch per revision,
+// with that revision's changes in sub revision order. The hub holds references to their buffers for as long
+// as a slow watcher needs them, so the store must not reuse those buffers.
 //
 // Inside the hub each event becomes one `SharedEvent`, which all interested watchers reference. Only the
 // response header and the watch ID differ between them. The KeyValue is sent as the backend stores it, with

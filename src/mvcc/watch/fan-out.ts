@@ -1,7 +1,8 @@
-// Delivers new events to synced watchers. Watchers of the same key or range form a group, and events are
-// gathered per group, so the cost per event does not depend on the number of watchers in a group. Once per
-// event-loop iteration, each group's events become one response that its watchers share and that is encoded
-// once. A watcher that matches hundreds of writes in one iteration therefore gets a single message.
+// Delivers new events to the watchers that are up to date ("synced"). Watchers of the same key or range form
+// a group, and events are gathered per group, so the cost per event does not depend on the number of watchers
+// in a group. Once per event-loop iteration, each group's events become one response that its watchers share
+// and that is encoded once. A watcher that matches hundreds of writes in one iteration therefore gets a
+// single message.
 //
 // A large response is split, but only on revision boundaries. Watchers with different filters or prev_kv
 // settings get different variants of a response. A watcher whose start revision falls among the gathered

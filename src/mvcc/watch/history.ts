@@ -1,5 +1,5 @@
-// The interface through which the watch hub reads past revisions, for watchers that start at an old revision
-// or that have fallen behind. The store implements it.
+// The interface through which past revisions are read for watchers that start at an old revision or that have
+// fallen behind. The store implements it.
 
 /**
  * Called once per record of the revision log. `kv` is valid only during the call. Return false to stop the

@@ -1,6 +1,7 @@
-// The limits of the watch hub, which provide backpressure. A stream whose client reads slowly holds at most
-// one bounded queue of responses; events that do not fit are read from history once the client has caught up.
-// Catch-up runs in bounded slices, so that a watcher that starts far in the past does not delay the others.
+// The limits on the queues, responses and history reads of watch streams, which provide backpressure. A
+// stream whose client reads slowly holds at most one bounded queue of responses; events that do not fit are
+// read from history once the client has caught up. Catch-up runs in bounded slices, so that a watcher that
+// starts far in the past does not delay the others.
 
 import { assert } from "#base";
 

@@ -1,5 +1,5 @@
-// Test helpers for the watch hub: a minimal model store (a list of records and a map), and a WatchResponse
-// decoder that shares no code with the encoder under test.
+// Helpers for testing the delivery of watch events: a minimal model store (a list of records and a map), and
+// a WatchResponse decoder that shares no code with the encoder under test.
 
 import { hexOf, printable, utf8, WireReader, WireWriter } from "#base";
 import { EventType } from "#proto";

@@ -1,5 +1,5 @@
-// The data structures of the watch hub: a `Watcher`, the `WatcherGroup` of watchers with the same key range,
-// and the `BaseStream` to which a watcher belongs.
+// The data structures of the watch hub, which delivers events to clients: a `Watcher`, the `WatcherGroup` of
+// watchers with the same key range, and the `BaseStream` to which a watcher belongs.
 //
 // A watcher's `cursor` records its progress: every matching event below it has been queued for the client or
 // was never requested. A synced watcher receives new events as they are applied. A lagging watcher reads

@@ -1,6 +1,6 @@
-// The HTTP routes of the console: the page's static files, which the build bundles from src/console, and the
-// samples that it plots. The page gets everything else from the JSON gateway, with the token of the user who
-// is logged in.
+// The HTTP routes of the web console: the page's static files, which the build bundles from src/console, and
+// the members' metrics that it plots. The page gets everything else from the JSON gateway, with the token of
+// the user who is logged in.
 
 import { readFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";

@@ -1,5 +1,6 @@
-// Lists the members that the console polls when a member serves it (--enable-console). The local member is
-// read directly, and the others over HTTP at their client URLs.
+// Tells the web console how to fetch each member's metrics and check its health, when a member serves the
+// console itself (--enable-console). For that member both are calls inside the process. The others are asked
+// for /metrics and /health over HTTP, at their client URLs.
 
 import { EMPTY_BYTES, utf8Text } from "#base";
 import { dialOptionsOf, type ServerCertificates } from "#certificates";

@@ -1,6 +1,6 @@
-// Polls every member for the console: its metrics, and whether a linearizable read through it succeeds. A few
-// hours of samples are kept on the server, so that a page can plot the past as soon as it is opened. Anyone
-// who can reach a member can read its /metrics and /health, so the samples disclose nothing new.
+// Polls every member for the web console: its metrics, and whether a linearizable read through it succeeds. A
+// few hours of samples are kept on the server, so that a page can plot the past as soon as it is opened.
+// Anyone who can reach a member can read its /metrics and /health, so the samples disclose nothing new.
 
 import { errorText } from "#base";
 import type { Page } from "#client";

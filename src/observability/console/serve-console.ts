@@ -1,5 +1,5 @@
-// Serves the console on an operator's machine, for a remote cluster (`etcdctl console`). It talks gRPC to the
-// cluster, so the members need not enable the JSON gateway. It serves only its own page: it rejects
+// Serves the web console on an operator's machine, for a remote cluster (`etcdctl console`). It talks gRPC to
+// the cluster, so the members need not enable the JSON gateway. It serves only its own page: it rejects
 // cross-site requests, and requests for any other host name, which is how DNS rebinding would reach it.
 
 import { X509Certificate } from "node:crypto";

@@ -5,8 +5,8 @@
 // joining a shared watch would not, and gives the revision after which the watch starts. Responses to create
 // requests are sent in request order, because that is how clients match them.
 //
-// When a caller stops reading, its watchers leave their broadcasts. They rejoin from their own positions once
-// it has caught up. A slow caller therefore neither blocks others nor fills the proxy's memory.
+// When a caller stops reading, its watchers leave the shared watches. They rejoin from their own positions
+// once it has caught up. A slow caller therefore neither blocks others nor fills the proxy's memory.
 
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { compareBytes } from "#base";

@@ -1,6 +1,6 @@
-// The etcdserverpb.Watch service, with one session per stream. The watch hub (mvcc/watch) decides which
-// events a client gets. A session only moves the encoded responses to the transport, for as long as it
-// accepts them. A client that does not read therefore fills only its own queue in the hub.
+// The etcdserverpb.Watch service, with one session per stream. The MVCC store's watch hub (mvcc/watch)
+// decides which events a client gets. A session only moves the encoded responses to the transport, for as
+// long as it accepts them. A client that does not read therefore fills only its own queue in the hub.
 //
 // Sessions with output are served round robin, and only for a bounded amount of work per event-loop
 // iteration. So one write with a hundred thousand watchers does not hold up other requests.

@@ -1,5 +1,6 @@
-// What the steps of a start share: their context, their result, and the list of files that have been opened.
-// The files are closed in reverse order, both after a failed start and when the server stops.
+// The types that the steps of a member's startup share: their inputs (configuration, data directory and
+// database), their result, and the list of files that have been opened. The files are closed in reverse
+// order, both after a failed start and when the server stops.
 
 import type { Clock, Disk, Logger } from "#base";
 import type { Member } from "#cluster";

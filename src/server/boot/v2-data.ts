@@ -1,4 +1,6 @@
 // Keeps a member from starting on the data of etcd 3.4 or 3.5 while that data contains keys of the v2 API.
+// This server cannot serve those keys and would lose them, so the operator has to agree with
+// --discard-v2-keys.
 
 import { Membership } from "#cluster";
 import { ConfigError, dataDirOf } from "#config";

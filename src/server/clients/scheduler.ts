@@ -1,7 +1,7 @@
-// Schedules the writes and linearizable reads of clients fairly, by passing them through admission gates
-// (fairness/gate.ts). Reads and writes have separate gates, so a read never waits for a backlog of writes,
-// not even on the same connection. This is on the hot path: it allocates one `Write` per put and one `Read`
-// per get.
+// Schedules the writes and linearizable reads of clients fairly, by passing them through "gates", which limit
+// the work in flight and queue the rest by client (fairness/gate.ts). Reads and writes have separate gates,
+// so a read never waits for a backlog of writes, not even on the same connection. This is on the hot path: it
+// allocates one `Write` per put and one `Read` per get.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { BytePages, type Clock, copyInto, EMPTY_BYTES, isAlone } from "#base";

@@ -1,6 +1,6 @@
 // Defines `Session`, which is one user on one connection and the unit of fair scheduling and throttling, and
-// `Meter`, which adds the cost of a session's calls to the usage table. A connection usually has one session.
-// A proxy's connection has one for each user whose token it forwards.
+// `Meter`, which adds the cost of a session's calls to the per-client load statistics. A connection usually
+// has one session. A proxy's connection has one for each user whose token it forwards.
 
 import { latin1Text } from "#base";
 import { type ClientUsage, Flow, Party, type RateLimiter, type UsageRow, type UsageTable } from "#fairness";

@@ -1,6 +1,7 @@
-// Extracts the key or range that a request is about, for the usage table and for the log line of a slow
-// request. This subject is found without decoding the request, and never includes a value. An invalid request
-// has no subject; its handler rejects it. This runs once per call of the KV service. A subject is encoded as:
+// Extracts the key or range that a request is about, for the per-client load statistics and for the log line
+// of a slow request. This subject is found without decoding the request, and never includes a value. An
+// invalid request has no subject; its handler rejects it. This runs once per call of the KV service. A
+// subject is encoded as:
 //
 //   offset  size  field
 //        0     1  n, the length of the key

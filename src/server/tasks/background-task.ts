@@ -1,6 +1,6 @@
 // The interface of a server's background tasks, such as expiring leases or compacting. Each task has one file
-// in this directory. The server forwards the replica's events to all of them, and a task implements only the
-// callbacks that it needs.
+// in this directory. The server notifies all of them of applied entries, leader changes and timer ticks, and
+// a task implements only the callbacks that it needs.
 
 /** One background task. Its callbacks are called synchronously by the replica, so they must not block. */
 export interface BackgroundTask {

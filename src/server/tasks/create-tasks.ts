@@ -1,5 +1,5 @@
-// Creates the background tasks of a server and connects them to each other. The list passed to `together` is
-// the order in which they receive events.
+// Creates the background tasks of a server, such as lease expiry, compaction and defragmentation, and
+// connects them to each other. The list passed to `together` is the order in which they receive events.
 
 import { type Environment, requestTimeoutMs } from "#config";
 import type { Replica } from "#replica";

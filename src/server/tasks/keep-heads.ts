@@ -1,7 +1,7 @@
-// A background task that keeps the cache file `keys.heads` (storage/kept-heads.ts) up to date, so that a
-// member with a large database restarts quickly after a crash. A worker thread rewrites the file once after
-// startup, because it may be stale. It does so again whenever enough has been written to make a restart take
-// a second longer.
+// A background task that keeps the cache file `keys.heads` up to date. It is a copy of the database's records
+// without their values, from which a member with a large database rebuilds its key index quickly after a
+// crash. A worker thread rewrites the file once after startup, because it may be stale. It does so again
+// whenever enough has been written to make a restart take a second longer.
 
 import type { KeptHeads, StorageBackend } from "#storage";
 import type { BackgroundTask } from "./background-task.js";

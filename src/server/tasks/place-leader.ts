@@ -1,6 +1,7 @@
-// While this member leads, samples Raft's progress at every tick, and transfers leadership when
-// placement/placement.ts says so. It asks each voter for its priority once per connection, since the flag can
-// change only with a restart. Members of the Go etcd have priority 0.
+// A background task that moves leadership away from this member if its disk stays slower than the others', or
+// if another voter has a higher --leader-priority. It samples Raft's progress at every tick, and
+// placement/placement.ts makes the decision. It asks each voter for its priority once per connection, since
+// the flag can change only with a restart. Members of the Go etcd have priority 0.
 
 import { hexId, type Membership } from "#cluster";
 import type { Environment } from "#config";

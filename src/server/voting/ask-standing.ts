@@ -1,6 +1,6 @@
-// Queries a peer for its standing: its term, its log position, and what it knows about this member (see
-// DESIGN.md). Go etcd members do not support that query, so their standing is approximated from `/members`
-// and `/version`.
+// Asks a peer for its "standing": its term, its log position, and what it knows about this member. A member
+// that has just started uses this to check that it has lost no data before it votes (see DESIGN.md). Go etcd
+// members do not support the query, so their standing is approximated from `/members` and `/version`.
 
 import { parseMembers } from "#cluster";
 import type { PeerAddress, Standing } from "#peer";

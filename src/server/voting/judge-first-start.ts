@@ -3,7 +3,7 @@
 //
 // A member that has published its client URLs has run before, and must not rejoin as a voter with an empty
 // log. Peers that do not respond do not delay the start, because all members of a new cluster may be starting
-// at once. judge.ts checks with them later.
+// at once. They are asked again before the member votes (judge.ts).
 //
 // A member that is configured as part of a new cluster is also rejected if that cluster is already running
 // without it, since it was either removed or never added. A different --initial-cluster-token gives different

@@ -1,5 +1,6 @@
-// Builds this member's standing, its response to a peer that has just started. The response describes this
-// member's log and what it knows about the peer's past. The peer evaluates it in judge.ts.
+// Builds this member's response (its "standing") to a peer that has just started and is checking whether it
+// has lost data. The response has this member's term and log position, and what it knows about the peer's
+// past. From it, the peer decides whether it may vote (judge.ts).
 
 import type { Standing } from "#peer";
 import { type MemberId, NO_MEMBER } from "#proto";

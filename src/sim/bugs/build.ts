@@ -1,6 +1,6 @@
-// Provides the compiled code that simulated members run: either `dist`, or a temporary copy of it with a
-// planted bug. The copy has the same layout as the project, so that imports such as `#raft` resolve in it.
-// Only the JavaScript files are copied.
+// Provides the compiled code that simulated members run: either `dist`, or a temporary copy of it with a bug
+// inserted on purpose, to test that the simulator detects it. The copy has the same layout as the project, so
+// that imports such as `#raft` resolve in it. Only the JavaScript files are copied.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// Lease bugs that are planted to check that the simulation finds them (bug.ts). etcd has had each of them.
+// Deliberate lease bugs, such as a renewal that succeeds after the revocation. Each is patched into a copy of
+// the compiled code, to prove that the cluster simulator detects it. etcd has had each of them.
 
 import type { PlantedBug } from "./bug.js";
 

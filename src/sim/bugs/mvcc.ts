@@ -1,5 +1,5 @@
-// Bugs in the MVCC store and its watches, which are planted to check that the simulation finds them (bug.ts).
-// etcd has had each of them.
+// Deliberate bugs in the MVCC store and its watches, such as lost events. Each is patched into a copy of the
+// compiled code, to prove that the cluster simulator detects it. etcd has had each of them.
 
 import type { PlantedBug } from "./bug.js";
 

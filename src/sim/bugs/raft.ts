@@ -1,5 +1,5 @@
-// Bugs in the consensus algorithm, which are planted to check that the simulation finds them (bug.ts). Each
-// breaks one rule of the Raft paper (§) or of the thesis.
+// Deliberate bugs in the consensus algorithm, which are patched into a copy of the compiled code to prove
+// that the cluster simulator detects them. Each breaks one rule of the Raft paper (§) or of the thesis.
 
 import type { PlantedBug } from "./bug.js";
 

@@ -1,5 +1,6 @@
-// Bugs in the code that drives Raft, which are planted to check that the simulation finds them (bug.ts). They
-// concern what must be durable before something is acknowledged, and which leader may decide what.
+// Deliberate bugs in the server code around Raft, which are patched into a copy of the compiled code to prove
+// that the cluster simulator detects them. They concern what must be durable before something is
+// acknowledged, and which leader may decide what.
 
 import type { PlantedBug } from "./bug.js";
 

@@ -1,5 +1,6 @@
-// Bugs in the database, which are planted to check that the simulation finds them (bug.ts). Each breaks one
-// rule of storage/bbolt/DESIGN.md.
+// Deliberate bugs in the database, such as a meta page that is written too early. They are patched into a
+// copy of the compiled code to prove that the cluster simulator detects them. Each breaks one rule of
+// storage/bbolt/DESIGN.md.
 
 import type { PlantedBug } from "./bug.js";
 

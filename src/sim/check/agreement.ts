@@ -1,4 +1,4 @@
-// Checks that all members behave as the same state machine:
+// Checks that all members of a simulated cluster behave as the same state machine:
 //
 // 1. Every member applies the same entry at each index, with the same outcome. Outcomes are compared because
 //    they can diverge before the data does.

@@ -1,5 +1,5 @@
-// Lists the checkers that the history of every run must pass. Each one verifies one guarantee, such as
-// linearizability or durability.
+// Lists the checkers that the recorded history of every simulated cluster run must pass. Each one verifies
+// one guarantee, such as linearizability or durability.
 
 import type { History } from "../history.js";
 import { agreement } from "./agreement.js";

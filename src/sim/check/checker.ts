@@ -1,5 +1,6 @@
-// The interface of a checker: a function from a history to its violations. Each checker has a file of its own
-// and is listed in all.ts.
+// The interface of a checker: a function that takes the recorded history of a cluster test (client calls,
+// responses and applied entries) and returns the violations of one guarantee. Each checker has a file of its
+// own and is listed in all.ts.
 
 import type { History } from "../history.js";
 

@@ -1,6 +1,6 @@
-// Checks that every entry is safe at the moment when a leader commits it. It must be durable on a majority of
-// the voters (of both halves, during a joint change), and no member that lacks it may still be able to win an
-// election. Machines that are down count with their durable log.
+// Checks that every log entry in a simulated cluster is safe at the moment when a leader commits it. It must
+// be durable on a majority of the voters (of both halves, during a joint change), and no member that lacks it
+// may still be able to win an election. Machines that are down count with their durable log.
 //
 // This code counts quorums from the logs of all machines, independently of the raft module. It therefore
 // detects a wrong commit immediately, and not only if the entry is lost later. Examples are learners counted

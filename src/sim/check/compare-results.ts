@@ -1,5 +1,6 @@
-// Compares a response with the model's and describes the first difference. Where the protocol leaves an order
-// open, any order is accepted.
+// Compares the response that a client got in a cluster test with the one that a simple reference model of
+// etcd predicts, and describes the first difference. Where the protocol leaves an order open, any order is
+// accepted.
 
 import { SortTarget } from "#proto";
 import type { Kv, KvOp, RangeOp, RangeResult, Result, TxnOp, TxnResult } from "../history.js";

@@ -1,8 +1,8 @@
-// Checks that everything a client has seen is durable: acknowledged writes, and every value in a read, a
-// previous value or a watch event, across any power loss.
+// Checks that everything a client has seen in a simulated run is durable: acknowledged writes, and every
+// value in a read, a previous value or a watch event, across any power loss.
 //
 // 1. Each record with modification revision M is what the log wrote to its key at M.
-// 2. A member that applies the entry of such a revision again in a later life applies the same entry.
+// 2. A member that applies the entry of such a revision again after a restart applies the same entry.
 // 3. At the end the revision and the log of every member include what clients saw.
 // 4. At the end the keys of each member are those that the log produces at the member's revision.
 //

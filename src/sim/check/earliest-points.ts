@@ -1,6 +1,6 @@
-// Computes linearization points for the histories of real processes, so that the simulation's checkers can
-// judge them too. The simulation knows when an entry was first applied, but a real run has only the log and
-// the calls. So each entry gets the earliest time that these rules allow:
+// Computes linearization points for the histories of real processes, so that the consistency checks that were
+// written for simulated clusters can judge them too. The simulation knows when an entry was first applied,
+// but a real run has only the log and the calls. So each entry gets the earliest time that these rules allow:
 //
 // - The entry of a call comes after the start of the call.
 // - An entry comes after the previous one in the log.

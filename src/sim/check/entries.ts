@@ -1,6 +1,7 @@
-// Decodes the request in a log entry into the operation that the checkers' model applies. The payload is an
-// InternalRaftRequest: a header (field 100) and one operation, whose field number is its kind. Membership
-// changes, and operations that affect no keys, leases or alarms, become "other".
+// Decodes the request in a log entry into an operation for the reference model of etcd, against which
+// simulated runs are checked. The payload is an InternalRaftRequest: a header (field 100) and one operation,
+// whose field number is its kind. Membership changes, and operations that affect no keys, leases or alarms,
+// become "other".
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { utf8Text, WireReader } from "#base";

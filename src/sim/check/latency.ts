@@ -1,7 +1,7 @@
-// Checks that a slow or hung disk on one member is not visible to clients. In a run whose only faults are of
-// that kind, every read, write and lease renewal, on any member, gets a response within a fixed time, and
-// none fails because the cluster is unavailable. Maintenance calls are left out, since they work on the
-// member's own files.
+// Checks that a slow or hung disk on one member is not visible to clients. In a simulated run whose only
+// faults are of that kind, every read, write and lease renewal, on any member, gets a response within a fixed
+// time, and none fails because the cluster is unavailable. Maintenance calls are left out, since they work on
+// the member's own files.
 
 import { StatusCode } from "#proto";
 import type { Op, OperationRecord } from "../history.js";

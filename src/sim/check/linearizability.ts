@@ -1,5 +1,6 @@
-// Checks that the key-value operations are strictly serializable. The committed log is the claimed total
-// order, and the first application of each entry is its linearization point. This checker verifies the claim:
+// Checks that the key-value operations recorded in a cluster test are strictly serializable. The committed
+// log is the claimed total order, and the first application of each entry is its linearization point. This
+// checker verifies the claim:
 //
 // 1. Every write with a response has an entry that was first applied between call and return, and whose
 //    outcome in the model equals the response. These points, in log order, are a linearization, so no search

@@ -1,4 +1,5 @@
-// Checks that the cluster makes progress in the liveness phase, when there are no faults and a quorum is up:
+// Checks that a simulated cluster recovers and makes progress in the "liveness phase" of a run, when fault
+// injection has stopped and a quorum is up:
 //
 // 1. Every call of this phase gets a response within 10 s. Calls of the safety phase finish too.
 // 2. Writes succeed again once the cluster has had time to recover.

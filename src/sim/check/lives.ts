@@ -1,5 +1,6 @@
-// Tells the checkers whether a member ran without a restart between two moments. They need this because a
-// member's state may go back at a restart, to what is on its disk, but at no other time.
+// Looks up in the history of a simulated run whether a member ran without a restart between two moments. The
+// consistency checks need this because a member's state may go back at a restart, to what is on its disk, but
+// at no other time.
 
 import type { History, MemberEvent, Place } from "../history.js";
 

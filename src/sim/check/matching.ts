@@ -1,5 +1,6 @@
-// Matches the clients' calls with the entries of the log, for the checkers. Calls are recognised by their
-// text (op-text.ts), and each entry belongs to at most one call.
+// Matches the client calls recorded in a cluster test with the entries of the Raft log, so that each response
+// can be checked against a reference model. Calls are recognised by a canonical text of their operation, and
+// each entry belongs to at most one call.
 //
 // - A successful call needs an entry that was first applied between call and return, and whose outcome in the
 //   model equals the response. In order of their return, calls take the earliest entry that fits, which finds

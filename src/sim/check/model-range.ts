@@ -1,7 +1,7 @@
-// Computes the response that the model expects for a Range over given records: filters, sort, limit and
-// count, following the documented semantics of RangeRequest. Two rules are easy to get wrong. `count`
-// includes all keys in the range, regardless of filters and limit. With a sort target other than the key but
-// no sort order, only the first limit + 1 keys are sorted, ascending.
+// Computes the response that the simulator's reference model of etcd expects for a Range over given records:
+// filters, sort, limit and count, following the documented semantics of RangeRequest. Two rules are easy to
+// get wrong. `count` includes all keys in the range, regardless of filters and limit. With a sort target
+// other than the key but no sort order, only the first limit + 1 keys are sorted, ascending.
 
 import { SortOrder, SortTarget } from "#proto";
 import type { Kv, RangeOp, RangeResult } from "../history.js";

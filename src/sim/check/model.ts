@@ -1,6 +1,6 @@
 // The reference model: a simple version of etcd's state machine, as far as clients can see it. It keeps all
-// versions of all keys and compacts nothing, so it can serve any revision. The checkers compare the product
-// with it, so it shares no code with the product, only the protocol's constants.
+// versions of all keys and compacts nothing, so it can serve any revision. Simulated runs are checked against
+// it, so it shares no code with the server, only the protocol's constants.
 //
 // It covers puts, deletes, transactions (including nested ones), leases with their keys, compaction marks,
 // and alarms as far as they reject writes. It does not cover users and roles, members, sizes or quotas.

@@ -1,5 +1,5 @@
-// Converts an operation to text. Equal operations have equal texts, so a client's call can be found in the
-// log.
+// Converts an operation, such as a put or a transaction, to a canonical string. Equal operations have equal
+// strings, so the checks of a simulated run can find a client's call in the Raft log.
 
 import type { PutOp } from "../history.js";
 import type { LoggedOp } from "./model.js";

@@ -1,5 +1,5 @@
-// Checks those invariants of Raft that need the whole history. The recorder checks the others (terms, commit
-// indexes, log lengths) after each step.
+// Checks those invariants of Raft that need the whole history of a simulated run. The others (terms, commit
+// indexes, log lengths) are checked during the run, after each step.
 //
 // - Election safety: a term has at most one leader, and a member never leads a lower term later.
 // - Log matching: there is one entry per index, with one term (agreement.ts adds state machine safety).

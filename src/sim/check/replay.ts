@@ -1,6 +1,7 @@
-// Replays the committed log in the model. For each entry it records the effect, the revision, and the time
-// when any member first applied it. The index is the entry's place in the total order, and that time is its
-// linearization point. Checkers then only look up facts.
+// Replays the committed log of a simulated run in a simple reference model of etcd, to learn what clients
+// should have seen. For each entry it records the effect, the revision, and the time when any member first
+// applied it. The index is the entry's place in the total order, and that time is its linearization point.
+// Checkers then only look up facts.
 //
 // A history contains each entry once, as the first member applied it. The agreement checker compares the
 // other members.

@@ -1,5 +1,5 @@
-// Collects the violations that one checker finds. Only the first few are kept, since a broken run usually
-// violates the same rule again and again.
+// Collects the violations of one guarantee, such as durability, that are found in a simulated run. Only the
+// first few are kept, since a broken run usually violates the same rule again and again.
 
 import type { Violation } from "./checker.js";
 

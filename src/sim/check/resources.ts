@@ -1,5 +1,5 @@
-// Checks for leaks. After all clients have left, no member may still hold watchers, streams, queued events or
-// pending proposals. final-state.ts counts them at the end of a run.
+// Checks a simulated cluster for leaks. After all clients have left, no member may still hold watchers,
+// streams, queued events or pending proposals. final-state.ts counts them at the end of a run.
 
 import type { Checker } from "./checker.js";
 import { Report } from "./report.js";

@@ -1,6 +1,6 @@
-// Builds histories by hand, for the tests of the checkers. A `Script` lists calls, the times when their
-// entries are applied, and their responses. The model supplies the responses unless a test gives its own, so
-// a bad history is a good one with one change.
+// Builds the history of a cluster run by hand, to test the checkers that judge such histories. A `Script`
+// lists calls, the times when their entries are applied, and their responses. The reference model supplies
+// the responses unless a test gives its own, so a bad history is a good one with one change.
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { WireWriter } from "#base";

@@ -1,7 +1,7 @@
-// Checks the guarantees of watches. The log determines the events of a watcher: all changes of its keys from
-// its start revision on, in order, except the filtered ones. The client must have received a prefix of that
-// list, and all of it if the stream worked to the end. This one comparison covers etcd's separate guarantees,
-// and a violation names the broken one:
+// Checks that the watches in a simulated run kept etcd's guarantees. The log determines the events of a
+// watcher: all changes of its keys from its start revision on, in order, except the filtered ones. The client
+// must have received a prefix of that list, and all of it if the stream worked to the end. This one
+// comparison covers etcd's separate guarantees, and a violation names the broken one:
 //
 //   ordered     revisions never decrease
 //   unique      no event arrives twice

@@ -1,6 +1,7 @@
-// The directories of FaultyDisk. Entries that were created, renamed or removed are visible immediately, but
-// are certain to survive a crash only after an fsync of their directory. A crash keeps some prefix of the
-// later changes, as a journaling file system does. A rename is atomic, even between two directories.
+// The directories of the in-memory test disk that simulates power losses (FaultyDisk). Entries that were
+// created, renamed or removed are visible immediately, but are certain to survive a crash only after an fsync
+// of their directory. A crash keeps some prefix of the later changes, as a journaling file system does. A
+// rename is atomic, even between two directories.
 
 import type { Random } from "#base";
 import { MemoryFile, Survival } from "./memory-file.js";

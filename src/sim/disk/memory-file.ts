@@ -1,7 +1,7 @@
-// One file of FaultyDisk, which has two states: what reads see (the page cache) and what survives a crash.
-// Bytes are stored in 4 KiB pages, and a 512-byte sector reaches the medium either whole or not at all. The
-// two states share a page until it is written, so an fsync costs one reference per page and a hole costs
-// nothing.
+// One file of the in-memory test disk that simulates power losses (FaultyDisk). It has two states: what reads
+// see (the page cache) and what survives a crash. Bytes are stored in 4 KiB pages, and a 512-byte sector
+// reaches the medium either whole or not at all. The two states share a page until it is written, so an fsync
+// costs one reference per page and a hole costs nothing.
 
 import type { Random } from "#base";
 

@@ -1,6 +1,6 @@
-// Generates the steps that a recently started member takes on its own during the exhaustive search: polling
-// the other members before it votes, timing out, and publishing itself. They mirror the server's background
-// tasks voting-right.ts and readiness.ts.
+// Generates the steps that a recently started member takes on its own in the Raft model checker: polling the
+// other members before it votes, timing out, and publishing itself. They mirror the server's background tasks
+// voting-right.ts and readiness.ts.
 
 import { NO_MEMBER } from "#proto";
 import { isUpToDate } from "#raft";

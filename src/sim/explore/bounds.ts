@@ -1,6 +1,6 @@
-// The scenarios that the exhaustive search covers. Each limits the size of the cluster and how often each
-// kind of event may happen, which keeps the number of states finite. docs/testing.md lists the state counts,
-// and `npm run explore -- --all --markdown docs/testing.md` updates them.
+// The scenarios that the Raft model checker searches exhaustively. Each limits the size of the cluster and
+// how often each kind of event may happen, which keeps the number of states finite. docs/testing.md lists the
+// state counts, and `npm run explore -- --all --markdown docs/testing.md` updates them.
 
 import type { Bounds } from "./layout.js";
 

@@ -1,6 +1,6 @@
-// The model of a small cluster for the exhaustive search. It applies one member's step to the state of the
-// whole cluster: it records acknowledged writes and reads, adds the sent messages to the network, and drops
-// messages that can no longer have an effect.
+// The model of a small cluster for the Raft model checker, which visits all of its reachable states. It
+// applies one member's step to the state of the whole cluster: it records acknowledged writes and reads, adds
+// the sent messages to the network, and drops messages that can no longer have an effect.
 
 import { type MemberId, MessageType, type RaftMessage } from "#proto";
 import { BLANK, type Content } from "./disk-log.js";

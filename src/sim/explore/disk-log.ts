@@ -1,4 +1,4 @@
-// A member's disk in the exhaustive search: its log entries and its hard state as of the last write. The
+// A member's disk in the Raft model checker: its log entries and its hard state as of the last write. The
 // content is immutable, so keeping an old copy of a disk costs nothing.
 
 import { type ConfState, type Entry, HardState, NO_ENTRIES } from "#proto";

@@ -1,4 +1,4 @@
-// Enumerates the successors of a cluster state in the exhaustive search: every message delivery, timeout,
+// Enumerates the successors of a cluster state for the Raft model checker: every message delivery, timeout,
 // client request, crash and restart that the scenario's bounds still allow.
 
 import { type MemberId, NO_MEMBER } from "#proto";

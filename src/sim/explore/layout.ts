@@ -1,4 +1,4 @@
-// Defines how the exhaustive search encodes a state of the cluster as an array of numbers:
+// Defines how the Raft model checker encodes a state of the cluster as an array of numbers:
 //
 //   members        the ID of each member's local state (steps.ts)
 //   acknowledged   for each write, the index of its entry and the term in which it was acknowledged, or 0

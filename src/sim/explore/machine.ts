@@ -1,6 +1,6 @@
-// One member in the exhaustive search: a machine with a disk, and the process that runs on it. The process
-// uses the real Raft implementation and the real voting decision (server/voting). This file replaces the
-// driver and the background tasks around them, and runs them one step at a time.
+// One member in the Raft model checker: a machine with a disk, and the process that runs on it. The process
+// uses the real Raft implementation and the real voting decision (server/voting). This file replaces the I/O
+// loop and the background tasks around them, and runs them one step at a time.
 
 import { Panic, utf8, utf8Text } from "#base";
 import type { Standing } from "#peer";

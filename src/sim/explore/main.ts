@@ -1,5 +1,6 @@
-// The command line of the exhaustive search (`npm run explore`). It searches the chosen scenarios and prints
-// a counterexample if it finds one, or checks that the search finds the planted bugs.
+// The command line of the model checker (`npm run explore`), which visits every reachable state of a small
+// Raft cluster. It searches the chosen scenarios and prints a counterexample if an invariant is violated, or
+// checks that the search detects bugs that were inserted on purpose.
 
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

@@ -1,5 +1,5 @@
-// The bugs that the exhaustive search must find, each with the small bounds that are enough for it. They test
-// the search itself, and are planted in a copy of the compiled code, like those of the simulation (../bugs).
+// Deliberate bugs that the Raft model checker must find, each with a small scenario that is enough to expose
+// it. They test the model checker itself, and are patched into a copy of the compiled code.
 
 import { bugNamed } from "../bugs/all.js";
 import type { PlantedBug } from "../bugs/bug.js";

@@ -1,5 +1,5 @@
 // Deep-copies a member, including everything that Raft keeps in memory, and serializes it to a canonical
-// string (its "portrait"). The exhaustive search treats members with equal portraits as the same state. Both
+// string (its "portrait"). The Raft model checker treats members with equal portraits as the same state. Both
 // functions walk over all fields, so a new field needs no change here. The few that are left out are listed
 // below, with the reason.
 

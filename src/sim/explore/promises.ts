@@ -1,5 +1,5 @@
-// The safety invariants that the exhaustive search checks in every state: an acknowledged write is in the log
-// of every later leader, a term has one leader, logs match, and no member stops unless it has lost data.
+// The safety invariants that the Raft model checker verifies in every state: an acknowledged write is in the
+// log of every later leader, a term has one leader, logs match, and no member stops unless it has lost data.
 
 import { utf8Text } from "#base";
 import type { Cluster } from "./cluster.js";

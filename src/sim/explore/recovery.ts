@@ -1,4 +1,4 @@
-// The liveness check of the exhaustive search. From each state, it plays out a future without faults: no
+// The liveness check of the Raft model checker. From each state, it plays out a future without faults: no
 // message is lost, members that are down start, and they campaign in turn. A leader must then be elected,
 // which would fail if a member waited forever.
 

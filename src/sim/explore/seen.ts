@@ -1,4 +1,4 @@
-// The set of states that the exhaustive search has already visited. To hold millions of them, it stores only
+// The set of states that the Raft model checker has already visited. To hold millions of them, it stores only
 // their 64-bit hashes, in a hash table with open addressing.
 
 export class Seen {

@@ -1,4 +1,4 @@
-// Memoizes the steps of single members for the exhaustive search. A member's next state depends only on its
+// Memoizes the steps of single members for the Raft model checker. A member's next state depends only on its
 // own state and its input, so each such pair is computed once, by the real code. A state of the cluster is
 // then a few numbers, and most of its successors are table lookups.
 

@@ -1,4 +1,4 @@
-// Symmetry reduction for the exhaustive search. States that differ only in the IDs of their members count as
+// Symmetry reduction for the Raft model checker. States that differ only in the IDs of their members count as
 // one: a state is hashed under every permutation of the voters, and the smallest hash represents them all.
 
 import type { MemberId } from "#proto";

@@ -1,5 +1,6 @@
-// Prints a counterexample of the exhaustive search as a Raft scenario (raft/scenario.test.ts), so that it can
-// be read and replayed as a test. The results of the voting decision appear as `take-part` commands.
+// Prints a counterexample that the Raft model checker has found as a test script (in the format of
+// raft/scenario.test.ts), so that it can be read and replayed. A restarted member's decision to vote again
+// appears as a `take-part` command.
 
 import { describeMessage } from "#raft";
 import type { Event } from "./events.js";

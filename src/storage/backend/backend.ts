@@ -5,8 +5,8 @@
 // Everything that is written between two commits becomes durable atomically. Reads see writes immediately,
 // long before they are durable; after a crash, replaying the WAL restores what was lost.
 //
-// BboltBackend is the implementation. It accesses files only through the Disk port, so it also runs on the
-// in-memory disks of memory mode and of the simulation.
+// BboltBackend is the implementation. It accesses files only through the `Disk` interface, so it also runs on
+// the in-memory disks of embedded servers and of tests.
 
 import { type Disk, type DiskFile, Panic } from "#base";
 import type { Backend, BucketName, DatabaseSnapshot } from "#proto";

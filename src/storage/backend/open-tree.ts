@@ -1,5 +1,6 @@
 // The main thread's handle on the database file. It holds the file's lock and the reader of its B+tree, and
-// tracks the open views, whose pages must not be reused yet.
+// tracks the open views (consistent read-only snapshots, as for a backup), whose pages must not be reused
+// yet.
 
 import { assert, type Disk, DiskError, type DiskFile, type DiskLock } from "#base";
 import { createDatabase, openReader } from "../bbolt/database.js";

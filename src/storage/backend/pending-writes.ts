@@ -1,6 +1,6 @@
 // Holds the writes that are not in the database file yet, and lets reads see them. They consist of the sealed
-// batches that are being committed, oldest first, and the open batch. Appended revisions are newer than
-// everything in the file, so a scan visits the file's records and then these.
+// batches that are being committed, oldest first, and the open batch that receives new writes. Appended
+// revisions are newer than everything in the file, so a scan visits the file's records and then these.
 
 import { latin1Text } from "#base";
 import type { BucketName } from "#proto";

@@ -1,6 +1,6 @@
-// Gives the backend one interface for committing transactions, whether the B+tree's writer runs in a worker
-// thread (commit-worker.ts) or in this one. The latter is for small databases, memory mode and the
-// simulation.
+// One interface for committing transactions to the database file, whether the B+tree's writer runs in a
+// worker thread (commit-worker.ts) or in this one. The latter is for small databases, in-memory servers and
+// simulated clusters.
 
 import type { Disk } from "#base";
 import { Changes } from "../bbolt/changes.js";

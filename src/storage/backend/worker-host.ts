@@ -1,6 +1,7 @@
-// Starts this module's worker threads, and implements a small request and response protocol with them. Each
-// request has an ID, which its response repeats together with a value or an error. Errors are serialized so
-// that they keep their class across the thread boundary.
+// Starts the worker threads that commit transactions and that hash or verify whole database files. That work
+// would block requests if it ran on the main thread. This file also implements the protocol with those
+// threads: each request has an ID, which its response repeats together with a value or an error. Errors are
+// serialized so that they keep their class across the thread boundary.
 
 import { existsSync } from "node:fs";
 import { setPriority } from "node:os";

@@ -1,6 +1,6 @@
-// Reads and encodes the root bucket, a small tree with one element per bucket. Each element's value is a
-// bucket header with the bucket's root page. A small bucket is stored inline instead: its root page is 0, and
-// its only leaf follows the header.
+// Reads and encodes the root bucket of a bbolt file, a small tree with one element for each of the database's
+// buckets (named key spaces). Each element's value is a bucket header with the bucket's root page. A small
+// bucket is stored inline instead: its root page is 0, and its only leaf follows the header.
 
 import { concatBytes, EMPTY_BYTES, utf8Text } from "#base";
 import { BUCKET_HEADER, ELEMENT, PAGE_HEADER, readUint64LE, viewOf, writeUint64LE } from "./format.js";

@@ -1,5 +1,6 @@
-// The write set of one transaction, grouped by bucket. A change refers to its key and value by buffer and
-// offset, so that writes are not copied and the lists can be sent to another thread cheaply.
+// The write set of one transaction on the bbolt database, grouped by bucket. A change refers to its key and
+// value by buffer and offset, so that writes are not copied and the lists can be sent to another thread
+// cheaply.
 
 import { concatBytes, EMPTY_BYTES } from "#base";
 import { compareKeys, significantBytes } from "./keys.js";

@@ -1,4 +1,5 @@
-// Creates and opens database files. Opening reads the meta pages and the page table. If etcd wrote the last
+// Creates and opens bbolt database files. Opening reads the meta pages and the page table, our addition to
+// the format that records which pages are free and the checksums of the others. If the Go etcd wrote the last
 // transaction, there is no valid page table, and it is rebuilt by reading the whole tree. See DESIGN.md.
 
 import { type Disk, type DiskFile, EMPTY_BYTES } from "#base";

@@ -1,5 +1,5 @@
-// Reads runs of pages from the database file and verifies them against their checksums in the page table. A
-// short read or a mismatch is reported as corruption.
+// Reads consecutive pages from the bbolt database file, and verifies them against the checksums that the
+// file's page table stores. A short read or a mismatch is reported as corruption.
 
 import type { DiskFile } from "#base";
 import { CorruptBackendError } from "../backend/backend.js";

@@ -1,6 +1,7 @@
-// Validates a whole tree that another program wrote, and builds a page table for it. Nothing in the file is
-// trusted: this checks page numbers, page types, element bounds and key order, and that no page is referenced
-// twice. Any input results in either a table or a CorruptImageError with the position of the problem.
+// Validates the B+tree of a bbolt file that another program, such as the Go etcd, wrote, and builds our table
+// of free pages and page checksums for it. Nothing in the file is trusted: this checks page numbers, page
+// types, element bounds and key order, and that no page is referenced twice. Any input results in either a
+// table or a CorruptImageError with the position of the problem.
 
 import { compareBytes, type DiskFile } from "#base";
 import {

@@ -1,5 +1,5 @@
-// An implementation of the Disk port in memory, for servers that persist nothing and for tests. The
-// simulation has its own (sim/disk/), which also fails and loses data that was not fsynced.
+// An in-memory file system that implements the `Disk` interface, for servers that persist nothing and for
+// tests. It injects no faults; the disk in sim/disk/ does, and also loses data that was not fsynced.
 
 import { type Disk, DiskError, type DiskFile, type DiskLock, type FileStat, type OpenMode } from "#base";
 import { parentOf } from "./directories.js";

@@ -1,5 +1,6 @@
-// The implementation of the Disk port on real files. Files are created with mode 0600 and directories with
-// 0700, since they contain values, password hashes and tokens.
+// The implementation of the `Disk` interface, through which a member accesses files, on the real file system.
+// Files are created with mode 0600 and directories with 0700, since they contain values, password hashes and
+// tokens.
 //
 // It uses plain descriptors rather than FileHandle, so that no finalizer can close a WAL file unexpectedly,
 // and so that synchronous calls work on the same descriptor. It also avoids fs.promises, which would load ten

@@ -1,6 +1,6 @@
-// An open file of NodeDisk. Reads and writes are positional, and are continued until all bytes are
-// transferred, so a short read always means the end of the file. System errors become DiskErrors that name
-// the operation and the path.
+// An open file on the real file system, as the `Disk` interface returns it. Reads and writes are positional,
+// and are continued until all bytes are transferred, so a short read always means the end of the file. System
+// errors become DiskErrors that name the operation and the path.
 
 import * as fs from "node:fs";
 import { promisify } from "node:util";

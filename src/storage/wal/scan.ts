@@ -1,5 +1,6 @@
-// Reads a whole WAL, segment by segment, usually into a Replay. This is used to find the snapshots that a
-// member may start from, to verify a WAL without modifying it, and to open it for writing (wal-start.ts).
+// Reads a whole WAL, segment by segment, and passes its records to a consumer, usually the one that recovers
+// Raft's entries and hard state. This is used to find the snapshots that a member may start from, to verify a
+// WAL without modifying it, and to open it for writing (wal-start.ts).
 
 import type { AsyncFile, Disk } from "#base";
 import type { HardState } from "#proto";

@@ -1,5 +1,5 @@
 // The workloads of `etcdctl benchmark` that measure unary calls: put, range, txn-put, txn-mixed, stm and
-// lease-keepalive. Each sends its requests through `flood` (bench.ts) and records their latencies.
+// lease-keepalive. Each sends many requests concurrently and records their latencies.
 
 import { randomBytes, randomInt } from "node:crypto";
 import { type Client, type GetOptions, op } from "#client";

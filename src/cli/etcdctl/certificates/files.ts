@@ -1,5 +1,6 @@
-// Read access to the files of a certificate directory, and the edits that put a new certificate or key into a
-// file that already exists. Nothing here writes: the edits return `NewFile`s for write-files.ts.
+// Reads the directory in which `etcdctl certificates` keeps CAs, certificates and keys, and computes how an
+// existing file changes when it gets a new certificate or key. Nothing here writes: the new contents are
+// returned, and write-files.ts writes them.
 
 import type { X509Certificate } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";

@@ -1,6 +1,8 @@
-// Collects the facts for `etcdctl doctor` and `etcdctl top`. It first probes the given endpoints, then reads
-// the member list from one that works, and probes the members that are still missing. Every step has a
-// deadline, so the examination ends even if members are frozen. A step that cannot run is returned as a gap.
+// Collects the state of a cluster (its members, their metrics, and whether they serve reads) for `etcdctl
+// doctor` and `etcdctl top`. It first probes the given endpoints, then reads the member list from one that
+// works, and probes the members that are still missing. Every step has a deadline, so the examination ends
+// even if members are frozen. A step that cannot run is reported, so that an incomplete examination does not
+// pass for a healthy cluster.
 
 import { errorText } from "#base";
 import { type Client, type ClientConfig, EtcdError, rpcConnector } from "#client";

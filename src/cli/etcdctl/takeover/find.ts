@@ -1,6 +1,6 @@
-// Finds the etcd on this machine for `etcdctl doctor --takeover`: the running processes, and what the systemd
-// unit would start. Any local user can start a process called etcd, so nothing that a process says about
-// itself is trusted.
+// Finds the etcd on this machine for `etcdctl doctor --takeover`, which checks whether etcd-ts can replace
+// it. It looks at the running processes, and at what the systemd unit would start. Any local user can start a
+// process called etcd, so nothing that a process says about itself is trusted.
 
 import { readlinkSync } from "node:fs";
 import { hostname } from "node:os";

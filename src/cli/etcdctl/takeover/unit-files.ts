@@ -1,4 +1,5 @@
-// Finds the files that define etcd.service. A running systemd is asked, because only it knows about
+// Finds the systemd unit file and drop-ins that define etcd.service, from which `etcdctl doctor --takeover`
+// learns how the installed etcd is started. A running systemd is asked, because only it knows about
 // generators, aliases and all its search paths. In a chroot or an image, the usual directories are searched
 // by its rules.
 

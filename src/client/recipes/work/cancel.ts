@@ -1,5 +1,6 @@
 // Implements `client.cancelJob`, which finds a job of a work queue by its key and removes it. If the job is
-// running, deleting its claim fences off the worker, which notices that in its periodic check (claims.ts).
+// running, the key by which its worker has claimed it is deleted too. The worker can then no longer complete
+// the job, and notices that in a periodic check.
 
 import { ErrCompacted } from "#proto";
 import type { BaseClient } from "../../base-client.js";

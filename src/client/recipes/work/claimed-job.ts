@@ -1,6 +1,7 @@
-// A job that a worker has claimed, and the ways in which it ends: it is completed, given back, scheduled for
-// a retry, or moved to the failed jobs. Each is a transaction that requires the claim and deletes it, so a
-// worker that has lost the claim changes nothing, and a retried request has no second effect.
+// A job of a work queue that a worker has claimed with a leased key, and the ways in which it ends: it is
+// completed, given back, scheduled for a retry, or moved to the failed jobs. Each is a transaction that
+// requires the claim and deletes it, so a worker that has lost the claim changes nothing, and a retried
+// request has no second effect.
 
 import { errorText, utf8Text } from "#base";
 import { ErrTooManyOps, StatusCode } from "#proto";

@@ -1,6 +1,7 @@
-// Claims jobs for one worker. A claim is the key `running/ID` under the worker's lease. It keeps other
-// workers from running the job, and expires if the worker dies. This file also checks periodically that the
-// claims of long jobs still exist, which is how a worker learns that a job was canceled.
+// Claims the jobs of a work queue for one worker. A claim is the key `running/ID` under the worker's lease.
+// It keeps other workers from running the job, and expires if the worker dies. This file also checks
+// periodically that the claims of long jobs still exist, which is how a worker learns that a job was
+// canceled.
 
 import type { LeaseId } from "#proto";
 import { isTooLarge } from "../../errors.js";

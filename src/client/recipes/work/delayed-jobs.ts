@@ -1,6 +1,6 @@
-// Moves delayed jobs to `waiting/` when they are due. Every worker does this in the background, so a large
-// number of due jobs does not hold up the jobs that are ready. A job keeps its priority and time when it
-// moves.
+// Makes the delayed jobs of a work queue ready to run when they are due, by moving their keys from `delayed/`
+// to `waiting/`. Every worker does this in the background, so a large number of due jobs does not hold up the
+// jobs that are ready. A job keeps its priority and time when it moves.
 
 import type { KeyValue } from "#proto";
 import type { BaseClient } from "../../base-client.js";

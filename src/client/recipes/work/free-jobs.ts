@@ -1,6 +1,6 @@
-// A worker's cached list of unclaimed jobs, from which it chooses the next ones to claim. The list is read
-// again when it is empty or stale. When workers conflict over the first jobs, each chooses at random among
-// more of them, which trades strict order for throughput.
+// A queue worker's cached list of the jobs that no worker has taken, from which it chooses the next ones to
+// run. The list is read again when it is empty or stale. When workers conflict over the first jobs, each
+// chooses at random among more of them, which trades strict order for throughput.
 
 import type { StoredJob } from "./keys.js";
 import type { OwnClaims, QueueReader } from "./reader.js";

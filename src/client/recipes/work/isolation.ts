@@ -1,6 +1,7 @@
-// Finds out which job crashes its process. All jobs of a process lose their claims together, so the number of
-// lost claims alone would blame the other jobs too. A job is therefore given up for crashes only after it has
-// lost a claim while no other job was running in its process.
+// Finds out which job of a work queue crashes the worker's process. In a crash, all running jobs lose their
+// claims (the leased keys that assign them to the worker) together, so the number of lost claims alone would
+// blame the other jobs too. A job is therefore given up for crashes only after it has lost a claim while no
+// other job was running in its process.
 //
 // This is a readers-writer lock over all workers of one client. Ordinary jobs share it, and a suspect, which
 // has used up its retries through crashes, gets it exclusively. Both waits are bounded, so that a job that

@@ -1,7 +1,9 @@
-// One start of a claimed job, from the call of its handler to the transaction that ends it.
+// Runs one job of a work queue once, from the call of the application's handler to the transaction that
+// records the outcome.
 //
-// A start has exactly one outcome, the first of: the handler returns, it throws, it times out, or it is
-// interrupted because the worker stops or loses the claim. What the handler does after that is ignored.
+// A run has exactly one outcome, the first of: the handler returns, it throws, it times out, or it is
+// interrupted because the worker stops or no longer owns the job. What the handler does after that is
+// ignored.
 
 import { isTooLarge } from "../../errors.js";
 import type { TxnOp } from "../../txn.js";

@@ -1,6 +1,6 @@
-// Adds a job at most once, although responses get lost. Sending the request again is not safe: a worker may
-// have finished the job in the meantime, which leaves no trace in the current keys. The history has that
-// trace.
+// Adds a job to a work queue at most once, even if the response is lost. Sending the request again is not
+// safe: a worker may have finished the job in the meantime, which leaves no trace in the current keys. The
+// history has that trace.
 //
 // Every request requires that the queue's `fence` key has not been written since a recent revision. When a
 // request is in doubt, the producer writes that key, so the request can no longer take effect, and reads the

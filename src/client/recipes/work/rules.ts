@@ -1,6 +1,6 @@
-// The options of `client.work` and the context that a job's handler gets. This file validates the options,
-// fills in the defaults, and wraps the application's callbacks so that an exception in one cannot stop a
-// worker.
+// The options of `client.work`, which runs the jobs of a work queue, and the context that a job's handler
+// gets. This file validates the options, fills in the defaults, and wraps the application's callbacks so that
+// an exception in one cannot stop a worker.
 
 import { checkFunction, milliseconds, mustBe, secondsOf } from "../../check.js";
 import { type Codec, checkCodec, json } from "../../codec.js";

@@ -1,5 +1,6 @@
-// Lists the keys of a long range. etcd counts every key of a range whatever the limit is, so pages of a fixed
-// size cost quadratic time. These pages grow with the number of keys that remain.
+// Lists the keys of a long range, such as a large work queue, page by page. etcd counts every key of a range
+// whatever the limit is, so pages of a fixed size cost quadratic time. These pages grow with the number of
+// keys that remain.
 
 import type { KeyValue } from "#proto";
 import type { BaseClient } from "../../base-client.js";

@@ -1,5 +1,5 @@
-// Sends a transaction whose caller must know whether an earlier attempt may have taken effect. The client's
-// own retries (`repeatable`) would hide that.
+// Sends a work queue's transaction in a single attempt with a timeout. Retrying is left to the caller, which
+// must know whether an earlier attempt may have taken effect. The client's automatic retries would hide that.
 
 import { StatusCode } from "#proto";
 import type { BaseClient } from "../../base-client.js";

@@ -1,5 +1,6 @@
-// Batches a worker's transactions: those that arrive while a request is in flight are nested in the next one.
-// A worker with many short jobs therefore sends few requests, and one with few jobs does not wait.
+// Batches the transactions of a work queue's worker: those that arrive while a request is in flight are
+// nested in the next one. A worker with many short jobs therefore sends few requests, and one with few jobs
+// does not wait.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { BaseClient } from "../../base-client.js";

@@ -1,5 +1,6 @@
-// Runs the jobs of a queue. Any number of workers share it: each looks for the first free jobs and claims
-// them under its lease. When a worker dies or freezes, its lease expires and its jobs are free again.
+// Runs the jobs of a work queue that is stored in etcd. Any number of workers share it: each looks for the
+// first free jobs and claims them under its lease. When a worker dies or freezes, its lease expires and its
+// jobs are free again.
 //
 // A worker waits out outages and NOSPACE alarms, and no single job or key stops it. It fails only on errors
 // that concern the whole worker, such as a missing permission or a wrong CA.
