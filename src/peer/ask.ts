@@ -1,6 +1,7 @@
-// The client for all peer requests other than Raft traffic; answers.ts is the server side. Each request tries
-// the given URLs in order until one returns a usable response. If none does, the result is ErrTimeout, and
-// the individual failures are logged.
+// Sends the HTTP requests that members make of each other besides Raft messages: fetching the member list, a
+// version or a data hash, and forwarding lease renewals and promotions to the leader. answers.ts is the server
+// side. Each request tries the given URLs in order until one returns a usable response. If none does, the
+// result is ErrTimeout, and the individual failures are logged.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, type Logger, utf8, utf8Text } from "#base";

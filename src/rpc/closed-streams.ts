@@ -1,6 +1,6 @@
-// Remembers how recent streams were closed, because that decides how late frames are handled (RFC 9113 §5.1).
-// After we reset a stream, frames for it may still be in flight and are ignored. After END_STREAM or a reset
-// by the peer, they are protocol errors.
+// Remembers how the recent streams of an HTTP/2 connection were closed, because that decides how late frames
+// are handled (RFC 9113 §5.1). After we reset a stream, frames for it may still be in flight and are ignored.
+// After the other end has finished or reset it, they are protocol errors.
 //
 // The last 64 streams that closed normally are remembered. For resets the history grows to 4,096, because a
 // member that steps down resets all of its streams at once.

@@ -1,6 +1,8 @@
-// The cluster simulator's implementation of the gRPC calls that a member's services see, in place of HTTP/2.
-// A service may reuse its buffers after a call returns, so responses are copied immediately. Requests are
-// overwritten after the handler returns, which exposes a service that keeps a view of them.
+// The cluster simulator has no HTTP/2, so it passes these objects to a member's gRPC handlers instead. Each
+// stands for one call or stream, and collects what the handler responds.
+//
+// A handler may reuse its buffers, so responses are copied immediately. The bytes of a request are overwritten
+// after the handler returns, which exposes a handler that still refers to them instead of having a copy.
 
 import { concatBytes, copyBytes, EMPTY_BYTES } from "#base";
 import type { CallObserver, Metadata } from "#rpc";

@@ -1,13 +1,12 @@
 // Keeps the cluster from running out of space. This task raises the NOSPACE alarm for this member when its
-// database has outgrown the quota, or when its disk is full and the quorum depends on it (full-disk.ts).
+// database has outgrown the quota, or when its disk is full and the others have no quorum without this member.
 // Every member then rejects writes that need space, while reads, deletions and compactions continue. The task
 // clears the alarm once its cause is gone: a compaction and the defragmentation after it have freed space,
 // the disk has free space again, or the other members can continue without this one.
 //
 // The WAL preallocates its next segment, so it finds the disk full while the current segment still has space.
-// Under the alarm, preallocation is retried only with space for two segments, so that the alarm does not
-// flap. After an operator has disarmed the alarm, space for one is enough; with less, the alarm is raised
-// again.
+// So that the alarm does not flap, this task clears it only when there is space for two segments. An operator
+// can disarm it earlier, and it then stays off if one segment fits.
 
 import { type DiskError, isFullDisk, type Logger } from "#base";
 import { ErrNoSpace, type MemberId, Operation, type RpcError, rpcpb } from "#proto";
