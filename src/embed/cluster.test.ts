@@ -366,6 +366,12 @@ test("a member that has lost data is refused, and so is a new cluster beside the
   cpSync(dataDir, join(root, "old"), { recursive: true });
   const again = await startLast();
   await client.kv.put("k", "v");
+  // A member serves before its own disk has the entries. The leader knows only what it has acknowledged.
+  const { localId, appliedIndex } = again["server"].replica;
+  const acknowledged = (member: Etcd): number => member["server"].peerHost.standingOf(localId).acknowledged;
+  await expect
+    .poll(() => Math.max(...[first, second].map(acknowledged)))
+    .toBeGreaterThanOrEqual(appliedIndex);
   expect((await again.stop().then(() => client.kv.get("k"))).kvs).toHaveLength(1);
 
   await expect(startLast({ forceNewCluster: true })).rejects.toThrow(/these still answer: m[01] .*, m[01] /);

@@ -53,6 +53,7 @@ function comparable(text: string): string {
     .replace(/:\d{4,5}\b/g, ":PORT")
     .replace(/\b[\d.]+(ms|s)\b/g, "TIME")
     .replace(/\b\d+ kB\b/g, "SIZE")
+    .replace(/^[0-9a-f]{1,8}(?=, \d+, )/m, "HASH")
     .replace(/\b(?=\w*\d)([0-9a-f]{7,16}|\d{17,20})\b/g, "ID")
     .replace(/─+| +/g, " ");
 }
