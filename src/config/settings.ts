@@ -102,6 +102,8 @@ const CLUSTERING = {
   initialClusterState: ["initial-cluster-state", "enum", "new" as InitialClusterState, "`new` starts a cluster, `existing` joins one. Ignored once the member has data.", { values: ["new", "existing"] }],
   /** Member and cluster IDs are derived from this token, which distinguishes clusters with the same URLs. */
   initialClusterToken: ["initial-cluster-token", "string", "etcd-cluster", "Distinguishes clusters whose members have the same URLs."],
+  /** Bootstraps, joins and resizes the cluster from `initialCluster`, without `member add` or `member remove`. */
+  autoJoin: ["auto-join", "bool", false, "Bootstraps the cluster, replaces members that lost their data, and follows changes of --initial-cluster.", { isNew: true }],
   /** The client URLs that this member advertises in the member list. */
   advertiseClientUrls: ["advertise-client-urls", "urls", [DEFAULT_LISTEN_CLIENT_URL], "URLs at which clients reach this member.", { emptyIsDefault: false }],
   discovery: {

@@ -6,11 +6,14 @@ import { parseBucketUrl } from "#backup";
 import { errorText, type LogLevel } from "#base";
 import {
   ConfigError,
+  checkOwnUrls,
   type EtcdConfig,
   FEATURE_GATES,
   featureEnabled,
   isSecure,
   orConfigError,
+  ownUrls,
+  parseInitialCluster,
   parseMemberUrl,
   type Tracing,
   type TransportSecurity,
@@ -66,10 +69,30 @@ export function checkConfig(given: Partial<EtcdConfig>): void {
   const { cipherSuites, tlsMinVersion, tlsMaxVersion } = config;
   orConfigError(() => suiteOptions(cipherSuites, tlsMinVersion, tlsMaxVersion));
   checkSchemes(config);
+  if (config.autoJoin) checkAutoJoin(config);
 }
 
 function demand(isRight: boolean, problem: string): void {
   if (!isRight) throw new ConfigError(problem);
+}
+
+/** Members are identified by the URLs in the list, so these are compared as written, without DNS lookups. */
+function checkAutoJoin(config: EtcdConfig): void {
+  demand(
+    config.discovery.token === "" && config.discoverySrv === "",
+    "--auto-join takes the members from --initial-cluster, so it cannot be combined with --discovery-token or --discovery-srv",
+  );
+  const listed = orConfigError(
+    () => parseInitialCluster(config.initialCluster, config.name),
+    (error) => `error setting up initial cluster: ${errorText(error)}`,
+  );
+  // A member that is leaving the cluster is not in its own list.
+  if (!listed.has(config.name)) return;
+  orConfigError(
+    () => checkOwnUrls(config.name, ownUrls(config)),
+    (error) =>
+      `${errorText(error)}. With --auto-join, each member needs its own URLs, spelled the same in both flags`,
+  );
 }
 
 function checkBackups({ backupDir, backupIntervalMs, backupKeep, backupUrl }: Required<EtcdConfig>): void {

@@ -21,6 +21,7 @@ import {
   useNativeCrc32c,
 } from "#storage";
 import { createPasswords, createTokens } from "./authentication.js";
+import { type AutoJoin, type AutoJoinOptions, logOutdated } from "./auto-join.js";
 import { localAddressOf } from "./config.js";
 import { discoverCluster } from "./discovery.js";
 import type { EmbedOptions } from "./embed-options.js";
@@ -43,6 +44,7 @@ export async function createMember(
   options: EmbedOptions,
   certificates: ServerCertificates,
   logger: ZapShapedLogger,
+  autoJoin: AutoJoin | undefined,
 ): Promise<MemberParts> {
   if (options.memory === true) checkMemoryOption(config, logger);
   useNativeCrc32c();
@@ -59,7 +61,7 @@ export async function createMember(
     failure,
     bounds: options.memory === true ? { walSegmentBytes: MEMORY_SEGMENT_BYTES } : undefined,
   };
-  const booted = await boot({
+  const bootOptions: AutoJoinOptions = {
     ...environment,
     disk,
     ask,
@@ -74,7 +76,8 @@ export async function createMember(
         logger,
       });
     },
-  });
+  };
+  const booted = await (autoJoin?.boot(bootOptions) ?? boot(bootOptions));
   const { localId: id, clusterId } = booted;
   const identity = { id, clusterId, version: ETCD_VERSION, peerUrls: config.initialAdvertisePeerUrls };
   const peers = new Peers({
@@ -87,6 +90,7 @@ export async function createMember(
   const passwords = createPasswords(config, logger);
   const server = await openServer(booted, { links: peers, ask }, { tokens, passwords }, environment);
   failure.listen((error) => {
+    if (autoJoin?.outdatedBy(error) !== undefined) return logOutdated(error, logger);
     logFatal(error, logger);
     options.onFatal?.(error);
   });

@@ -14,8 +14,9 @@ import { createLogger, SpanExporter, traceCalls, type ZapShapedLogger } from "#o
 import type { Peers } from "#peer";
 import { inProcessConnector } from "#proxy";
 import { NODE_CLOCK, RpcServer } from "#rpc";
-import { registerMethods, type Server } from "#server";
+import { type Identity, registerMethods, type Server } from "#server";
 import { GRPC_OVERHEAD_BYTES } from "#state";
+import { AutoJoin } from "./auto-join.js";
 import type { ClusterOptions, EtcdCluster } from "./cluster.js";
 import { completeConfig, type EtcdSettings } from "./config.js";
 import { checkConfig } from "./config-check.js";
@@ -84,6 +85,25 @@ export class Etcd {
       options.logger ?? createLogger(isLoggingConfigured ? config : { ...config, logLevel: "error" });
     const closeLog = (): void => (options.logger === undefined ? logger.close() : undefined);
     logStart(config, logger);
+    try {
+      const etcd = await Etcd.attempt(config, settings, options, logger);
+      etcd.closeLog = closeLog;
+      return etcd;
+    } catch (error) {
+      closeLog();
+      throw error;
+    }
+  }
+
+  /** @param outdated with --auto-join, the identity that the previous attempt has found to be outdated */
+  private static async attempt(
+    config: EtcdConfig,
+    settings: EtcdSettings,
+    options: EmbedOptions,
+    logger: ZapShapedLogger,
+    outdated?: Identity,
+  ): Promise<Etcd> {
+    let autoJoin: AutoJoin | undefined;
     let certificates: ServerCertificates | undefined;
     let listeners: Listeners | undefined;
     let parts: MemberParts | undefined;
@@ -91,10 +111,10 @@ export class Etcd {
       certificates = await loadCertificates(config, logger);
       listeners = await Listeners.bind(config, certificates, logger);
       if (settings.advertiseClientUrls === undefined) config.advertiseClientUrls = listeners.urls("clients");
-      parts = await createMember(config, options, certificates, logger);
+      if (config.autoJoin) autoJoin = new AutoJoin(listeners, options.signal, outdated);
+      parts = await createMember(config, options, certificates, logger, autoJoin);
       const etcd = new Etcd(config, logger, parts, listeners);
-      await unlessAborted(etcd.startServing(), options.signal);
-      etcd.closeLog = closeLog;
+      await unlessAborted(etcd.startServing(autoJoin), options.signal);
       return etcd;
     } catch (error) {
       await listeners?.close();
@@ -105,9 +125,11 @@ export class Etcd {
       });
       listeners?.endConnections();
       if (certificates !== undefined) closeCertificates(certificates);
-      closeLog();
       // After a fatal error, `error` only says that the server has stopped. Throw the root cause instead.
-      throw parts?.failure.error ?? error;
+      const cause = parts?.failure.error ?? error;
+      const identity = autoJoin?.outdatedBy(cause);
+      if (identity === undefined) throw cause;
+      return Etcd.attempt(config, settings, options, logger, identity);
     }
   }
 
@@ -152,7 +174,7 @@ export class Etcd {
     return this.stop();
   }
 
-  private async startServing(): Promise<void> {
+  private async startServing(autoJoin: AutoJoin | undefined): Promise<void> {
     const { config, logger, server, peers, certificates, listeners, rpc, backups } = this;
     const { http, pollers } = createHttp(config, server, peers, rpc, certificates, backups, logger);
     if (this.spans !== undefined) traceCalls(rpc, config.tracing.samplesPerMillion, this.spans);
@@ -163,6 +185,7 @@ export class Etcd {
     listeners.serve("metrics", undefined, http.createServer(true));
     logMonitoring(config, logger);
     await server.ready();
+    if (autoJoin !== undefined) await autoJoin.finish(server);
     server.services.health.setServing(true);
     const isShared = config.listenClientHttpUrls.length === 0;
     listeners.serve("clients", rpc, isShared ? http.createServer() : undefined);

@@ -10,7 +10,14 @@ import { decoded } from "./answers.js";
 import type { PeerHttpClient, PeerRequest, PeerResponse } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
 import { ASK_MS_MAX, STANDING_MS_MAX } from "./limits.js";
-import type { HashKv, LeaseTimeToLive, PeerVersions, Standing } from "./ports.js";
+import {
+  AUTO_JOIN_PATH,
+  type HashKv,
+  type LeaseTimeToLive,
+  type PeerVersions,
+  type ReportResponse,
+  type Standing,
+} from "./ports.js";
 import { errorFrom } from "./refusals.js";
 
 export interface MembersAnswer {
@@ -59,6 +66,19 @@ export class Ask {
         return decoded(() => standingIn(answer.body));
     }
     return undefined;
+  }
+
+  /** Fetches a member's --auto-join report. It is polled, so failures are returned instead of logged. */
+  async autoJoinReport(urls: readonly string[]): Promise<ReportResponse> {
+    const request = { method: "GET", path: AUTO_JOIN_PATH, silenceMs: STANDING_MS_MAX } as const;
+    let reason = "it has no URL";
+    for (const url of urls) {
+      const { status, body, text } = await this.client.exchange(url, request, EMPTY_BYTES);
+      if (status === 200) return { state: "received", json: utf8Text(body) };
+      if (status === 404) return { state: "unsupported" };
+      reason = text;
+    }
+    return { state: "unreachable", reason };
   }
 
   version(urls: readonly string[], timeoutMs = ASK_MS_MAX): Promise<Outcome<PeerVersions>> {

@@ -5,7 +5,7 @@ export { Ask, type MembersAnswer } from "./ask.js";
 export { PeerHttpClient, type PeerTls } from "./http-client.js";
 export type { IdentityOptions } from "./identity.js";
 export { Peers, type PeersOptions } from "./peers.js";
-export type * from "./ports.js";
+export * from "./ports.js";
 export type { CheckClient } from "./server.js";
 export type { PeerStatistics, SnapshotCounters } from "./statistics.js";
 export { LinkCodec } from "./streams.js";

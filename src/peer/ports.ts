@@ -4,6 +4,15 @@
 import type { Panic } from "#base";
 import type { MemberId, Outcome, RaftMessage } from "#proto";
 
+/** The path at which a member with --auto-join serves its report. This is an etcd-ts extension. */
+export const AUTO_JOIN_PATH = "/members/auto-join";
+
+/** The outcome of a request for a member's --auto-join report. */
+export type ReportResponse =
+  | { readonly state: "received"; readonly json: string }
+  | { readonly state: "unsupported" }
+  | { readonly state: "unreachable"; readonly reason: string };
+
 /** Where a member can be reached. */
 export interface PeerAddress {
   readonly id: MemberId;
@@ -95,6 +104,8 @@ export interface PeerHost {
   /** Returns all members as the JSON array that `/members` serves. */
   membersJson(): string;
   versions(): PeerVersions;
+  /** Returns the member's report as JSON, or undefined if it runs without --auto-join. */
+  autoJoinReport?(): string | undefined;
   /** Promotes a learner. `token` is the client's auth token, or empty if it has none. */
   promote(id: MemberId, token: string): Promise<Outcome<void>>;
   /** Renews a lease and returns its TTL in seconds, or ErrNotLeader if this member is not the leader. */

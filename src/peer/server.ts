@@ -9,6 +9,7 @@ import * as answers from "./answers.js";
 import { reasonOf } from "./http-client.js";
 import { BODY_MS_MAX, KEPT_CONNECTION_MS } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
+import { AUTO_JOIN_PATH } from "./ports.js";
 import { probeAnswer } from "./probing.js";
 import { RaftEndpoints, type Senders } from "./raft-endpoints.js";
 import { okReply, type Reply, textReply, writeReply } from "./reply.js";
@@ -40,6 +41,7 @@ const ROUTES: readonly Route[] = [
   ["GET", "/raft/probing", ({ clock }) => okReply("text/plain; charset=utf-8", probeAnswer(clock))],
   ["GET", "/members", ({ host }) => answers.members(host)],
   ["GET", "/members/standing/", ({ host }, { rest }) => answers.standing(host, rest)],
+  ["GET", AUTO_JOIN_PATH, ({ host }) => reportReply(host.autoJoinReport?.())],
   ["POST", "/members/promote/", ({ host }, { request, rest }) => answers.promote(host, request, rest)],
   ["GET", "/members/hashkv", (parts, { request }) => answers.hashKv(parts, request)],
   ["POST", "/leases", ({ host }, { request }) => answers.renewal(host, request)],
@@ -105,6 +107,11 @@ export class PeerServer {
     response.destroy();
     request.socket.destroy();
   }
+}
+
+/** Without --auto-join there is no report, and the response is that of a Go etcd. */
+function reportReply(json: string | undefined): Reply {
+  return json === undefined ? NOT_FOUND : okReply("application/json", json);
 }
 
 function wrongMethod(allowed: string, path: string): Reply {

@@ -40,7 +40,12 @@ export class LostDataError extends Panic {
   /**
    * @param isRestored this member was restored from a backup, so it may be the others whose data is outdated
    */
-  constructor(reason: string, member: Named, members: readonly Member[], isRestored = false) {
+  constructor(
+    reason: string,
+    member: Named,
+    members: readonly Member[],
+    readonly isRestored = false,
+  ) {
     const restore =
       "if the others still have the data from before a restore: stop them, move their data directories away, and restore them from the same snapshot; else, ";
     const remedy = (isRestored ? restore : "") + replacementOf(member, members);

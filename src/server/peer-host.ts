@@ -10,6 +10,7 @@ import { BUILD, ETCD_VERSION, type MemberId } from "#proto";
 import type { Replica } from "#replica";
 import { publisherIn, type State } from "#state";
 import type { Services } from "./api/services.js";
+import type { Reconciler } from "./auto-join/reconciler.js";
 import { confirmed } from "./own-requests.js";
 import type { BackgroundTasks } from "./tasks/create-tasks.js";
 import { RemovedError } from "./tasks/removal.js";
@@ -22,6 +23,7 @@ export function createPeerHost(
   tasks: Pick<BackgroundTasks, "fullDisk" | "hashKv" | "votingRight">,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
   { clock, config, failure }: Pick<Environment, "clock" | "config" | "failure">,
+  reconciler?: Pick<Reconciler, "report">,
 ): PeerHost {
   const { members } = state;
   return {
@@ -48,6 +50,7 @@ export function createPeerHost(
       build: BUILD,
     }),
 
+    autoJoinReport: () => reconciler?.report(),
     standingOf: (id) => {
       const member = members.member(id);
       const isPublished = (member?.clientUrls.length ?? 0) > 0 || isPublishing(id, replica);

@@ -45,8 +45,8 @@ export class Reconfigure {
   ) {}
 
   /** @returns the new member, which has no name until it starts */
-  add(peerUrls: readonly string[], isLearner: boolean): Promise<Outcome<Member>> {
-    return this.inTurn(() => this.tryAdd(peerUrls, isLearner));
+  add(peerUrls: readonly string[], isLearner: boolean, id?: MemberId): Promise<Outcome<Member>> {
+    return this.inTurn(() => this.tryAdd(peerUrls, isLearner, id));
   }
 
   remove(id: MemberId): Applied {
@@ -77,12 +77,16 @@ export class Reconfigure {
     return this.turns.run(async () => (clock.now() < latest ? change() : { ok: false, error: ErrTimeout }));
   }
 
-  private async tryAdd(peerUrls: readonly string[], isLearner: boolean): Promise<Outcome<Member>> {
+  private async tryAdd(
+    peerUrls: readonly string[],
+    isLearner: boolean,
+    reservedId: MemberId | undefined,
+  ): Promise<Outcome<Member>> {
     const urls = readUrls(peerUrls);
     if (urls === undefined) return { ok: false, error: ErrMemberBadURLs };
     const refusal = this.ifStrict((members, view) => addError(members, isLearner, view));
     if (refusal !== undefined) return { ok: false, error: refusal };
-    const id = this.newId(urls);
+    const id = reservedId ?? this.newId(urls);
     const member: Member = { id, name: "", peerUrls: urls, clientUrls: [], isLearner };
     const type = isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
     const applied = await this.change(type, id, changeContext(member, false));

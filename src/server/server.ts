@@ -10,6 +10,7 @@ import { Replica, type ReplicaEnvironment } from "#replica";
 import { State } from "#state";
 import { Services } from "./api/services.js";
 import type { PasswordHasher } from "./auth/password-hash.js";
+import { Reconciler } from "./auto-join/reconciler.js";
 import type { Booted } from "./boot/boot.js";
 import { closeAll, inTurn } from "./boot/open-files.js";
 import { KEPT_INDEX_KEYS_MIN } from "./limits.js";
@@ -35,6 +36,8 @@ export class Server {
   readonly replica: Replica;
   readonly tasks: BackgroundTasks;
   readonly services: Services;
+  /** Keeps the membership in line with --initial-cluster. Undefined without --auto-join. */
+  readonly reconciler: Reconciler | undefined;
   /** Serves the requests of other members. */
   readonly peerHost: PeerHost;
   /** Flushes the responses that were written in the current event-loop iteration. */
@@ -61,7 +64,15 @@ export class Server {
     this.replica = new Replica(booted.origin, this.state, links, remedying);
     this.tasks = createBackgroundTasks(booted, this.state, this.replica, others, guarded);
     this.services = new Services(this.state, this.replica, this.tasks, passwords, guarded);
-    this.peerHost = createPeerHost(this.state, this.replica, this.tasks, this.services, guarded);
+    this.reconciler = environment.config.autoJoin ? this.createReconciler(others, guarded) : undefined;
+    this.peerHost = createPeerHost(
+      this.state,
+      this.replica,
+      this.tasks,
+      this.services,
+      guarded,
+      this.reconciler,
+    );
     failure.listen(() => this.abandon());
   }
 
@@ -73,6 +84,7 @@ export class Server {
     this.output = output;
     this.replica.start(this);
     this.tasks.all.start();
+    this.reconciler?.start();
   }
 
   /** Resolves once the server can serve clients, and rejects if it stops first. Call it only once. */
@@ -90,6 +102,16 @@ export class Server {
     this.replica.stop();
     this.halt();
     await inTurn([() => this.settle(), () => closeAll(this.booted.files)]);
+  }
+
+  private createReconciler({ ask }: OtherMembers, environment: Environment): Reconciler {
+    const { booted, replica, state, services, tasks } = this;
+    const { reconfigure } = services.cluster;
+    const leadership = tasks.transferLeadership;
+    return new Reconciler(
+      { booted, members: state.members, replica, reconfigure, leadership, ask },
+      environment,
+    );
   }
 
   private async settle(): Promise<void> {
@@ -151,6 +173,7 @@ export class Server {
 
   private halt(): void {
     this.tasks.all.stop();
+    this.reconciler?.stop();
     this.onTurnEnd();
   }
 }

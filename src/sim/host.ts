@@ -8,6 +8,8 @@ import type { EtcdConfig } from "#config";
 import type { MemberId } from "#proto";
 import {
   BCRYPT_COST_DEFAULT,
+  type Booted,
+  type BootOptions,
   boot,
   type FirstCluster,
   LostDataError,
@@ -51,9 +53,13 @@ export interface HostParts {
   readonly questionsOf: (life: Life) => Questions;
 }
 
+export type HostBootOptions = BootOptions & ServerEnvironment & { readonly ask: Questions };
+
 export class Host {
   readonly place: number;
-  readonly memberId: MemberId;
+  memberId: MemberId;
+  /** The configuration of the next process. */
+  protected config: EtcdConfig;
   readonly disk: SimDisk;
   private readonly clockOffsetMs: number;
   private readonly clockRate: number;
@@ -75,6 +81,7 @@ export class Host {
     const { world, plan } = parts;
     this.place = parts.place;
     this.memberId = parts.memberId;
+    this.config = parts.config;
     this.random = world.fork(`host ${parts.place}`);
     this.disk = new SimDisk(
       world,
@@ -100,7 +107,8 @@ export class Host {
   }
 
   start(): void {
-    const { world, plan, recorder, config, firstCluster, place, memberId } = this.parts;
+    const { world, plan, recorder, firstCluster, place } = this.parts;
+    const { config, memberId } = this;
     if (this.life !== undefined || this.isRetired || this.isHeldDown) return;
     const life: Life = new Life(
       place,
@@ -147,7 +155,7 @@ export class Host {
       },
     };
     const ask = this.parts.questionsOf(life);
-    const booting = boot({
+    const booting = this.boot(life, {
       ...environment,
       ask,
       disk,
@@ -224,6 +232,19 @@ export class Host {
     return `m${this.place} ${life.server?.replica.node.describe() ?? "starting"}`;
   }
 
+  /** Returns what the peer port serves at `/members/auto-join`, or undefined if it does not respond. */
+  autoJoinReport(): string | undefined {
+    return this.server?.peerHost.autoJoinReport?.();
+  }
+
+  protected boot(_life: Life, options: HostBootOptions): Promise<Booted> {
+    return boot(options);
+  }
+
+  protected onReady(life: Life): void {
+    this.parts.recorder.memberEvent(life, "ready");
+  }
+
   private onStarted(life: Life, server: Server): void {
     if (life.isOver) return;
     const { recorder } = this.parts;
@@ -237,7 +258,7 @@ export class Host {
         if (life.isOver || life.server === undefined) return;
         life.services = server.services;
         server.services.health.setServing(true);
-        recorder.memberEvent(life, "ready");
+        this.onReady(life);
       },
       (error: unknown) => {
         // The member stopped before it was ready. `onEnded` or `stop` has recorded that.
@@ -246,7 +267,7 @@ export class Host {
     );
   }
 
-  private onEnded(life: Life, kind: "fatal" | "start failed", error: unknown): void {
+  protected onEnded(life: Life, kind: "fatal" | "start failed", error: unknown): void {
     if (life.isOver) return;
     const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
     const fields = error instanceof Panic ? ` ${describeFields(error.fields)}` : "";

@@ -22,15 +22,15 @@ const ANSWER_MS_MAX = 7000;
 const NOT_ASKED = 0n;
 
 export function questionsOf(world: World, network: Network, life: Life, hosts: readonly Host[]): Questions {
+  const pass = async (from: End, target: End): Promise<boolean> => {
+    await world.sleep(network.delay(), EventKind.Message, life);
+    return !network.isBlocked(from, target) && !network.losesMessage();
+  };
   const ask = async <T>(
     urls: readonly string[],
     question: (host: PeerHost) => Promise<Outcome<T>>,
   ): Promise<Outcome<T>> => {
     const to = hosts.find((host) => host.peerUrl === urls[0]);
-    const pass = async (from: End, target: End): Promise<boolean> => {
-      await world.sleep(network.delay(), EventKind.Message, life);
-      return !network.isBlocked(from, target) && !network.losesMessage();
-    };
     if (to !== undefined && (await pass(life, to))) {
       const server = to.life?.server;
       // Nothing listens there.
@@ -51,6 +51,17 @@ export function questionsOf(world: World, network: Network, life: Life, hosts: r
     return { ok: false, error: ErrTimeout };
   };
   return {
+    // Unlike the other endpoints, this one also responds while the member waits for its cluster.
+    autoJoinReport: async (urls) => {
+      const to = hosts.find((host) => host.peerUrl === urls[0]);
+      if (to !== undefined && (await pass(life, to))) {
+        if (to.life === undefined) return { state: "unreachable", reason: "connection refused" };
+        const json = to.autoJoinReport();
+        if (json !== undefined && (await pass(to, life))) return { state: "received", json };
+      }
+      await world.sleep(PATIENCE_MS, EventKind.Message, life);
+      return { state: "unreachable", reason: "timeout" };
+    },
     members: (urls) =>
       ask(urls, async (host) => ({ ok: true, value: { clusterId: NOT_ASKED, json: host.membersJson() } })),
     standing: async (urls, _clusterId, id) => {

@@ -11,6 +11,7 @@ import { ETCD_FLAGS } from "./flags.js";
 const OWN = [
   "client-limits",
   ...[
+    "auto-join",
     "backup-dir",
     "backup-url",
     "backup-interval",

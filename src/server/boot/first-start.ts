@@ -34,9 +34,15 @@ export function newCluster(config: EtcdConfig): FirstCluster {
 }
 
 export async function firstStart(parts: BootContext, cluster: FirstCluster): Promise<LocalMember> {
-  const { config, disk, dataDir, files, walOptions, logger, ask } = parts;
-  const { clusterId, localId } = cluster;
+  const { config, ask } = parts;
   await refuseFormerMember(ask, { name: config.name, peerUrls: config.initialAdvertisePeerUrls }, cluster);
+  return createLog(parts, cluster);
+}
+
+/** Creates the empty WAL, which gives the data directory its member ID and cluster ID. */
+export async function createLog(parts: BootContext, cluster: FirstCluster): Promise<LocalMember> {
+  const { disk, dataDir, files, walOptions, logger } = parts;
+  const { clusterId, localId } = cluster;
   const metadata = messageBytes(serverpb.MetadataSchema, { NodeID: localId, ClusterID: clusterId });
   const wal = await Wal.create(disk, dataDir.walDirectory, metadata, walOptions);
   files.push(() => wal.close());

@@ -10,7 +10,7 @@
 import type { EtcdConfig } from "#config";
 import { checkNoDataWithoutLog } from "./data-matches-log.js";
 import { findCluster } from "./find-cluster.js";
-import { type FirstCluster, firstStart, newCluster, resumeFirstStart } from "./first-start.js";
+import { createLog, type FirstCluster, firstStart, newCluster, resumeFirstStart } from "./first-start.js";
 import { forceNewCluster } from "./force-new.js";
 import { checkInitialCluster } from "./initial-cluster.js";
 import type { BootContext, LocalMember } from "./open-files.js";
@@ -22,6 +22,8 @@ export interface ClusterSources {
   readonly discover?: (config: EtcdConfig) => Promise<EtcdConfig>;
   /** Provides the cluster without querying other members. The simulation uses this. */
   readonly firstCluster?: () => Promise<FirstCluster>;
+  /** Waits until a cluster has accepted this very data directory, so that the other members need no further check. */
+  readonly autoJoin?: () => Promise<FirstCluster>;
 }
 
 export async function openOrCreateLog(parts: BootContext, sources: ClusterSources): Promise<LocalMember> {
@@ -30,14 +32,16 @@ export async function openOrCreateLog(parts: BootContext, sources: ClusterSource
   if (log === undefined || isEmpty(log)) {
     checkNoDataWithoutLog(backend, dataDir, config.name);
     const cluster = await clusterOf(parts, sources);
-    return log === undefined ? firstStart(parts, cluster) : resumeFirstStart(parts, cluster, log);
+    if (log !== undefined) return resumeFirstStart(parts, cluster, log);
+    return sources.autoJoin === undefined ? firstStart(parts, cluster) : createLog(parts, cluster);
   }
   const restarted = await restart(parts, log);
   return config.forceNewCluster ? forceNewCluster(parts, restarted) : restarted;
 }
 
 async function clusterOf(parts: BootContext, sources: ClusterSources): Promise<FirstCluster> {
-  const { discover = async (config) => config, firstCluster } = sources;
+  const { discover = async (config) => config, firstCluster, autoJoin } = sources;
+  if (autoJoin !== undefined) return autoJoin();
   if (firstCluster !== undefined) return firstCluster();
   const config = await discover(parts.config);
   await checkInitialCluster(config, parts.logger);

@@ -3,6 +3,7 @@
 
 export { allOrNothing } from "./all-or-nothing.js";
 export { DirectFile } from "./direct-file.js";
+export { parentOf } from "./directories.js";
 export { writeLong } from "./long-write.js";
 export { MemoryDisk } from "./memory-disk.js";
 export { useNativeCrc32c } from "./native-crc.js";

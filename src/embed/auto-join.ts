@@ -1,0 +1,131 @@
+// Binds --auto-join (server/auto-join) to this machine: the HTTP servers that respond while the member waits
+// for its cluster, and the backup location.
+
+import { createServer, type Server as HttpServer, type RequestListener } from "node:http";
+import { backupsIn } from "#backup";
+import type { Logger } from "#base";
+import { dataDirOf, type Environment, type EtcdConfig, withDefaults } from "#config";
+import { AUTO_JOIN_PATH } from "#peer";
+import { HTTP_LIMITS } from "#rpc";
+import {
+  answer,
+  type Booted,
+  type BootOptions,
+  type Identity,
+  Joiner,
+  type Questions,
+  refuse,
+  type Server,
+  waitText,
+} from "#server";
+import type { Listeners } from "./listeners.js";
+
+export type AutoJoinOptions = BootOptions & Environment & { readonly ask: Questions };
+
+/** One attempt to start a member with --auto-join. */
+export class AutoJoin {
+  private joiner: Joiner | undefined;
+  private readonly servers: HttpServer[] = [];
+  private isStarted = false;
+
+  /** @param outdated the result of `outdatedBy` in the previous attempt, if there was one */
+  constructor(
+    private readonly listeners: Listeners,
+    private readonly signal: AbortSignal | undefined,
+    private readonly outdated: Identity | undefined,
+  ) {}
+
+  /** Opens the member's files, after waiting for as long as it takes to find its cluster. */
+  async boot(options: AutoJoinOptions): Promise<Booted> {
+    const { config, disk, ask } = options;
+    const { signal } = this;
+    const onWaiting = (): void => this.serveWhileWaiting(joiner);
+    const ports = { disk, ask, signal, onWaiting, findBackup: () => restoreInstructions(config) };
+    const joiner = new Joiner(ports, options, this.outdated);
+    this.joiner = joiner;
+    try {
+      return await joiner.boot(options);
+    } finally {
+      // Their timers would keep them in memory. They respond until the member's own servers take over.
+      for (const server of this.servers) server.close();
+    }
+  }
+
+  /** To be called when the server is ready. Resolves once it can serve all requests, which a learner cannot. */
+  async finish(server: Server): Promise<void> {
+    await this.joiner?.onReady();
+    await server.reconciler?.whenServing(this.joiner?.hasJoined === true);
+    if (server.replica.isStopped) throw new Error("the member was stopped during its start");
+    this.isStarted = true;
+  }
+
+  /** Returns the member's identity if `error` has ended the start, and another attempt can replace it. */
+  outdatedBy(error: unknown): Identity | undefined {
+    return this.isStarted ? undefined : this.joiner?.outdatedBy(error);
+  }
+
+  private serveWhileWaiting(joiner: Joiner): void {
+    this.serve("peers", (request, response) => {
+      if (request.method === "GET" && request.url === AUTO_JOIN_PATH)
+        return answer(response, 200, "application/json", joiner.report());
+      if (request.headers["x-etcd-cluster-id"] !== undefined) joiner.onPeerTraffic();
+      refuse(response, 503, "this member is waiting to join its cluster");
+    });
+    this.serve("metrics", (request, response) => {
+      const [path, query] = (request.url ?? "").split("?");
+      const { wait } = joiner;
+      // A StatefulSet gives its old pods the new list only after the new pods are ready.
+      const isExcused =
+        wait?.cause === "not listed" && new URLSearchParams(query).getAll("exclude").includes("listed");
+      if (path === "/livez" || (path === "/readyz" && isExcused))
+        return answer(response, 200, "text/plain; charset=utf-8", "ok\n");
+      refuse(response, 503, `auto-join: ${wait === undefined ? "starting" : waitText(wait).reason}`);
+    });
+  }
+
+  private serve(audience: "peers" | "metrics", listener: RequestListener): void {
+    const server = createServer(HTTP_LIMITS, (request, response) => {
+      // A connection that stayed open would never reach the server that takes over this port.
+      response.setHeader("Connection", "close");
+      listener(request, response);
+    });
+    this.servers.push(server);
+    this.listeners.serve(audience, undefined, server);
+  }
+}
+
+export function logOutdated(error: unknown, logger: Logger): void {
+  // The rest of the message tells an operator how to do by hand what happens now.
+  const [cause] = (error instanceof Error ? error.message : String(error)).split(". ");
+  logger.warn("auto-join: this member's data is outdated, so it will join under a new ID", { cause });
+}
+
+/** Returns how to restore the newest backup at the backup location, or undefined if there is none. */
+async function restoreInstructions(given: EtcdConfig): Promise<string | undefined> {
+  const config = withDefaults(given);
+  const location = config.backupDir || config.backupUrl;
+  const backups = location === "" ? [] : await backupsIn(location);
+  if (backups.length === 0) return undefined;
+  const command = [
+    "etcdutl snapshot restore",
+    quoted(`${location.replace(/\/+$/, "")}/${backups[0].name}`),
+    `--name ${quoted(config.name)}`,
+    `--data-dir ${quoted(dataDirOf(config))}`,
+    ...(config.walDir === "" ? [] : [`--wal-dir ${quoted(config.walDir)}`]),
+    `--initial-cluster ${quoted(config.initialCluster)}`,
+    `--initial-cluster-token ${quoted(config.initialClusterToken)}`,
+    `--initial-advertise-peer-urls ${quoted(config.initialAdvertisePeerUrls.join(","))}`,
+  ].join(" ");
+  const clusters = new Set(backups.map(({ clusterId }) => clusterId)).size;
+  const warning =
+    clusters > 1 ? ` (the backups there are of ${clusters} clusters, so check the ID in its name)` : "";
+  return (
+    `restore the same backup on every member, then start them again. For this member and the newest backup${warning}: ` +
+    `\`${command}\`. To start an empty cluster instead, use a backup location without backups`
+  );
+}
+
+/** Quotes a word for a POSIX shell if it needs it. */
+function quoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

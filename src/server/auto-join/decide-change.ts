@@ -1,0 +1,197 @@
+// Decides the next membership change that the leader of a cluster with --auto-join proposes. It is a pure
+// function of the membership and of reports that the leader has just fetched, so a new leader continues
+// wherever the last one stopped. DESIGN.md explains the rules and has a table of cases, and reconciler.ts
+// carries out the decision.
+
+import { hexId, type Member } from "#cluster";
+import type { MemberId } from "#proto";
+import {
+  type EmptyReport,
+  entryOf,
+  hasPublished,
+  isListedByQuorum,
+  type Listed,
+  listText,
+  type OutdatedReport,
+  quorumOf,
+  type Report,
+  type RunningReport,
+  sharesUrl,
+} from "./report.js";
+
+/** What the leader knows. */
+export interface ChangeFacts {
+  readonly own: RunningReport;
+  /** The reports of one round of polling, without the leader's own. */
+  readonly reports: readonly Report[];
+  /** The members to which the leader has a Raft connection, and the leader itself. */
+  readonly connected: ReadonlySet<MemberId>;
+  /** The members that have been neither connected nor responding for several seconds. */
+  readonly absent: ReadonlySet<MemberId>;
+  /** The members that have all entries that were committed one round ago. */
+  readonly caughtUp: ReadonlySet<MemberId>;
+  readonly maxLearners: number;
+}
+
+export type Change =
+  | { readonly do: "nothing" }
+  | { readonly do: "wait"; readonly reason: string }
+  | { readonly do: "add"; readonly id: MemberId; readonly entry: Listed }
+  | { readonly do: "promote"; readonly member: Member }
+  | { readonly do: "remove"; readonly member: Member; readonly reason: "lost its data" | "no longer listed" }
+  /** The leader itself is no longer listed, so another member must remove it. */
+  | { readonly do: "transfer leadership"; readonly member: Member };
+
+/** The facts, sorted for the rules below. */
+interface Survey extends ChangeFacts {
+  readonly voters: readonly Member[];
+  readonly learners: readonly Member[];
+  /** The reports of current members, including the leader. */
+  readonly running: readonly RunningReport[];
+  /** The reports of members that have no usable data. */
+  readonly waiting: readonly (EmptyReport | OutdatedReport)[];
+  /** The voters that are connected and have reported. */
+  readonly healthy: readonly Member[];
+}
+
+export function decideChange(facts: ChangeFacts): Change {
+  const survey = surveyOf(facts);
+  const { voters, healthy } = survey;
+  if (healthy.length < quorumOf(voters.length))
+    return survey.waiting.length === 0
+      ? { do: "nothing" }
+      : { do: "wait", reason: "fewer than a quorum of the voters are running with --auto-join" };
+  const aboutLearner = removeLearner(survey) ?? promote(survey);
+  // Members join one at a time, so nothing else changes while a learner catches up.
+  if (aboutLearner !== undefined) return aboutLearner;
+  // An addition that has to wait must not block a removal, which may be what makes it possible.
+  const steps = [add(survey), removeLostVoter(survey), shrink(survey)].filter((step) => step !== undefined);
+  return steps.find((step) => step.do !== "wait") ?? steps[0] ?? { do: "nothing" };
+}
+
+function surveyOf(facts: ChangeFacts): Survey {
+  const { own, reports, connected } = facts;
+  const voters = own.members.filter(({ isLearner }) => !isLearner);
+  const ours = [own, ...reports].filter((one) => one.state === "empty" || one.clusterId === own.clusterId);
+  const running = ours
+    .filter((report) => report.state === "running")
+    .filter((report) => own.members.some(({ id }) => id === report.id));
+  return {
+    ...facts,
+    voters,
+    learners: own.members.filter(({ isLearner }) => isLearner),
+    running,
+    waiting: ours.filter((report) => report.state !== "running"),
+    healthy: voters.filter(({ id }) => connected.has(id) && running.some((report) => report.id === id)),
+  };
+}
+
+function removeLearner(survey: Survey): Change | undefined {
+  const { learners, running } = survey;
+  const lost = learners.find((learner) => hasLostData(learner, survey));
+  if (lost !== undefined) return { do: "remove", member: lost, reason: "lost its data" };
+  const unlisted = learners.find(
+    (learner) => hasLeft(learner, survey) && !running.some(({ list }) => isIn(list, learner)),
+  );
+  return unlisted && { do: "remove", member: unlisted, reason: "no longer listed" };
+}
+
+function promote({ learners, voters, running, connected, caughtUp }: Survey): Change | undefined {
+  const listed = learners.filter((learner) => isListedByQuorum(learner, voters, running));
+  if (listed.length === 0) return undefined;
+  const ready = listed.find(
+    (learner) =>
+      hasPublished(learner) &&
+      connected.has(learner.id) &&
+      caughtUp.has(learner.id) &&
+      running.some(({ id }) => id === learner.id),
+  );
+  if (ready !== undefined) return { do: "promote", member: ready };
+  return { do: "wait", reason: `the learner ${nameOf(listed[0])} has not caught up yet` };
+}
+
+function add({ own, voters, learners, running, waiting, healthy, maxLearners }: Survey): Change | undefined {
+  for (const report of waiting) {
+    const entry = entryOf(report);
+    if (report.state !== "empty" || entry === undefined || own.removed.includes(report.reservedId)) continue;
+    if (own.members.some((member) => member.id === report.reservedId || sharesUrl(member, entry))) continue;
+    // The newcomer's own list gives it no right to join. Only the lists of the voters do.
+    if (!isListedByQuorum(entry, voters, running)) continue;
+    if (learners.length >= maxLearners)
+      return { do: "wait", reason: `${entry.name} cannot be added, because --max-learners is reached` };
+    if (voters.length > 1 && healthy.length < quorumOf(voters.length + 1))
+      return { do: "wait", reason: `${entry.name} cannot be added while other voters are down` };
+    return { do: "add", id: report.reservedId, entry };
+  }
+  return undefined;
+}
+
+function removeLostVoter(survey: Survey): Change | undefined {
+  const lost = survey.voters.find((voter) => hasLostData(voter, survey));
+  return lost && { do: "remove", member: lost, reason: "lost its data" };
+}
+
+/** Returns true only on positive evidence: a process at the member's address says that it lacks the data. */
+function hasLostData(member: Member, { own, reports, running, waiting, connected }: Survey): boolean {
+  if (connected.has(member.id) || running.some(({ id }) => id === member.id)) return false;
+  const founders = [own, ...reports].flatMap((report) => report.founders);
+  return waiting.some((report) => {
+    if (report.state === "outdated") return report.id === member.id;
+    const entry = entryOf(report);
+    if (entry === undefined || !sharesUrl(entry, member)) return false;
+    const { reservedId } = report;
+    const isItsDisk =
+      member.id === reservedId ||
+      founders.some((one) => one.id === member.id && one.reservedId === reservedId);
+    // A member is also empty just before its first start.
+    return !isItsDisk || hasPublished(member);
+  });
+}
+
+function shrink(survey: Survey): Change | undefined {
+  const { voters, healthy, absent, own } = survey;
+  const list = agreedList(survey);
+  if (list === undefined) return undefined;
+  const unlisted = voters.filter((voter) => !isIn(list, voter));
+  if (unlisted.length === 0) return undefined;
+  const stopped = unlisted.find(({ id }) => absent.has(id));
+  if (stopped !== undefined) return { do: "remove", member: stopped, reason: "no longer listed" };
+  const leaving = unlisted.filter((voter) => hasLeft(voter, survey));
+  if (leaving.length === 0) {
+    const names = unlisted.map(nameOf).join(", ");
+    return { do: "wait", reason: `${names} will be removed once stopped, or restarted with the new list` };
+  }
+  const staying = healthy.filter((voter) => isIn(list, voter));
+  if (staying.length < list.length || healthy.length - 1 < quorumOf(voters.length - 1))
+    return {
+      do: "wait",
+      reason: "a running voter is removed only when all listed members are healthy voters",
+    };
+  const other = leaving.find(({ id }) => id !== own.id);
+  if (other !== undefined) return { do: "remove", member: other, reason: "no longer listed" };
+  return { do: "transfer leadership", member: staying[0] };
+}
+
+/** Returns the list that a quorum of the voters and every member on it have just reported, if there is one. */
+function agreedList({ voters, healthy, running, waiting }: Survey): readonly Listed[] | undefined {
+  return running.find(({ list }) => {
+    const isSame = (report: Report): boolean => listText(report.list) === listText(list);
+    const agreeing = healthy.filter(({ id }) => running.some((one) => one.id === id && isSame(one)));
+    const hasAgreed = ({ name }: Listed): boolean =>
+      [...running, ...waiting].some((report) => report.name === name && isSame(report));
+    return agreeing.length >= quorumOf(voters.length) && list.every(hasAgreed);
+  })?.list;
+}
+
+/** Returns true if the member has stopped, or runs with a list that does not contain it. */
+function hasLeft({ id }: Member, { absent, running }: Survey): boolean {
+  return absent.has(id) || running.some((report) => report.id === id && entryOf(report) === undefined);
+}
+
+function isIn(list: readonly Listed[], member: Member): boolean {
+  return list.some((entry) => sharesUrl(entry, member));
+}
+
+function nameOf({ id, name, peerUrls }: Member): string {
+  return `${name || peerUrls[0]} (${hexId(id)})`;
+}

@@ -1,0 +1,175 @@
+// Decides what a member without usable data does: bootstrap a cluster, join one, move its data aside, wait,
+// or refuse to start. It is a pure function of the reports of the listed members. DESIGN.md explains the rules
+// and has a table of cases, and joiner.ts carries out the decision.
+
+import type { Member } from "#cluster";
+import type { MemberId } from "#proto";
+import { isReport, type Response } from "./poll.js";
+import {
+  type EmptyReport,
+  entryOf,
+  type Founder,
+  hasPublished,
+  isListedByQuorum,
+  listText,
+  type OutdatedReport,
+  type RunningReport,
+  sharesUrl,
+} from "./report.js";
+
+/** What a waiting member knows. */
+export interface StartFacts {
+  readonly own: EmptyReport | OutdatedReport;
+  /** The responses of all other listed members, by name. */
+  readonly responses: ReadonlyMap<string, Response>;
+  /** True if this data directory has accepted its addition to a running cluster. */
+  readonly wasAdded: boolean;
+  /** Whether members of some cluster send requests here. It is "unknown" shortly after the start. */
+  readonly peerTraffic: "unknown" | "none" | "seen";
+}
+
+export type WaitCause =
+  | "not listed"
+  | "leader"
+  | "no quorum"
+  | "unreachable"
+  | "no auto-join"
+  | "other settings"
+  | "backup location"
+  | "had data"
+  | "join only"
+  | "peer traffic"
+  | "bootstrap";
+
+export interface Wait {
+  readonly do: "wait";
+  readonly cause: WaitCause;
+  /** The members that the cause concerns, with details. */
+  readonly members: readonly string[];
+}
+
+export type StartDecision =
+  | Wait
+  /** Bootstrap a new cluster with these data directories, by name. */
+  | { readonly do: "bootstrap"; readonly reservedIds: ReadonlyMap<string, MemberId> }
+  /** Start as one of the founders of a cluster that has been bootstrapped. */
+  | { readonly do: "start as founder"; readonly founders: readonly Founder[] }
+  | { readonly do: "join"; readonly clusterId: bigint; readonly members: readonly Member[] }
+  /** Move the data aside and reserve another ID. */
+  | { readonly do: "start over" }
+  /** All members are empty, but these have backups. */
+  | { readonly do: "refuse"; readonly members: readonly string[] };
+
+export function decideStart(facts: StartFacts): StartDecision {
+  const { own, responses } = facts;
+  const running = [...responses.values()].filter((response) => response.state === "running");
+  if (own.state === "outdated") {
+    const cluster = running.filter(({ clusterId }) => clusterId === own.clusterId);
+    // The old data stays in place until the others have removed this member and continue without it.
+    if (cluster.some(({ removed, hasLeader }) => hasLeader && removed.includes(own.id)))
+      return { do: "start over" };
+    return waitForCluster(facts, cluster);
+  }
+  const entrance = entranceOf(own, facts, running);
+  if (entrance !== undefined) return entrance;
+  const all = [own, ...responses.values()];
+  return all.every(isUnclaimed) ? decideBootstrap(own, all, facts) : waitForCluster(facts, running);
+}
+
+/** Returns how the member enters a cluster that has accepted this data directory, if there is one. */
+function entranceOf(
+  own: EmptyReport,
+  { responses, wasAdded }: StartFacts,
+  running: readonly RunningReport[],
+): StartDecision | undefined {
+  const isOwn = ({ name, reservedId }: Founder): boolean =>
+    name === own.name && reservedId === own.reservedId;
+  const reports = wasAdded ? [] : [own, ...responses.values()].filter(isReport);
+  const founders = reports.find((report) => report.founders.some(isOwn))?.founders;
+  const id = founders?.find(isOwn)?.id ?? own.reservedId;
+  // A member has run under this ID if it has published its URLs. This directory is then an old copy.
+  const isSpent = ({ members, removed }: RunningReport): boolean =>
+    removed.includes(id) || members.some((member) => member.id === id && hasPublished(member));
+  if (running.some(isSpent)) return { do: "start over" };
+  if (founders !== undefined) return { do: "start as founder", founders };
+  for (const { clusterId, members } of running) {
+    const added = members.find((member) => member.id === id);
+    if (added === undefined) continue;
+    // With other URLs the ID belongs to the machine from which this directory was cloned.
+    return isAt(own, added) ? { do: "join", clusterId, members } : { do: "start over" };
+  }
+  return undefined;
+}
+
+/** Returns true for a member that has no data and is not about to start as a founder. */
+function isUnclaimed(response: Response): response is EmptyReport {
+  return response.state === "empty" && response.founders.length === 0;
+}
+
+function decideBootstrap(
+  own: EmptyReport,
+  all: readonly EmptyReport[],
+  { peerTraffic }: StartFacts,
+): StartDecision {
+  const names = (test: (report: EmptyReport) => boolean): string[] =>
+    all.filter(test).map(({ name }) => name);
+  const withBackups = names(({ backups }) => backups === "found");
+  if (withBackups.length > 0) return { do: "refuse", members: withBackups };
+  const isDifferent = ({ list, newClusterId }: EmptyReport): boolean =>
+    listText(list) !== listText(own.list) || newClusterId !== own.newClusterId;
+  const objections: readonly (readonly [WaitCause, string[]])[] = [
+    ["backup location", names(({ backups }) => backups === "unknown")],
+    ["had data", names(({ hasSeenCluster }) => hasSeenCluster)],
+    ["other settings", names(isDifferent)],
+    ["join only", names(({ isJoinOnly }) => isJoinOnly)],
+  ];
+  for (const [cause, members] of objections) if (members.length > 0) return wait(cause, members);
+  if (peerTraffic === "seen") return wait("peer traffic");
+  // Only one member decides, so that all agree on the data directories that belong to the new cluster.
+  const [first] = own.list;
+  if (first.name !== own.name || peerTraffic === "unknown") return wait("bootstrap", [first.name]);
+  return { do: "bootstrap", reservedIds: new Map(all.map(({ name, reservedId }) => [name, reservedId])) };
+}
+
+/** Explains why the member cannot enter yet, although another member has data or may have some. */
+function waitForCluster({ own, responses }: StartFacts, running: readonly RunningReport[]): Wait {
+  const describe = (test: (response: Response) => boolean): string[] =>
+    [...responses].filter(([, one]) => test(one)).map(([name, one]) => `${name}: ${stateText(one)}`);
+  const unsupported = describe(({ state }) => state === "unsupported");
+  if (unsupported.length > 0) return wait("no auto-join", unsupported);
+  const led = running.find(({ hasLeader }) => hasLeader);
+  if (led !== undefined) {
+    const voters = led.members.filter(({ isLearner }) => !isLearner);
+    const entry = entryOf(own);
+    const isMember = led.members.some((member) => isAt(own, member));
+    if (isMember || (entry !== undefined && isListedByQuorum(entry, voters, running))) return wait("leader");
+    const hasEntry = ({ list }: RunningReport): boolean => list.some((listed) => isAt(own, listed));
+    return wait(
+      "not listed",
+      running.filter((report) => !hasEntry(report)).map(({ name }) => name),
+    );
+  }
+  const hasData = (response: Response): boolean => response.state !== "unreachable" && !isUnclaimed(response);
+  if ([own, ...responses.values()].some(hasData))
+    return wait(
+      "no quorum",
+      describe(() => true),
+    );
+  return wait(
+    "unreachable",
+    describe(({ state }) => state === "unreachable"),
+  );
+}
+
+function stateText(response: Response): string {
+  return response.state === "unreachable" ? `unreachable (${response.reason})` : response.state;
+}
+
+function isAt(own: EmptyReport | OutdatedReport, address: Pick<Member, "peerUrls">): boolean {
+  const entry = entryOf(own);
+  return entry !== undefined && sharesUrl(entry, address);
+}
+
+function wait(cause: WaitCause, members: readonly string[] = []): Wait {
+  return { do: "wait", cause, members };
+}

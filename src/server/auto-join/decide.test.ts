@@ -1,0 +1,158 @@
+// The cases of both decisions. They are also the tables in DESIGN.md.
+
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { describe, expect, test } from "vitest";
+import type { Member } from "#cluster";
+import { type ChangeFacts, decideChange } from "./decide-change.js";
+import { decideStart, type StartFacts } from "./decide-start.js";
+import type { Response } from "./poll.js";
+import type { Report } from "./report.js";
+import { added, empty, FIVE, FOUNDERS, member, outdated, running, THREE } from "./testkit.js";
+
+const DOWN: Response = { state: "unreachable", reason: "connection refused" };
+const unstarted = THREE.map((n) => member(n, { clientUrls: [] }));
+const without = (n: number): Member[] => THREE.filter((each) => each !== n).map((each) => member(each));
+
+type StartCase = readonly [
+  situation: string,
+  own: StartFacts["own"],
+  others: readonly Response[],
+  decision: string,
+  more?: Partial<StartFacts>,
+];
+
+// biome-ignore format: a table, one case a line
+const START_CASES: readonly StartCase[] = [
+  ["All are empty, and this is the first in the list", empty(1), [empty(2), empty(3)], "bootstrap"],
+  ["All are empty, and another is the first", empty(2), [empty(1), empty(3)], "wait: bootstrap"],
+  ["One is unreachable, or its name does not resolve", empty(1), [empty(2), DOWN], "wait: unreachable"],
+  ["One has another list", empty(1), [empty(2), empty(3, {}, FIVE)], "wait: other settings"],
+  ["One has another token", empty(1), [empty(2), empty(3, { newClusterId: 7n })], "wait: other settings"],
+  ["One has `--initial-cluster-state=existing`", empty(1), [empty(2, { isJoinOnly: true }), empty(3)], "wait: join only"],
+  ["The first has bootstrapped, and the third is down now", empty(2), [empty(1, { founders: FOUNDERS }), DOWN], "start as founder"],
+  ["This one crashed after it recorded the bootstrap", empty(1, { founders: FOUNDERS }), [DOWN, DOWN], "start as founder"],
+  ["The others have been serving since the bootstrap", empty(3), [running(1, { founders: FOUNDERS, members: [...without(3), unstarted[2]] }), DOWN], "start as founder"],
+  ["The first lost its disk just after it bootstrapped", empty(1, { reservedId: 9n }), [empty(2, { founders: FOUNDERS }), empty(3)], "wait: no quorum"],
+  ["Its disk was lost", empty(3, { reservedId: 9n }), [running(1, { founders: FOUNDERS }), running(2)], "wait: leader"],
+  ["The leader has added this data directory", empty(3), [running(1, { members: [...without(3), added(3)] }), DOWN], "join"],
+  ["The leader has added an earlier data directory", empty(3, { reservedId: 9n }), [running(1, { members: [...without(3), added(3)] }), DOWN], "wait: leader"],
+  ["It was added, and a lagging member still reports the bootstrap", empty(3), [running(1, { founders: FOUNDERS, members: unstarted, hasLeader: false }), DOWN], "wait: no quorum", { wasAdded: true }],
+  ["It is an old copy of a founder that was still empty", empty(3), [running(1, { founders: FOUNDERS }), DOWN], "start over"],
+  ["It was added and removed again", empty(3), [running(1, { members: without(3), removed: [103n] }), DOWN], "start over"],
+  ["It is a clone of another member's empty directory", empty(3, { reservedId: 104n }), [running(1, { members: [...without(3), added(4)] }), DOWN], "start over"],
+  ["Its data is outdated", outdated(3), [running(1), running(2)], "wait: leader"],
+  ["Its outdated identity has been removed", outdated(3), [running(1, { removed: [3n] }), DOWN], "start over"],
+  ["The same, but the others have no leader", outdated(3), [running(1, { removed: [3n], hasLeader: false }), DOWN], "wait: no quorum"],
+  ["Another cluster has removed the same ID", outdated(3), [running(1, { clusterId: 7n, removed: [3n] }), DOWN], "wait: no quorum"],
+  ["It is new, and one of three voters lists it", empty(4, {}, FIVE), [running(1), running(2), running(3, {}, FIVE), DOWN], "wait: not listed"],
+  ["The others run without `--auto-join`", empty(3), [{ state: "unsupported" }, { state: "unsupported" }], "wait: no auto-join"],
+  ["Two disks were lost", empty(1), [empty(2), running(3, { hasLeader: false })], "wait: no quorum"],
+  ["Two disks were lost, and the third member is down", empty(1), [empty(2), DOWN], "wait: unreachable"],
+  ["The third disk was lost while the others waited", empty(1), [empty(2, { hasSeenCluster: true }), empty(3)], "wait: had data"],
+  ["All disks were lost, and one member finds backups", empty(1), [empty(2), empty(3, { backups: "found" })], "refuse"],
+  ["A backup location has not been checked", empty(1), [empty(2), empty(3, { backups: "unknown" })], "wait: backup location"],
+  ["It lists only itself, and has just started", empty(1, {}, [1]), [], "wait: bootstrap", { peerTraffic: "unknown" }],
+  ["It lists only itself, but its former peers connect", empty(1, {}, [1]), [], "wait: peer traffic", { peerTraffic: "seen" }],
+];
+
+function startDecision([, own, others, , more]: StartCase): string {
+  const names = own.list.map(({ name }) => name).filter((name) => name !== own.name);
+  const responses = new Map(names.map((name, i) => [name, others[i]]));
+  const decision = decideStart({ own, responses, wasAdded: false, peerTraffic: "none", ...more });
+  return decision.do === "wait" ? `wait: ${decision.cause}` : decision.do;
+}
+
+/** The leader is m1. By default, exactly the members that report "running" are connected and caught up. */
+type ChangeCase = readonly [
+  situation: string,
+  members: readonly Member[],
+  list: readonly number[],
+  reports: readonly Report[],
+  decision: string,
+  more?: Partial<ChangeFacts>,
+];
+
+const three = THREE.map((n) => member(n));
+const five = FIVE.map((n) => member(n));
+const learner = (n: number): Member => member(n, { isLearner: true });
+const lists = (list: number[], ...members: number[]): Report[] => members.map((n) => running(n, {}, list));
+const ids = (...members: number[]): Set<bigint> => new Set(members.map(BigInt));
+const SWAPPED = [1, 2, 4];
+
+// biome-ignore format: a table, one case a line
+const CHANGE_CASES: readonly ChangeCase[] = [
+  ["All are running", three, THREE, lists(THREE, 2, 3), "nothing"],
+  ["m3 has been down for a long time", three, THREE, lists(THREE, 2), "nothing", { absent: ids(3) }],
+  ["m3 is empty", three, THREE, [running(2), empty(3)], "remove m3: lost its data"],
+  ["m3 is outdated", three, THREE, [running(2), outdated(3)], "remove m3: lost its data"],
+  ["m3 is empty, and m2 is down", three, THREE, [empty(3)], "wait"],
+  ["An empty process has m3's address, but m3 is connected", three, THREE, [running(2), empty(3)], "nothing", { connected: ids(1, 2, 3) }],
+  ["m3 is a founder that is about to start", [...without(3), unstarted[2]], THREE, [running(2, { founders: FOUNDERS }), empty(3)], "nothing"],
+  ["m3 has data of another cluster", three, THREE, [running(2), running(3, { clusterId: 7n })], "nothing", { connected: ids(1, 2) }],
+  ["m3's former identity has been removed", without(3), THREE, [running(2), empty(3)], "add m3"],
+  ["m3 has been added, and has not started", [...without(3), added(3)], THREE, [running(2), empty(3)], "wait"],
+  ["m3 lost its disk again before it started", [...without(3), added(3)], THREE, [running(2), empty(3, { reservedId: 9n })], "remove m3: lost its data"],
+  ["The learner m3 lags", [...without(3), learner(3)], THREE, lists(THREE, 2, 3), "wait", { caughtUp: ids(1, 2) }],
+  ["The learner m3 has caught up", [...without(3), learner(3)], THREE, lists(THREE, 2, 3), "promote m3"],
+  ["m5 is empty while m4 is being replaced", [...three, learner(4), member(5)], FIVE, [...lists(FIVE, 2, 3, 4), empty(5, {}, FIVE)], "wait", { caughtUp: ids() }],
+  ["Only the new m4 and the leader list m4", three, FIVE, [...lists(THREE, 2, 3), empty(4, {}, FIVE)], "nothing"],
+  ["A quorum lists m4, but the leader does not yet", three, THREE, [...lists(FIVE, 2, 3), empty(4, {}, FIVE)], "add m4"],
+  ["A quorum lists m4, and m3 is down", three, FIVE, [...lists(FIVE, 2), empty(4, {}, FIVE)], "wait"],
+  ["A quorum lists m4, and m3 is empty", three, FIVE, [...lists(FIVE, 2), empty(3, {}, FIVE), empty(4, {}, FIVE)], "remove m3: lost its data"],
+  ["m4 has joined, and the leader still has the old list", [...three, member(4)], THREE, lists(FIVE, 2, 3, 4), "nothing"],
+  ["m4 and m5 are stopped, and m3 still lists them", five, THREE, [running(2), running(3, {}, FIVE)], "nothing", { absent: ids(4, 5) }],
+  ["Three list neither m4 nor m5, but m3 is down", five, THREE, lists(THREE, 2, 4), "nothing", { absent: ids(3, 5) }],
+  ["m4 and m5 are stopped, and all others have dropped them", five, THREE, lists(THREE, 2, 3), "remove m4: no longer listed", { absent: ids(4, 5) }],
+  ["The others have dropped m4 and m5, which run with the old list", five, THREE, [...lists(THREE, 2, 3), ...lists(FIVE, 4, 5)], "wait"],
+  ["All five run with the list of three", five, THREE, lists(THREE, 2, 3, 4, 5), "remove m4: no longer listed"],
+  ["The leader is the only one that is not listed", three, [2, 3], lists([2, 3], 2, 3), "transfer leadership m2"],
+  ["m3 is dead, and the list has m4 in its place", three, SWAPPED, [...lists(SWAPPED, 2), empty(4, {}, SWAPPED)], "remove m3: no longer listed", { absent: ids(3) }],
+  ["The same, but m4 has not been started", three, SWAPPED, lists(SWAPPED, 2), "nothing", { absent: ids(3) }],
+  ["The learner m4 is stopped, and nobody lists it", [...three, learner(4)], THREE, lists(THREE, 2, 3), "remove m4: no longer listed", { absent: ids(4) }],
+  ["An unlisted learner runs, and m3 waits to be added", [...without(3), learner(4)], THREE, [running(2), empty(3), running(4, {}, FIVE)], "wait"],
+];
+
+function changeDecision([, members, list, reports, , more]: ChangeCase): string {
+  const own = running(1, { members }, [...list]);
+  const connected = new Set([own, ...reports].flatMap((one) => (one.state === "running" ? [one.id] : [])));
+  const usual = { own, reports, connected, caughtUp: connected, absent: ids(), maxLearners: 1 };
+  const change = decideChange({ ...usual, ...more });
+  if (change.do === "nothing" || change.do === "wait") return change.do;
+  const [url] = (change.do === "add" ? change.entry : change.member).peerUrls;
+  return `${change.do} ${new URL(url).hostname}${change.do === "remove" ? `: ${change.reason}` : ""}`;
+}
+
+describe("a member without usable data", () => {
+  test.each(START_CASES.map((row) => [row[0], row] as const))("%s", (_, row) => {
+    expect(startDecision(row)).toBe(row[3]);
+  });
+
+  test("a bootstrap records the data directory of every member", () => {
+    const responses = new Map([2, 3].map((n) => [`m${n}`, empty(n)]));
+    const decision = decideStart({ own: empty(1), responses, wasAdded: false, peerTraffic: "none" });
+    const reservedIds = new Map(FOUNDERS.map(({ name, reservedId }) => [name, reservedId]));
+    expect(decision).toEqual({ do: "bootstrap", reservedIds });
+  });
+});
+
+describe("the leader", () => {
+  test.each(CHANGE_CASES.map((row) => [row[0], row] as const))("%s", (_, row) => {
+    expect(changeDecision(row)).toBe(row[4]);
+  });
+});
+
+/** Replaces the table between two markers of a document. */
+function withTable(document: string, name: string, rows: readonly string[]): string {
+  const [begin, end] = [`<!-- ${name}: begin -->`, `<!-- ${name}: end -->`];
+  const table = [begin, "| situation | decision |", "|---|---|", ...rows, end].join("\n");
+  return document.split(begin)[0] + table + document.split(end)[1];
+}
+
+test("the tables in DESIGN.md have these cases", async () => {
+  const path = fileURLToPath(new URL("DESIGN.md", import.meta.url));
+  const starts = START_CASES.map((row) => `| ${row[0]} | ${row[3]} |`);
+  const changes = CHANGE_CASES.map((row) => `| ${row[0]} | ${row[4]} |`);
+  const document = withTable(readFileSync(path, "utf8"), "start cases", starts);
+  await expect(withTable(document, "change cases", changes)).toMatchFileSnapshot(path);
+});

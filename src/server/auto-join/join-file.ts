@@ -1,0 +1,132 @@
+// The file `member/auto-join.json`, which ties a member ID to one data directory, and the procedure that moves
+// outdated data aside. Both survive a crash at any step: the file is replaced atomically, and a move is
+// recorded in it before it begins.
+
+import { type Disk, type Logger, utf8, utf8Text } from "#base";
+import { ConfigError, dataDirOf, type EtcdConfig } from "#config";
+import type { MemberId } from "#proto";
+import { type DataDirPaths, dataDirPaths, openDataDir, parentOf } from "#storage";
+import { decode, encode, flag, id, objectOf, text } from "./json.js";
+import { type Founder, founders } from "./report.js";
+
+const NAME = "auto-join.json";
+const ASIDE_PREFIX = "outdated-";
+/** The files in `member` that are not data. */
+const BOOKKEEPING: ReadonlySet<string> = new Set([".lock", NAME, `${NAME}.tmp`]);
+
+export interface JoinRecord {
+  /** The random ID that identifies this data directory while it is empty. */
+  readonly reservedId: MemberId;
+  /** Empty unless this directory took part in the bootstrap. */
+  readonly founders: readonly Founder[];
+  /** True once this directory has accepted its addition to a running cluster. */
+  readonly wasAdded: boolean;
+  readonly hasSeenCluster: boolean;
+  /** The name of the directory into which the data is being moved, or empty. */
+  readonly movingTo: string;
+}
+
+const readRecord = objectOf<JoinRecord>({
+  reservedId: id,
+  founders,
+  wasAdded: flag,
+  hasSeenCluster: flag,
+  movingTo: text,
+});
+
+export class JoinFile {
+  private readonly paths: DataDirPaths;
+  private readonly path: string;
+
+  constructor(
+    private readonly disk: Disk,
+    private readonly config: Pick<EtcdConfig, "name" | "dataDir" | "walDir">,
+    private readonly logger: Logger,
+  ) {
+    this.paths = dataDirPaths(dataDirOf(config), config.walDir);
+    this.path = `${this.paths.member}/${NAME}`;
+  }
+
+  /** Returns undefined if there is no file. @throws ConfigError if it is corrupt */
+  async read(): Promise<JoinRecord | undefined> {
+    const stat = await this.disk.stat(this.path);
+    if (stat === undefined) return undefined;
+    // The process that wrote the file may have crashed before the rename was durable.
+    await this.disk.syncDirectory(this.paths.member);
+    const file = await this.disk.open(this.path, "r");
+    const bytes = await file.read(0, stat.size).finally(() => file.close());
+    const record = decode(utf8Text(bytes), readRecord);
+    if (record !== undefined) return record;
+    throw new ConfigError(`${this.path} is corrupt. Remedy: delete that file, which holds no keys`);
+  }
+
+  /** The caller holds the lock of the data directory. */
+  async write(record: JoinRecord): Promise<void> {
+    const file = await this.disk.open(`${this.path}.tmp`, "w+");
+    try {
+      await file.write(0, utf8(`${encode(record)}\n`));
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await this.disk.rename(file.path, this.path);
+    await this.disk.syncDirectory(this.paths.member);
+  }
+
+  /** Returns an unused name for `JoinRecord.movingTo`. */
+  async asideName(wallTimeMs: number): Promise<string> {
+    for (let time = wallTimeMs; ; time += 1000) {
+      const name = ASIDE_PREFIX + new Date(time).toISOString().replace(/[-:]|\.\d+/g, "");
+      if ((await this.disk.stat(`${this.paths.member}/${name}`)) === undefined) return name;
+    }
+  }
+
+  /** Moves the WAL and the database to `record.movingTo`, or completes such a move. The files must be closed. */
+  async moveAside(record: JoinRecord): Promise<JoinRecord> {
+    const { disk, config } = this;
+    const { member, wal } = this.paths;
+    const aside = `${member}/${record.movingTo}`;
+    const dataDir = await openDataDir(disk, { dataDir: dataDirOf(config), walDir: config.walDir });
+    try {
+      await this.write(record);
+      await disk.makeDirectory(aside, 0o700);
+      await disk.syncDirectory(member);
+      for (const name of await this.dataNames()) await this.move(`${member}/${name}`, `${aside}/${name}`);
+      // A --wal-dir may be on another file system.
+      await this.move(wal, `${wal}.${record.movingTo}`);
+      const moved = { ...record, movingTo: "" };
+      await this.write(moved);
+      this.logger.warn("auto-join: moved the outdated data aside; delete it when you no longer need it", {
+        path: aside,
+      });
+      return moved;
+    } finally {
+      await dataDir.release();
+    }
+  }
+
+  /**
+   * Removes what a start without data has created, because a restore requires an empty data directory. The
+   * caller has verified that the database is empty. If there is anything else, nothing is removed.
+   */
+  async removeUnused(): Promise<void> {
+    const { disk } = this;
+    const { member, snap } = this.paths;
+    const names = (await disk.list(member)).filter((name) => !BOOKKEEPING.has(name));
+    if (names.join() === "snap" && (await disk.list(snap)).join() === "db") await disk.removeTree(member);
+  }
+
+  private async dataNames(): Promise<string[]> {
+    const names = await this.disk.list(this.paths.member);
+    return names.filter((name) => !BOOKKEEPING.has(name) && !name.startsWith(ASIDE_PREFIX));
+  }
+
+  private async move(from: string, to: string): Promise<void> {
+    const { disk } = this;
+    // If the target exists, an interrupted move has got this far, and opening the data directory has created
+    // an empty source again.
+    if ((await disk.stat(from)) !== undefined && (await disk.stat(to)) === undefined)
+      await disk.rename(from, to);
+    for (const path of [to, from]) await disk.syncDirectory(parentOf(path));
+  }
+}

@@ -1,0 +1,39 @@
+// Fetches the reports of other members.
+
+import { byBytes } from "#cluster";
+import { type EtcdConfig, parseInitialCluster } from "#config";
+import type { Questions } from "../peers.js";
+import { entryOf, type Listed, parseReport, type Report, sharesUrl } from "./report.js";
+
+/** The result of polling one address. */
+export type Response =
+  | Report
+  /** Nothing responded, the name did not resolve, or the response was not usable. */
+  | { readonly state: "unreachable"; readonly reason: string }
+  /** A member without --auto-join responded. It may be a Go etcd. */
+  | { readonly state: "unsupported" };
+
+export type AskReport = Pick<Questions, "autoJoinReport">;
+
+/** Never rejects. */
+export async function poll(ask: AskReport, address: Pick<Listed, "peerUrls">): Promise<Response> {
+  const response = await ask.autoJoinReport(address.peerUrls);
+  if (response.state !== "received") return response;
+  const report = parseReport(response.json);
+  if (report === undefined) return { state: "unreachable", reason: "its response is not a valid report" };
+  // A stale DNS record can lead to another member. That one must not be mistaken for an empty disk here.
+  const entry = entryOf(report);
+  if (report.state !== "running" && (entry === undefined || !sharesUrl(entry, address)))
+    return { state: "unreachable", reason: `the address leads to another member, ${report.name}` };
+  return report;
+}
+
+export function isReport(response: Response): response is Report {
+  return response.state !== "unreachable" && response.state !== "unsupported";
+}
+
+/** Returns the member's --initial-cluster in the form that reports have. @throws ConfigError */
+export function listOf({ name, initialCluster }: Pick<EtcdConfig, "name" | "initialCluster">): Listed[] {
+  const urls = parseInitialCluster(initialCluster, name);
+  return byBytes([...urls.keys()]).map((listed) => ({ name: listed, peerUrls: urls.get(listed)! }));
+}

@@ -1,0 +1,225 @@
+// The part of --auto-join that runs in a member with data. It serves the member's report. On the leader it
+// polls the other members and proposes the changes that decide-change.ts decides. On the other members it only
+// checks whether they have been removed, which Raft does not tell a member that was down at the time.
+
+import { sleep } from "#base";
+import { hexId, type Membership } from "#cluster";
+import type { Environment } from "#config";
+import type { MemberId, RpcError } from "#proto";
+import type { Replica } from "#replica";
+import type { Booted } from "../boot/boot.js";
+import type { Reconfigure } from "../reconfigure.js";
+import { RemovedError } from "../tasks/removal.js";
+import type { TransferLeadership } from "../tasks/transfer-leadership.js";
+import { type Change, decideChange } from "./decide-change.js";
+import { type AskReport, isReport, listOf, poll, type Response } from "./poll.js";
+import { type Listed, type Report, type RunningReport, reportJson } from "./report.js";
+
+const ROUND_MS = 1000;
+const PROMOTION_CHECK_MS = 50;
+/** How long an unlisted member must have been silent before it counts as stopped. */
+const ABSENT_MS = 5000;
+/** How often a follower that is connected to a leader checks whether it has been removed. */
+const REMOVAL_CHECK_MS = 10_000;
+/** How often the leader repeats why it waits. */
+const REMINDER_MS = 30_000;
+
+type Address = Pick<Listed, "peerUrls">;
+
+export interface ReconcilerParts {
+  readonly booted: Pick<Booted, "clusterId" | "localId" | "founders">;
+  readonly members: Membership;
+  readonly replica: Replica;
+  readonly reconfigure: Pick<Reconfigure, "add" | "promote" | "remove">;
+  readonly leadership: Pick<TransferLeadership, "transfer">;
+  readonly ask: AskReport;
+}
+
+export class Reconciler {
+  private readonly list: readonly Listed[];
+  /** What the voters listed in the last round. The leader itself may still have an older list. */
+  private listedByVoters: readonly Address[] = [];
+  /** When the leader last heard from each member. */
+  private readonly heardAt = new Map<MemberId, number>();
+  private lastCommit = Number.POSITIVE_INFINITY;
+  private removalCheckedAt = Number.NEGATIVE_INFINITY;
+  private logged = { reason: "", at: 0 };
+  private wake = (): void => {};
+
+  constructor(
+    private readonly parts: ReconcilerParts,
+    private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
+  ) {
+    this.list = listOf(environment.config);
+  }
+
+  /** Runs until the replica stops. */
+  start(): void {
+    this.run().catch((error: unknown) => this.environment.failure.report(error));
+  }
+
+  /** To be called after the replica has stopped. Cancels the timer. */
+  stop(): void {
+    this.wake();
+  }
+
+  report(): string {
+    return reportJson(this.ownReport());
+  }
+
+  /**
+   * Resolves when the member may serve clients, or has stopped. To be called once the server is ready.
+   * @param hasJoined true if the member was just added, and should wait for its promotion
+   */
+  async whenServing(hasJoined: boolean): Promise<void> {
+    const { replica } = this.parts;
+    // A sole voter needs nobody to become ready, even if it is an old copy from before the cluster grew.
+    if (replica.isOnlyVoter) this.stopIfRemoved(await this.pollAll(this.list));
+    while (hasJoined && replica.isLearner && !replica.isStopped)
+      await sleep(this.environment.clock, PROMOTION_CHECK_MS);
+  }
+
+  private async run(): Promise<void> {
+    const { replica } = this.parts;
+    const { clock } = this.environment;
+    while (!replica.isStopped) {
+      if (!replica.isLeader || !replica.hasAppliedInTerm) await this.follow();
+      else if (await this.lead()) continue;
+      if (replica.isStopped) return;
+      await new Promise<void>((resolve) => {
+        const timer = clock.setTimer(ROUND_MS, resolve);
+        this.wake = () => {
+          clock.clearTimer(timer);
+          resolve();
+        };
+      });
+    }
+  }
+
+  private async follow(): Promise<void> {
+    const now = this.environment.clock.now();
+    this.heardAt.clear();
+    this.lastCommit = Number.POSITIVE_INFINITY;
+    if (this.parts.replica.hasLeader && now - this.removalCheckedAt < REMOVAL_CHECK_MS) return;
+    this.removalCheckedAt = now;
+    this.stopIfRemoved(await this.pollAll(this.list));
+  }
+
+  private stopIfRemoved(responses: Map<string, Response>): void {
+    const { localId, isStopped } = this.parts.replica;
+    const isRemoval = (one: Response): boolean => this.isOfMember(one) && one.removed.includes(localId);
+    if (!isStopped && [...responses.values()].some(isRemoval))
+      this.environment.failure.report(new RemovedError());
+  }
+
+  /** Polls the members, and makes at most one change. Resolves to true if it did. */
+  private async lead(): Promise<boolean> {
+    const { members, replica } = this.parts;
+    const { config } = this.environment;
+    const { changes } = members;
+    const { term } = replica;
+    const responses = await this.pollAll([...this.list, ...members.list(), ...this.listedByVoters]);
+    this.stopIfRemoved(responses);
+    // The reports may predate a change that has been applied in the meantime.
+    if (!replica.isLeader || replica.term !== term || members.changes !== changes) return false;
+    const own = this.ownReport();
+    const reports = [...responses.values()].filter(isReport);
+    const isVoter = (report: Report): boolean =>
+      this.isOfMember(report) && members.member(report.id)?.isLearner === false;
+    this.listedByVoters = reports.filter(isVoter).flatMap(({ list }) => list);
+    const ids = own.members.map(({ id }) => id);
+    const connected = new Set(
+      ids.filter((id) => id === own.id || replica.links.activeSince(id) !== undefined),
+    );
+    const absent = this.absentMembers(connected, responses);
+    const progress = replica.node.status().members;
+    const caughtUp = new Set(progress.filter(({ match }) => match >= this.lastCommit).map(({ id }) => id));
+    this.lastCommit = replica.node.commitIndex;
+    const { maxLearners } = config;
+    return this.carryOut(decideChange({ own, reports, connected, absent, caughtUp, maxLearners }));
+  }
+
+  private absentMembers(connected: ReadonlySet<MemberId>, responses: Map<string, Response>): Set<MemberId> {
+    const now = this.environment.clock.now();
+    const absent = new Set<MemberId>();
+    for (const { id, peerUrls } of this.parts.members.list()) {
+      const isHeard =
+        connected.has(id) ||
+        responses.get(peerUrls.join())?.state === "unsupported" ||
+        [...responses.values()].some((response) => this.isOfMember(response) && response.id === id);
+      const heardAt = isHeard ? now : (this.heardAt.get(id) ?? now);
+      this.heardAt.set(id, heardAt);
+      if (now - heardAt >= ABSENT_MS) absent.add(id);
+    }
+    return absent;
+  }
+
+  private isOfMember(response: Response): response is RunningReport {
+    return response.state === "running" && response.clusterId === this.parts.booted.clusterId;
+  }
+
+  private async carryOut(change: Change): Promise<boolean> {
+    if (change.do === "nothing") {
+      this.logged.reason = "";
+      return false;
+    }
+    if (change.do === "wait") {
+      this.logWait(change.reason);
+      return false;
+    }
+    const { id, name, peerUrls } = change.do === "add" ? { id: change.id, ...change.entry } : change.member;
+    const error = await this.propose(change);
+    if (error !== undefined) {
+      this.logWait(`the change "${change.do} ${name || hexId(id)}" has failed: ${error.message}`);
+      return false;
+    }
+    this.environment.logger.info("auto-join: changed the membership", {
+      change: change.do,
+      "member-id": hexId(id),
+      "member-name": name,
+      "peer-urls": peerUrls,
+      reason: change.do === "remove" ? change.reason : "listed",
+    });
+    return true;
+  }
+
+  private async propose(change: Exclude<Change, { do: "nothing" | "wait" }>): Promise<RpcError | undefined> {
+    const { reconfigure, leadership } = this.parts;
+    if (change.do === "transfer leadership") return leadership.transfer(change.member.id);
+    const outcome = await (change.do === "add"
+      ? reconfigure.add(change.entry.peerUrls, true, change.id)
+      : reconfigure[change.do](change.member.id));
+    return outcome.ok ? undefined : outcome.error;
+  }
+
+  /** Polls each address once, except this member's own. Returns the responses by joined URLs. */
+  private async pollAll(addresses: readonly Address[]): Promise<Map<string, Response>> {
+    const others = new Map(addresses.map((address) => [address.peerUrls.join(), address]));
+    others.delete([...this.environment.config.initialAdvertisePeerUrls].sort().join());
+    const polling = [...others].map(async ([key, one]) => [key, await poll(this.parts.ask, one)] as const);
+    return new Map(await Promise.all(polling));
+  }
+
+  private ownReport(): RunningReport {
+    const { booted, replica } = this.parts;
+    const { members, removed } = this.parts.members.state();
+    return {
+      state: "running",
+      name: this.environment.config.name,
+      list: this.list,
+      founders: booted.founders ?? [],
+      clusterId: booted.clusterId,
+      id: booted.localId,
+      hasLeader: replica.hasLeader,
+      members,
+      removed,
+    };
+  }
+
+  private logWait(reason: string): void {
+    const { clock, logger } = this.environment;
+    if (reason === this.logged.reason && clock.now() - this.logged.at < REMINDER_MS) return;
+    this.logged = { reason, at: clock.now() };
+    logger.info("auto-join: a membership change is pending", { reason });
+  }
+}

@@ -1,0 +1,134 @@
+// The report that a member with --auto-join serves on its peer port: who it is, which members its
+// --initial-cluster lists, and whether it has usable data. All decisions of auto-join are based on these
+// reports. A report only describes its sender, and is never a request for a change.
+
+import type { Member } from "#cluster";
+import type { MemberId } from "#proto";
+import { arrayOf, decode, encode, flag, id, objectOf, oneOf, type Reader, text } from "./json.js";
+
+/** One entry of --initial-cluster. */
+export interface Listed {
+  readonly name: string;
+  /** Sorted. */
+  readonly peerUrls: readonly string[];
+}
+
+/** A member of a new cluster, and the one data directory that may start under its ID. */
+export interface Founder extends Listed {
+  readonly id: MemberId;
+  /** The ID that this data directory had reserved when the cluster was bootstrapped. */
+  readonly reservedId: MemberId;
+}
+
+interface Sender {
+  readonly name: string;
+  /** Its --initial-cluster, sorted by name. A member with data may be missing from its own list. */
+  readonly list: readonly Listed[];
+  /** Empty unless the sender took part in the bootstrap. */
+  readonly founders: readonly Founder[];
+}
+
+/** The report of a member without data. */
+export interface EmptyReport extends Sender {
+  readonly state: "empty";
+  /** The random ID under which this data directory can be added to a running cluster. */
+  readonly reservedId: MemberId;
+  /** The ID of the cluster that its list and its token describe. */
+  readonly newClusterId: bigint;
+  /** What its backup location contains. A member without a location reports "none". */
+  readonly backups: "unknown" | "none" | "found";
+  /** True if this data directory has belonged to a cluster, or has waited for one that had data. */
+  readonly hasSeenCluster: boolean;
+  /** True with --initial-cluster-state=existing. */
+  readonly isJoinOnly: boolean;
+}
+
+/** The report of a member whose data must not be used, because it is an old copy or has been removed. */
+export interface OutdatedReport extends Sender {
+  readonly state: "outdated";
+  readonly clusterId: bigint;
+  readonly id: MemberId;
+}
+
+/** The report of a member that takes part in Raft. Its view of the membership may lag. */
+export interface RunningReport extends Sender {
+  readonly state: "running";
+  readonly clusterId: bigint;
+  readonly id: MemberId;
+  readonly hasLeader: boolean;
+  readonly members: readonly Member[];
+  readonly removed: readonly MemberId[];
+}
+
+export type Report = EmptyReport | OutdatedReport | RunningReport;
+
+const urls = arrayOf(text);
+export const founders: Reader<Founder[]> = arrayOf(
+  objectOf({ name: text, peerUrls: urls, id, reservedId: id }),
+);
+const SENDER = { name: text, list: arrayOf(objectOf({ name: text, peerUrls: urls })), founders };
+const READERS: readonly Reader<Report>[] = [
+  objectOf({
+    ...SENDER,
+    state: oneOf("empty"),
+    reservedId: id,
+    newClusterId: id,
+    backups: oneOf("unknown", "none", "found"),
+    hasSeenCluster: flag,
+    isJoinOnly: flag,
+  }),
+  objectOf({ ...SENDER, state: oneOf("outdated"), clusterId: id, id }),
+  objectOf({
+    ...SENDER,
+    state: oneOf("running"),
+    clusterId: id,
+    id,
+    hasLeader: flag,
+    members: arrayOf(objectOf({ id, name: text, peerUrls: urls, clientUrls: urls, isLearner: flag })),
+    removed: arrayOf(id),
+  }),
+];
+
+export function reportJson(report: Report): string {
+  return encode(report);
+}
+
+/** Returns undefined if the string is not a valid report. Unknown fields are ignored. */
+export function parseReport(json: string): Report | undefined {
+  return decode(json, (value) => READERS.map((read) => read(value)).find((report) => report !== undefined));
+}
+
+/** Returns the sender's entry in its own list. */
+export function entryOf({ name, list }: Report): Listed | undefined {
+  return list.find((entry) => entry.name === name);
+}
+
+export function sharesUrl(a: Pick<Listed, "peerUrls">, b: Pick<Listed, "peerUrls">): boolean {
+  return a.peerUrls.some((url) => b.peerUrls.includes(url));
+}
+
+/** Formats a list in the syntax of --initial-cluster. Equal lists give equal strings. */
+export function listText(list: readonly Listed[]): string {
+  return list.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`)).join(",");
+}
+
+/** Returns true if the member has run. Its name proves nothing, because founders have one from the start. */
+export function hasPublished({ clientUrls }: Member): boolean {
+  return clientUrls.length > 0;
+}
+
+export function quorumOf(voters: number): number {
+  return Math.floor(voters / 2) + 1;
+}
+
+/** Returns true if a quorum of `voters` has reported a list that contains `entry`. */
+export function isListedByQuorum(
+  entry: Pick<Listed, "peerUrls">,
+  voters: readonly Member[],
+  running: readonly RunningReport[],
+): boolean {
+  const hasEntry = ({ list }: RunningReport): boolean =>
+    list.some(({ peerUrls }) => peerUrls.join() === entry.peerUrls.join());
+  const listing = voters.filter((voter) => running.some((one) => one.id === voter.id && hasEntry(one)));
+  return listing.length >= quorumOf(voters.length);
+}

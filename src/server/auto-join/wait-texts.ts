@@ -1,0 +1,64 @@
+// What the log and the readiness probe say while a member waits for its cluster.
+
+import type { Wait, WaitCause } from "./decide-start.js";
+
+export interface WaitText {
+  readonly reason: string;
+  /** Undefined if the wait is a normal step that ends without help. */
+  readonly remedy?: string;
+}
+
+const START_AFRESH = "to start an empty cluster instead, stop all members and delete their data directories";
+
+const TEXTS: Readonly<Record<WaitCause, WaitText>> = {
+  "not listed": {
+    reason: "the cluster is running, but a quorum of its members does not list this one yet",
+    remedy: "restart the other members one at a time with the same --initial-cluster as this one",
+  },
+  leader: {
+    reason: "the cluster is running, and its leader will add this member; the leader logs any obstacle",
+  },
+  "no quorum": {
+    reason:
+      "a cluster exists, but it has no leader, and this member may only join while the others have a quorum",
+    remedy:
+      "start the members that have data; if most disks are lost for good, start the member with the most recent data once with " +
+      "--force-new-cluster, or restore a backup",
+  },
+  unreachable: {
+    reason: "a new cluster is bootstrapped only when every listed member is reachable and empty",
+    remedy: "start these members, or check their DNS names, peer ports and certificates",
+  },
+  "no auto-join": {
+    reason:
+      "members are running without --auto-join, and this one is not added while one of them is the leader",
+    remedy:
+      "restart them one at a time with --auto-join, or add this member with `etcdctl member add` and start it without the flag",
+  },
+  "other settings": {
+    reason: "all members are empty, but these have another --initial-cluster or --initial-cluster-token",
+    remedy: "give all members the same values",
+  },
+  "backup location": {
+    reason: "all members are empty, and these are checking their backup location for backups",
+  },
+  "had data": {
+    reason: "all members are empty, but these know that the cluster had data",
+    remedy: `put the disks back, or restore a backup; ${START_AFRESH}`,
+  },
+  "join only": {
+    reason:
+      "all members are empty, but these have --initial-cluster-state=existing, which forbids a bootstrap",
+    remedy: "restore a backup; to start an empty cluster instead, remove that setting",
+  },
+  "peer traffic": {
+    reason: "all listed members are empty, but a member of a running cluster is connecting to this one",
+    remedy: "list all members of that cluster in --initial-cluster, or stop them",
+  },
+  bootstrap: { reason: "all members are empty, and the first one in the list will bootstrap the cluster" },
+};
+
+export function waitText({ cause, members }: Wait): WaitText {
+  const known = TEXTS[cause];
+  return members.length === 0 ? known : { ...known, reason: `${known.reason} (${members.join("; ")})` };
+}
