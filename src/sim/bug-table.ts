@@ -25,9 +25,11 @@ export interface BugHunt {
 
 /** Plants one bug and runs seeds in order until one fails. */
 export async function findBug(bug: string, hunt: BugHunt): Promise<BugRow> {
-  const build = buildWith(bugNamed(bug));
+  const planted = bugNamed(bug);
+  const build = buildWith(planted);
+  const firstSeed = Math.max(hunt.firstSeed, planted.firstSeed ?? 0);
   try {
-    return await findIn(build.dist, bug, hunt);
+    return await findIn(build.dist, bug, { ...hunt, firstSeed });
   } finally {
     build.remove();
   }

@@ -5,7 +5,8 @@ import { createHash } from "node:crypto";
 import { clusterIdOf, initialMembers } from "#cluster";
 import { defaultConfig, type EtcdConfig, parseInitialCluster } from "#config";
 import type { MemberId } from "#proto";
-import { Host } from "./host.js";
+import { JoiningHost } from "./auto-join/joining-host.js";
+import { Host, type HostParts } from "./host.js";
 import type { Network } from "./network.js";
 import type { Plan } from "./plan.js";
 import { questionsOf } from "./questions.js";
@@ -13,6 +14,8 @@ import type { Recorder } from "./recorder.js";
 import type { World } from "./world.js";
 
 const TOKEN = "simulation";
+/** The machines of a run with --auto-join, including those that are off at first. */
+const MACHINES_MAX = 5;
 
 export class SimCluster {
   /** All machines in order of creation, retired ones included. */
@@ -27,7 +30,7 @@ export class SimCluster {
     readonly recorder: Recorder,
   ) {
     const places = Array.from({ length: plan.members }, (_, place) => place);
-    this.initialCluster = places.map((place) => `${nameOf(place)}=${urlOf(place)}`).join(",");
+    this.initialCluster = listOf(places);
     const members = initialMembers(parseInitialCluster(this.initialCluster), TOKEN, sha1);
     if (!members.ok) throw new Error(members.error);
     this.id = clusterIdOf(
@@ -38,6 +41,9 @@ export class SimCluster {
       const member = members.value.find(({ name }) => name === nameOf(place));
       if (member !== undefined) this.add(place, member.id, false);
     }
+    // The spare machines get their member IDs when they join.
+    if (plan.autoJoin !== undefined)
+      for (let place = plan.members; place < MACHINES_MAX; place++) this.add(place, BigInt(place), false);
   }
 
   /** The peer URL of the next machine. */
@@ -88,7 +94,7 @@ export class SimCluster {
           isNew: false,
         })
       : undefined;
-    const host = new Host({
+    const parts: HostParts = {
       world,
       plan,
       recorder,
@@ -98,7 +104,8 @@ export class SimCluster {
       firstCluster,
       linksOf: (life) => network.linksOf(life),
       questionsOf: (life) => questionsOf(world, network, life, this.hosts),
-    });
+    };
+    const host = plan.autoJoin === undefined ? new Host(parts) : new JoiningHost(parts, listOf);
     this.hosts.push(host);
     network.join(host);
     return host;
@@ -144,6 +151,10 @@ const FIXED = {
 
 function sha1(bytes: Uint8Array): Uint8Array {
   return createHash("sha1").update(bytes).digest();
+}
+
+function listOf(places: readonly number[]): string {
+  return places.map((place) => `${nameOf(place)}=${urlOf(place)}`).join(",");
 }
 
 function nameOf(place: number): string {

@@ -36,7 +36,8 @@ export class Life {
   constructor(
     /** The place and the ID of the machine. */
     readonly place: number,
-    readonly memberId: MemberId,
+    /** With --auto-join it is known only when the files are open. */
+    public memberId: MemberId,
     /** Number of this life; the member's first one is 1. */
     readonly number: number,
     clockOf: (life: Life) => Clock,

@@ -90,6 +90,14 @@ export class Network {
     this.hosts.set(host.memberId, host);
   }
 
+  /** To be called before a machine's member gets another ID. Messages to the former one are lost. */
+  changeId(host: Host, id: MemberId): void {
+    this.hosts.delete(host.memberId);
+    this.hosts.set(id, host);
+    for (const other of this.hosts.values())
+      for (const link of [linkOf(host, other), linkOf(other, host)]) this.codecs.delete(link);
+  }
+
   /** Returns the links through which a life sends. */
   linksOf(life: Life): PeerLinks {
     life.onOver.push(() => this.tellOfEnd(life));
@@ -251,7 +259,9 @@ export class Network {
   }
 
   /** Passes a message to a member as the real transport does, whose requests carry the sender's URLs. */
-  private handOver({ server }: Life, message: RaftMessage): void {
+  private handOver({ server, memberId }: Life, message: RaftMessage): void {
+    // The machine may have got another member ID while the message was under way.
+    if (message.to !== memberId) return;
     const sender = this.hosts.get(message.from);
     if (sender !== undefined) server?.peerHost.onSender({ id: message.from, peerUrls: [sender.peerUrl] });
     server?.peerHost.receive(message);

@@ -51,7 +51,7 @@ export class Operator {
   /** Liveness phase: begins nothing new, completes what was begun, and still frees space. */
   settle(): void {
     this.isSettling = true;
-    this.completeChanges();
+    if (this.plan.autoJoin === undefined) this.completeChanges();
   }
 
   // -- compaction and space ---------------------------------------------------------------------------------

@@ -74,6 +74,8 @@ export interface Plan {
   /** Name of the profile in profiles.ts; empty for none. */
   readonly profile: string;
   readonly members: number;
+  /** What happens to members with --auto-join (auto-join/platform.ts). Absent if they run without it. */
+  readonly autoJoin?: "churn" | "old copies" | "disaster";
   // The cluster.
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;

@@ -138,6 +138,11 @@ export class Recorder {
       if (votes.size === 1 && votes.get(place) === memberId) votes.clear();
   }
 
+  /** Records that a machine has a new member, which is not bound by the votes of the former one. */
+  memberReplaced(place: number): void {
+    for (const votes of this.votes.values()) votes.delete(place);
+  }
+
   private voted(life: Life, term: number, candidate: MemberId): void {
     const votes = this.votes.get(term) ?? new Map<number, MemberId>();
     this.votes.set(term, votes);

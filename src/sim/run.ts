@@ -1,6 +1,7 @@
 // Runs one seed from start to finish: draws its plan, simulates the cluster, and passes the history to all
 // checkers. The result contains the violations, and the hash of the trace.
 
+import { FIRST_AUTO_JOIN_SEED, withAutoJoin } from "./auto-join/plan.js";
 import { CHECKERS } from "./check/all.js";
 import type { Violation } from "./check/checker.js";
 import { drawPlan, type Plan } from "./plan.js";
@@ -39,7 +40,11 @@ export interface RunResult {
 }
 
 export function planOf(seed: number, adjustments: Adjustments): Plan {
-  return { ...withProfile(drawPlan(seed, adjustments.size)), ...adjustments.changes };
+  const drawn = drawPlan(seed, adjustments.size);
+  return {
+    ...(seed >= FIRST_AUTO_JOIN_SEED ? withAutoJoin(drawn) : withProfile(drawn)),
+    ...adjustments.changes,
+  };
 }
 
 /** `runPlan` of some build. */

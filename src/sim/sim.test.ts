@@ -2,6 +2,7 @@
 // command that replays it. `npm run sim` looks for something new with fresh seeds.
 
 import { describe, expect, test } from "vitest";
+import { FIRST_AUTO_JOIN_SEED } from "./auto-join/plan.js";
 import { findBug } from "./bug-table.js";
 import { CANARY } from "./bugs/all.js";
 import { describeFailure, replayCommand } from "./report.js";
@@ -39,6 +40,11 @@ describe("fixed seeds keep all promises", () => {
     },
     GROUP_TIMEOUT_MS,
   );
+});
+
+// A disaster, and a run in which disks are lost while the list changes.
+test.each([3, 12])("members with --auto-join keep all promises: seed %i of their range", async (offset) => {
+  await expectPromisesKept(FIRST_AUTO_JOIN_SEED + offset);
 });
 
 // It takes most of a minute, so only CI does it.

@@ -3,6 +3,7 @@
 // leave, the cluster becomes idle, and the state of every member is recorded.
 
 import { ttlSecondsMin } from "#lease";
+import { Platform } from "./auto-join/platform.js";
 import { Caller } from "./caller.js";
 import type { Violation } from "./check/checker.js";
 import { SimCluster } from "./cluster.js";
@@ -46,6 +47,8 @@ export class Simulation {
   readonly faults: Faults;
   private readonly caller: Caller;
   private readonly operator: Operator;
+  /** Undefined unless the members have --auto-join. */
+  private readonly platform: Platform | undefined;
   private readonly clients: KvClient[] = [];
   private readonly watchers: WatchClient[] = [];
   private operationsLeft: number;
@@ -65,7 +68,12 @@ export class Simulation {
     this.faults = new Faults(this.world, plan, this.cluster, this.network, this.recorder, this.operator);
     this.makeClients(knowledge);
     this.network.listeners.add((life, message) => this.recorder.sent(life, message));
-    this.world.afterStep = (life) => this.recorder.checkStep(life);
+    if (plan.autoJoin !== undefined)
+      this.platform = new Platform(this.world, plan, this.cluster, this.network);
+    this.world.afterStep = (life) => {
+      this.platform?.checks.afterStep(life);
+      this.recorder.checkStep(life);
+    };
   }
 
   get history(): History {
@@ -91,7 +99,8 @@ export class Simulation {
   private async runPhases(): Promise<void> {
     this.begin();
     await this.until(this.plan.safetyMs, () => false);
-    if (this.isBroken) return;
+    // After a disaster the members must wait for an operator.
+    if (this.isBroken || this.plan.autoJoin === "disaster") return;
     this.beginLiveness();
     await this.until(this.livenessMs, () => false);
     if (this.isBroken) return;
@@ -104,11 +113,13 @@ export class Simulation {
     for (const watcher of this.watchers) watcher.start();
     this.operator.start();
     this.faults.start();
+    this.platform?.start();
   }
 
   private beginLiveness(): void {
     const { world, history } = this;
     this.faults.stop();
+    this.platform?.settle();
     this.caller.resetLost();
     history.livenessFrom = world.now;
     world.say(() => "liveness phase");
@@ -149,7 +160,12 @@ export class Simulation {
     this.faults.endDeafness();
     world.say(() => "rest");
     const finals = new FinalStates(this.cluster, recorder);
-    await this.until(REST_MS, () => caller.open === 0 && finals.isSettled());
+    await this.until(
+      REST_MS,
+      () => caller.open === 0 && finals.isSettled() && this.platform?.unsettled === undefined,
+    );
+    const unsettled = this.isBroken ? undefined : this.platform?.unsettled;
+    if (unsettled !== undefined) recorder.violate("liveness", unsettled);
     if (this.isBroken) return;
     for (const watcher of this.watchers) watcher.leave();
     await this.until(2000, () => false);

@@ -1,6 +1,7 @@
 // The list of all bugs that can be planted in a copy of the compiled code, to test the simulation itself. A
 // run without failures means something only if the simulation finds these.
 
+import { AUTO_JOIN_BUGS } from "./auto-join.js";
 import type { PlantedBug } from "./bug.js";
 import { LEASE_BUGS } from "./lease.js";
 import { MVCC_BUGS } from "./mvcc.js";
@@ -14,6 +15,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...MVCC_BUGS,
   ...LEASE_BUGS,
   ...STORAGE_BUGS,
+  ...AUTO_JOIN_BUGS,
 ];
 
 /**

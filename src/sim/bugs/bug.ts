@@ -15,6 +15,8 @@ export interface PlantedBug {
   readonly name: string;
   /** The rule that it breaks. */
   readonly breaks: string;
+  /** The first seed that can find it, if that takes a special range of seeds. */
+  readonly firstSeed?: number;
   /** More than one where a single change would be harmless. */
   readonly patches: readonly Patch[];
 }
