@@ -1,9 +1,11 @@
 # A cluster of three on one machine, to try things out: docker compose -f contrib/docker/three-members.yaml up
+# A member whose volume is deleted replaces itself. docs/auto-join.md also explains how to add and remove members.
 x-etcd: &etcd
   build: { context: ../.., dockerfile: contrib/docker/Dockerfile }
   image: etcd-ts
   healthcheck: { test: ["CMD", "etcdctl", "endpoint", "health"], interval: 10s }
 x-cluster: &cluster
+  ETCD_AUTO_JOIN: "true"
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
   ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
   ETCD_INITIAL_CLUSTER: etcd1=http://etcd1:2380,etcd2=http://etcd2:2380,etcd3=http://etcd3:2380
