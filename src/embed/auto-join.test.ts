@@ -1,6 +1,8 @@
-// The settings of --auto-join, and a start that is cancelled. test/e2e/auto-join.test.ts runs whole clusters.
+// The settings of --auto-join, and one member while it waits. test/e2e/auto-join.test.ts runs whole clusters.
 
-import { expect, test } from "vitest";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../test/support/index.js";
 import { Etcd } from "./etcd.js";
 
@@ -18,6 +20,10 @@ async function settingsOfOneOfTwo() {
   };
 }
 
+function get(url: string, headers: Record<string, string> = {}): Promise<string> {
+  return fetch(url, { headers }).then((response) => response.text(), String);
+}
+
 test.each([
   [{ discoverySrv: "localhost" }, "cannot be combined with --discovery-token or --discovery-srv"],
   [{ initialCluster: "a" }, "error setting up initial cluster"],
@@ -33,7 +39,6 @@ test("a member that waits says why, and releases its ports when the start is can
   const settings = await settingsOfOneOfTwo();
   const waiting = new AbortController();
   const started = Etcd.start(settings, { memory: true, signal: waiting.signal }).catch(String);
-  const get = (url: string): Promise<string> => fetch(url).then((response) => response.text(), String);
   const readiness = `${settings.listenMetricsUrls[0]}/readyz?exclude=listed`;
   try {
     await expect
@@ -44,4 +49,28 @@ test("a member that waits says why, and releases its ports when the start is can
   }
   expect(await started).toBe("Error: enough");
   for (const url of [readiness, settings.listenPeerUrls[0]]) expect(await get(url)).toContain("fetch failed");
+});
+
+test.each([
+  ["a listed member has outdated data", { state: "outdated", clusterId: "c1", id: "b" }, {}],
+  ["an unlisted member keeps connecting", { reservedId: "b" }, { "x-etcd-cluster-id": "c1" }],
+])("a member remembers that there was data if %s", async (_, changes, headers) => {
+  const settings = await settingsOfOneOfTwo();
+  const [own] = settings.listenPeerUrls;
+  const report = (): Promise<string> => get(`${own}/members/auto-join`);
+  // Member b responds with a changed copy of a's report, after a request that may look like Raft traffic.
+  const other = createServer(async (_, response) => {
+    await get(`${own}/raft`, headers);
+    const copy = await report();
+    response.end(copy.startsWith("{") ? JSON.stringify({ ...JSON.parse(copy), ...changes, name: "b" }) : "");
+  });
+  await once(other.listen(Number(settings.initialCluster.split(":").at(-1)), "127.0.0.1"), "listening");
+  const waiting = new AbortController();
+  const started = Etcd.start(settings, { memory: true, signal: waiting.signal }).catch(String);
+  onTestFinished(async () => {
+    waiting.abort();
+    await started;
+    other.close().closeAllConnections();
+  });
+  await expect.poll(report).toContain('"hasSeenCluster":true');
 });

@@ -2,6 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { get } from "node:https";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
@@ -84,8 +85,18 @@ class Machines {
 
   /** Returns the status and the body of a response of the metrics port, or the error. */
   probe(n: number, path: string): Promise<string> {
-    const get = fetch(this.urls[n].metrics + path, { signal: AbortSignal.timeout(5000) });
-    return get.then(async (response) => `${response.status} ${await response.text()}`, String);
+    const probing = fetch(this.urls[n].metrics + path, { signal: AbortSignal.timeout(5000) });
+    return probing.then(async (response) => `${response.status} ${await response.text()}`, String);
+  }
+
+  /** Returns the status with which the peer port responds to a request for the report, or "rejected". */
+  reportStatus(n: number, hasCertificate: boolean): Promise<number | string | undefined> {
+    const options = { ...(hasCertificate ? this.tls : { ca: this.tls.ca }), agent: false };
+    return new Promise((resolve) => {
+      const url = `${this.urls[n].peer}/members/auto-join`;
+      const request = get(url, options, (response) => resolve(response.resume().statusCode));
+      request.on("error", () => resolve("rejected"));
+    });
   }
 }
 
@@ -108,8 +119,11 @@ test("members bootstrap, replace a lost and an old disk, and go from three to fi
     .poll(() => machines.probe(0, "/readyz"))
     .toMatch(/^503 .*reachable and empty \(m2: unreachable/);
   expect(await machines.probe(0, "/livez")).toBe("200 ok\n");
+  expect(await machines.reportStatus(0, true)).toBe(200);
+  expect(await machines.reportStatus(0, false)).toBe("rejected");
   machines.start(2, THREE);
   await Promise.all(processes.map((member) => member.ready()));
+  await expect.poll(() => machines.probe(0, "/readyz?exclude=listed")).toMatch(/^200 /);
 
   const { auth } = machines.client(THREE);
   await auth.addUser("root", "secret");

@@ -136,9 +136,10 @@ function hasLostData(member: Member, { own, reports, running, waiting, connected
   if (connected.has(member.id) || running.some(({ id }) => id === member.id)) return false;
   const founders = [own, ...reports].flatMap((report) => report.founders);
   return waiting.some((report) => {
-    if (report.state === "outdated") return report.id === member.id;
+    // A copy of the member's data on another machine says nothing about the original.
     const entry = entryOf(report);
     if (entry === undefined || !sharesUrl(entry, member)) return false;
+    if (report.state === "outdated") return report.id === member.id;
     const { reservedId } = report;
     const isItsDisk =
       member.id === reservedId ||

@@ -65,9 +65,11 @@ export function decideStart(facts: StartFacts): StartDecision {
   const running = [...responses.values()].filter((response) => response.state === "running");
   if (own.state === "outdated") {
     const cluster = running.filter(({ clusterId }) => clusterId === own.clusterId);
-    // The old data stays in place until the others have removed this member and continue without it.
-    if (cluster.some(({ removed, hasLeader }) => hasLeader && removed.includes(own.id)))
-      return { do: "start over" };
+    // The old data stays in place until the others continue without it: they have removed its ID, or the
+    // ID belongs to the machine from which this directory was cloned.
+    const isDispensable = ({ members, removed }: RunningReport): boolean =>
+      removed.includes(own.id) || members.some((member) => member.id === own.id && !isAt(own, member));
+    if (cluster.some((report) => report.hasLeader && isDispensable(report))) return { do: "start over" };
     return waitForCluster(facts, cluster);
   }
   const entrance = entranceOf(own, facts, running);
@@ -123,8 +125,8 @@ function decideBootstrap(
     ["other settings", names(isDifferent)],
     ["join only", names(({ isJoinOnly }) => isJoinOnly)],
   ];
-  for (const [cause, members] of objections) if (members.length > 0) return wait(cause, members);
   if (peerTraffic === "seen") return wait("peer traffic");
+  for (const [cause, members] of objections) if (members.length > 0) return wait(cause, members);
   // Only one member decides, so that all agree on the data directories that belong to the new cluster.
   const [first] = own.list;
   if (first.name !== own.name || peerTraffic === "unknown") return wait("bootstrap", [first.name]);

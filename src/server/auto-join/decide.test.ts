@@ -1,4 +1,4 @@
-// The cases of both decisions. They are also the tables in DESIGN.md.
+// The cases of the three decisions. They are also the tables in DESIGN.md.
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -6,8 +6,9 @@ import { describe, expect, test } from "vitest";
 import type { Member } from "#cluster";
 import { type ChangeFacts, decideChange } from "./decide-change.js";
 import { decideStart, type StartFacts } from "./decide-start.js";
+import { decideStop } from "./decide-stop.js";
 import type { Response } from "./poll.js";
-import type { Report } from "./report.js";
+import type { Report, RunningReport } from "./report.js";
 import { added, empty, FIVE, FOUNDERS, member, outdated, running, THREE } from "./testkit.js";
 
 const DOWN: Response = { state: "unreachable", reason: "connection refused" };
@@ -44,6 +45,7 @@ const START_CASES: readonly StartCase[] = [
   ["Its data is outdated", outdated(3), [running(1), running(2)], "wait: leader"],
   ["Its outdated identity has been removed", outdated(3), [running(1, { removed: [3n] }), DOWN], "start over"],
   ["The same, but the others have no leader", outdated(3), [running(1, { removed: [3n], hasLeader: false }), DOWN], "wait: no quorum"],
+  ["Its outdated data is a clone of another member's", { ...outdated(3), id: 2n }, [running(1), DOWN], "start over"],
   ["Another cluster has removed the same ID", outdated(3), [running(1, { clusterId: 7n, removed: [3n] }), DOWN], "wait: no quorum"],
   ["It is new, and one of three voters lists it", empty(4, {}, FIVE), [running(1), running(2), running(3, {}, FIVE), DOWN], "wait: not listed"],
   ["The others run without `--auto-join`", empty(3), [{ state: "unsupported" }, { state: "unsupported" }], "wait: no auto-join"],
@@ -86,6 +88,7 @@ const CHANGE_CASES: readonly ChangeCase[] = [
   ["m3 has been down for a long time", three, THREE, lists(THREE, 2), "nothing", { absent: ids(3) }],
   ["m3 is empty", three, THREE, [running(2), empty(3)], "remove m3: lost its data"],
   ["m3 is outdated", three, THREE, [running(2), outdated(3)], "remove m3: lost its data"],
+  ["m3 is down, and m2 has an outdated clone of its data", five, FIVE, [{ ...outdated(2), id: 3n }, ...lists(FIVE, 4, 5)], "nothing"],
   ["m3 is empty, and m2 is down", three, THREE, [empty(3)], "wait"],
   ["An empty process has m3's address, but m3 is connected", three, THREE, [running(2), empty(3)], "nothing", { connected: ids(1, 2, 3) }],
   ["m3 is a founder that is about to start", [...without(3), unstarted[2]], THREE, [running(2, { founders: FOUNDERS }), empty(3)], "nothing"],
@@ -123,6 +126,36 @@ function changeDecision([, members, list, reports, , more]: ChangeCase): string 
   return `${change.do} ${new URL(url).hostname}${change.do === "remove" ? `: ${change.reason}` : ""}`;
 }
 
+/** The subject is m1. It is about to serve clients unless `isAboutToServe` is false. */
+type StopCase = readonly [
+  situation: string,
+  own: RunningReport,
+  other: Response,
+  decision: string,
+  isAboutToServe?: boolean,
+];
+
+const alone = running(1, { members: [member(1)] });
+
+// biome-ignore format: a table, one case a line
+const STOP_CASES: readonly StopCase[] = [
+  ["It was removed while it was down", running(1), running(2, { removed: [1n] }), "removed"],
+  ["Another cluster has removed the same ID", running(1), running(2, { clusterId: 7n, removed: [1n] }), "continue"],
+  ["A volume from before a restore has no leader, and says that it was removed", running(1), running(4, { hasLeader: false, removed: [1n] }), "continue"],
+  ["The same, but it is the only voter", alone, running(4, { hasLeader: false, removed: [1n] }), "removed"],
+  ["It is an old copy from before the cluster grew", alone, running(2), "superseded"],
+  ["It is still replaying the entries that add the others", alone, running(2), "continue", false],
+  ["It is the only voter, and its learner runs", running(1, { members: [member(1), learner(2)] }), running(2), "continue"],
+  ["It has forced a new cluster, and a former member returns", { ...alone, removed: [2n, 3n] }, running(2), "continue"],
+];
+
+describe("a member with data", () => {
+  test.each(STOP_CASES.map((row) => [row[0], row] as const))("%s", (_, row) => {
+    const [, own, other, decision, isAboutToServe = true] = row;
+    expect(decideStop({ own, responses: [other, DOWN], isAboutToServe })).toBe(decision);
+  });
+});
+
 describe("a member without usable data", () => {
   test.each(START_CASES.map((row) => [row[0], row] as const))("%s", (_, row) => {
     expect(startDecision(row)).toBe(row[3]);
@@ -152,7 +185,9 @@ function withTable(document: string, name: string, rows: readonly string[]): str
 test("the tables in DESIGN.md have these cases", async () => {
   const path = fileURLToPath(new URL("DESIGN.md", import.meta.url));
   const starts = START_CASES.map((row) => `| ${row[0]} | ${row[3]} |`);
+  const stops = STOP_CASES.map((row) => `| ${row[0]} | ${row[3]} |`);
   const changes = CHANGE_CASES.map((row) => `| ${row[0]} | ${row[4]} |`);
-  const document = withTable(readFileSync(path, "utf8"), "start cases", starts);
+  let document = withTable(readFileSync(path, "utf8"), "start cases", starts);
+  document = withTable(document, "stop cases", stops);
   await expect(withTable(document, "change cases", changes)).toMatchFileSnapshot(path);
 });

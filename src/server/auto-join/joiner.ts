@@ -62,18 +62,20 @@ class Interruption extends Error {
 export class Joiner {
   /** Why the member is waiting. Undefined before the first decision, and once it has found its cluster. */
   wait: Wait | undefined;
+  /** True if this start has added the member to a running cluster, so that it is about to be promoted. */
+  hasJoined = false;
   private readonly file: JoinFile;
   private readonly list: readonly Listed[];
   private record: JoinRecord;
   private booted: Identity | undefined;
   private isRestored = false;
-  /** True if this start has added the member to a running cluster, so that it is about to be promoted. */
-  hasJoined = false;
   private backups: EmptyReport["backups"] = "unknown";
   private restoreInstructions: string | undefined;
   private nextBackupCheck = Number.NEGATIVE_INFINITY;
   private waitingSince: number | undefined;
   private trafficAt = Number.NEGATIVE_INFINITY;
+  /** When the previous round ended, if only peer traffic showed that a cluster exists. */
+  private suspectedAt = Number.POSITIVE_INFINITY;
   private logged = { reason: "", at: 0 };
 
   /** @param outdated the result of `outdatedBy`, if the previous attempt to start has failed */
@@ -158,11 +160,23 @@ export class Joiner {
     for (;;) {
       const decision = decideStart(await this.gatherFacts(this.waitingSince));
       this.ports.signal?.throwIfAborted();
+      await this.rememberUnlistedPeers(decision);
       this.wait = decision.do === "wait" ? decision : undefined;
       if (decision.do !== "wait") return this.carryOut(decision);
       this.logWait(decision);
       await sleep(clock, POLL_MS);
     }
+  }
+
+  /**
+   * A request that arrives between two rounds in which all listed members are empty comes from an unlisted
+   * member with data. That evidence is persisted, because its sender may be down for a while.
+   */
+  private async rememberUnlistedPeers(decision: StartDecision): Promise<void> {
+    const isSuspected = decision.do === "wait" && decision.cause === "peer traffic";
+    const isProven = isSuspected && this.trafficAt > this.suspectedAt;
+    this.suspectedAt = isSuspected ? this.environment.clock.now() : Number.POSITIVE_INFINITY;
+    if (isProven && !this.record.hasSeenCluster) await this.update({ hasSeenCluster: true });
   }
 
   private async gatherFacts(waitingSince: number): Promise<StartFacts> {
@@ -171,7 +185,9 @@ export class Joiner {
     const polled = await Promise.all(others.map((entry) => poll(this.ports.ask, entry)));
     const responses = new Map(others.map(({ name }, i): [string, Response] => [name, polled[i]]));
     if (this.outdated === undefined) {
-      const hasData = polled.some((one) => one.state === "running" && one.members.some(hasPublished));
+      const hasData = polled.some(
+        (one) => one.state === "outdated" || (one.state === "running" && one.members.some(hasPublished)),
+      );
       if (hasData && !this.record.hasSeenCluster) await this.update({ hasSeenCluster: true });
       if (!hasData) this.checkBackups();
     }

@@ -1,6 +1,6 @@
 // The part of --auto-join that runs in a member with data. It serves the member's report. On the leader it
 // polls the other members and proposes the changes that decide-change.ts decides. On the other members it only
-// checks whether they have been removed, which Raft does not tell a member that was down at the time.
+// carries out decide-stop.ts, which detects that they have been removed.
 
 import { sleep } from "#base";
 import { hexId, type Membership } from "#cluster";
@@ -8,10 +8,12 @@ import type { Environment } from "#config";
 import type { MemberId, RpcError } from "#proto";
 import type { Replica } from "#replica";
 import type { Booted } from "../boot/boot.js";
+import { LostDataError } from "../lost-data.js";
 import type { Reconfigure } from "../reconfigure.js";
 import { RemovedError } from "../tasks/removal.js";
 import type { TransferLeadership } from "../tasks/transfer-leadership.js";
 import { type Change, decideChange } from "./decide-change.js";
+import { decideStop } from "./decide-stop.js";
 import { type AskReport, isReport, listOf, poll, type Response } from "./poll.js";
 import { type Listed, type Report, type RunningReport, reportJson } from "./report.js";
 
@@ -74,7 +76,7 @@ export class Reconciler {
   async whenServing(hasJoined: boolean): Promise<void> {
     const { replica } = this.parts;
     // A sole voter needs nobody to become ready, even if it is an old copy from before the cluster grew.
-    if (replica.isOnlyVoter) this.stopIfRemoved(await this.pollAll(this.list));
+    if (replica.isOnlyVoter) this.stopIfOutdated(await this.pollAll(this.list), true);
     while (hasJoined && replica.isLearner && !replica.isStopped)
       await sleep(this.environment.clock, PROMOTION_CHECK_MS);
   }
@@ -102,14 +104,21 @@ export class Reconciler {
     this.lastCommit = Number.POSITIVE_INFINITY;
     if (this.parts.replica.hasLeader && now - this.removalCheckedAt < REMOVAL_CHECK_MS) return;
     this.removalCheckedAt = now;
-    this.stopIfRemoved(await this.pollAll(this.list));
+    this.stopIfOutdated(await this.pollAll(this.list));
   }
 
-  private stopIfRemoved(responses: Map<string, Response>): void {
-    const { localId, isStopped } = this.parts.replica;
-    const isRemoval = (one: Response): boolean => this.isOfMember(one) && one.removed.includes(localId);
-    if (!isStopped && [...responses.values()].some(isRemoval))
-      this.environment.failure.report(new RemovedError());
+  private stopIfOutdated(responses: Map<string, Response>, isAboutToServe = false): void {
+    if (this.parts.replica.isStopped) return;
+    const { config, failure } = this.environment;
+    const own = this.ownReport();
+    const decision = decideStop({ own, responses: [...responses.values()], isAboutToServe });
+    if (decision === "removed") failure.report(new RemovedError());
+    if (decision !== "superseded") return;
+    const reason =
+      "this member is the only voter that it knows, but listed members that it does not know are running under its cluster ID";
+    const self = { id: own.id, name: own.name, peerUrls: config.initialAdvertisePeerUrls };
+    // Either side may have the better data, so the operator decides.
+    failure.report(new LostDataError(reason, self, [], true));
   }
 
   /** Polls the members, and makes at most one change. Resolves to true if it did. */
@@ -119,7 +128,7 @@ export class Reconciler {
     const { changes } = members;
     const { term } = replica;
     const responses = await this.pollAll([...this.list, ...members.list(), ...this.listedByVoters]);
-    this.stopIfRemoved(responses);
+    this.stopIfOutdated(responses);
     // The reports may predate a change that has been applied in the meantime.
     if (!replica.isLeader || replica.term !== term || members.changes !== changes) return false;
     const own = this.ownReport();

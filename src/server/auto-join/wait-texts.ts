@@ -53,7 +53,7 @@ const TEXTS: Readonly<Record<WaitCause, WaitText>> = {
   },
   "peer traffic": {
     reason: "all listed members are empty, but a member of a running cluster is connecting to this one",
-    remedy: "list all members of that cluster in --initial-cluster, or stop them",
+    remedy: `list all members of that cluster in --initial-cluster; ${START_AFRESH}`,
   },
   bootstrap: { reason: "all members are empty, and the first one in the list will bootstrap the cluster" },
 };
