@@ -42,8 +42,8 @@ describe("fixed seeds keep all promises", () => {
   );
 });
 
-// A disaster, and a run in which disks are lost while the list changes.
-test.each([3, 12])("members with --auto-join keep all promises: seed %i of their range", async (offset) => {
+// A disaster, and a run in which disks are lost or outdated while the list changes.
+test.each([3, 9])("members with --auto-join keep all promises: seed %i of their range", async (offset) => {
   await expectPromisesKept(FIRST_AUTO_JOIN_SEED + offset);
 });
 

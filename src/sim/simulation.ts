@@ -112,8 +112,8 @@ export class Simulation {
     for (const client of this.clients) client.start();
     for (const watcher of this.watchers) watcher.start();
     this.operator.start();
-    this.faults.start();
-    this.platform?.start();
+    if (this.platform === undefined) this.faults.start();
+    else this.platform.start(() => this.faults.start());
   }
 
   private beginLiveness(): void {

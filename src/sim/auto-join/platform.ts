@@ -25,6 +25,10 @@ const CRASHES = ["crash", "power loss"] as const;
 const OBSERVE_MS = 250;
 /** After this time without a change, the members have made their membership durable. */
 const STABLE_MS = 1500;
+/** Long enough for a bootstrap without faults. */
+const BOOTSTRAP_MS = 5000;
+/** Long enough for the members to act on a state, if they wrongly do. */
+const STALL_MS = 8000;
 
 export class Platform {
   readonly checks: AutoJoinChecks;
@@ -62,8 +66,15 @@ export class Platform {
     });
   }
 
-  start(): void {
+  /** @param startFaults starts the faults of faults.ts */
+  start(startFaults: () => void): void {
     const { random } = this;
+    // A bootstrap needs all members at once. Under constant faults it can take most of a run, which would
+    // leave no time for anything else.
+    const isCalm = this.plan.autoJoin === "disaster" || random.below(3) !== 0;
+    this.later(isCalm ? BOOTSTRAP_MS : 0, () => {
+      if (!this.isSettling) startFaults();
+    });
     // These hit the first start: the bootstrap happens about two seconds after it.
     for (const host of this.cluster.active) {
       if (random.below(3) === 0) this.later(1500 + around(random, 400), () => host.crash("power loss"));
@@ -89,7 +100,8 @@ export class Platform {
     const isVoter = (place: number): boolean =>
       members.some(({ id, isLearner }) => id === this.hosts[place].memberId && !isLearner);
     if (members.length === this.list.length && this.list.every(isVoter)) return undefined;
-    return `the list is ${this.list.map((place) => `m${place}`)}, but the members are ${this.membership.text}`;
+    const actual = members.length === 0 ? "there is no leader" : `the members are ${this.membership.text}`;
+    return `the list is ${this.list.map((place) => `m${place}`)}, but ${actual}`;
   }
 
   private onBooted(host: JoiningHost, life: Life, booted: Booted): void {
@@ -105,7 +117,7 @@ export class Platform {
     if (this.isSettling) return;
     this.later(around(this.random, 4000), () => this.act());
     if (this.plan.autoJoin === "old copies") this.takeCopy();
-    if (this.random.below(6) === 0) this.resize();
+    if (this.random.below(4) === 0) this.resize();
     else this.loseDisk();
   }
 
@@ -166,7 +178,7 @@ export class Platform {
     ).hasBackup = !survivor;
     for (const place of this.list) if (this.hosts[place] !== survivor) this.replaceDisk(this.hosts[place]);
     // The others cannot tell a member that is down from one that has never started.
-    survivor?.restart("the survivor", around(random, 5000));
+    survivor?.restart("the survivor", STALL_MS + around(random, 2000));
   }
 
   /** The machines that are on, and have the data of one of the leader's voters. */
@@ -206,7 +218,8 @@ export class Platform {
     if (list === FIVE) this.steps = [update(4), update(3), ...staying];
     else
       this.steps = pick(random, [
-        // As a StatefulSet does it.
+        // As a StatefulSet does it, which is the most common way.
+        [stop, ...staying],
         [stop, ...staying],
         [...staying, stop],
         [update(4), update(3), ...staying, stop],
@@ -214,8 +227,12 @@ export class Platform {
   }
 
   private roll(): void {
-    this.later(this.isSettling ? OBSERVE_MS : around(this.random, 1500), () => this.roll());
-    if (this.steps[0]?.() === true) this.steps.shift();
+    const { random } = this;
+    const hasStepped = this.steps[0]?.() === true;
+    if (hasStepped) this.steps.shift();
+    // A rollout that stalls leaves the members with different lists.
+    const stallMs = hasStepped && random.below(4) === 0 ? STALL_MS : 0;
+    this.later(this.isSettling ? OBSERVE_MS : stallMs + around(random, 1500), () => this.roll());
   }
 
   private update(host: JoiningHost): boolean {

@@ -4,6 +4,7 @@ import { FIRST_AUTO_JOIN_SEED } from "../auto-join/plan.js";
 import type { PlantedBug } from "./bug.js";
 
 const DECIDE_START = "server/auto-join/decide-start.js";
+const DECIDE_CHANGE = "server/auto-join/decide-change.js";
 
 export const AUTO_JOIN_BUGS: readonly PlantedBug[] = [
   {
@@ -33,12 +34,30 @@ export const AUTO_JOIN_BUGS: readonly PlantedBug[] = [
     patches: [{ file: DECIDE_START, find: "withBackups.length > 0", replace: "false" }],
   },
   {
+    name: "founderByName",
+    breaks: "an empty disk starts under the ID that the bootstrap gave to an earlier disk of that name",
+    firstSeed: FIRST_AUTO_JOIN_SEED,
+    patches: [{ file: DECIDE_START, find: " && reservedId === own.reservedId", replace: "" }],
+  },
+  {
+    name: "silenceAsLostData",
+    breaks: "the leader removes a voter that is merely down",
+    firstSeed: FIRST_AUTO_JOIN_SEED,
+    patches: [
+      {
+        file: DECIDE_CHANGE,
+        find: "hasLostData(voter, survey)",
+        replace: "hasLostData(voter, survey) || survey.absent.has(voter.id)",
+      },
+    ],
+  },
+  {
     name: "shrinkByOneList",
     breaks: "the leader removes a stopped member as soon as any member's list lacks it",
     firstSeed: FIRST_AUTO_JOIN_SEED,
     patches: [
       {
-        file: "server/auto-join/decide-change.js",
+        file: DECIDE_CHANGE,
         find: "agreeing.length >= quorumOf(voters.length) && list.every(hasAgreed)",
         replace: "list.length < voters.length",
       },
