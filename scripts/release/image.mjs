@@ -1,7 +1,8 @@
 // The OCI image: an index with one single-layer image for each CPU. A layer has the programs, the libraries
 // that they load, the CA certificates of this machine, and the manual. As in contrib/docker, the data
 // directory is below /var/lib/etcd and the default user is root, who can write to the directories that Docker
-// creates for volumes. Any other user works too, also with a read-only root file system.
+// creates for volumes. Any other user works too, also with a read-only root file system. There is no
+// shell: a member calls fallocate(2) through koffi, which the executable contains.
 
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
@@ -13,8 +14,8 @@ import { packFolder } from "./tar.mjs";
 
 const GO_ARCH = { x64: "amd64", arm64: "arm64" };
 const CA_CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt";
-/** Programs that a member calls if they exist. This machine has them only for its own CPU. */
-const SYSTEM_PROGRAMS = ["/usr/bin/flock", "/usr/bin/fallocate"];
+/** This machine has them only for its own CPU. Without them, a member uses koffi. */
+const SYSTEM_PROGRAMS = ["/usr/bin/flock"];
 /** kubeadm appends `/etcd` to its imageRepository. Nobody else can publish an image under `localhost`. */
 const REPOSITORY = "localhost/etcd-ts/etcd";
 const MEDIA_TYPE = "application/vnd.oci.image";

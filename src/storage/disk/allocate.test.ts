@@ -1,4 +1,11 @@
-import { expect, onTestFinished, test, vi } from "vitest";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+
+// Other test files share the modules of this process, and must not get one that has found no shell.
+afterEach(() => void vi.resetModules());
 
 test.skipIf(process.platform !== "linux")(
   "a process that can start no other gets no space this way",
@@ -11,3 +18,45 @@ test.skipIf(process.platform !== "linux")(
     expect(await allocate("/dev/null/file", 4096)).toBe(false);
   },
 );
+
+test.skipIf(process.platform !== "linux")("files are preallocated on a system without a shell", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-test-allocate-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const isSupported = spawnSync("fallocate", ["-l", "4096", join(directory, "probe")]).status === 0;
+  vi.resetModules();
+  const { allocate } = await import("./allocate.js");
+  vi.stubEnv("PATH", directory);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  // The first call finds out that the shell is missing, and the second one knows it.
+  for (const name of ["first", "second"]) {
+    const file = join(directory, name);
+    writeFileSync(file, "");
+    expect(await allocate(file, 1 << 20)).toBe(isSupported);
+    expect(statSync(file).blocks * 512 >= 1 << 20).toBe(isSupported);
+  }
+  expect(await allocate(join(directory, "missing"), 1 << 20)).toBe(false);
+});
+
+test.skipIf(process.platform !== "linux")("a call through koffi that hangs is given up", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-test-allocate-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "segment");
+  writeFileSync(file, "");
+  const async = vi.fn();
+  vi.doMock("./koffi.js", () => ({ loadKoffi: () => ({ load: () => ({ func: () => ({ async }) }) }) }));
+  onTestFinished(() => vi.doUnmock("./koffi.js"));
+  vi.resetModules();
+  const { allocate } = await import("./allocate.js");
+  vi.stubEnv("PATH", directory);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const called = new Promise<(error: null, result: number) => void>((resolve) => {
+    async.mockImplementation((...args) => resolve(args.at(-1)));
+  });
+  const allocated = allocate(file, 4096);
+  const finish = await called;
+  vi.advanceTimersByTime(5000);
+  expect(await allocated).toBe(false);
+  finish(null, 0);
+});

@@ -4,10 +4,15 @@
 // One long-lived shell runs that command for all files. Spawning a process from Node copies its page tables
 // and causes a page fault on each page afterwards. With 300 MB in use, that costs a 15 ms pause and 75 ms of
 // CPU time, which a member that writes large values would pay several times per second.
+//
+// On a system without a shell, such as the container image, the optional package koffi makes the call.
 
 import { spawn } from "node:child_process";
+import { open } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { resolve } from "node:path";
+import { errorCode } from "#base";
+import { loadKoffi } from "./koffi.js";
 
 /**
  * Responds to each request with one character. It exits when its input closes, and thus with this process.
@@ -22,7 +27,33 @@ const TIMEOUT_MS = 5000;
 let shell: Shell | undefined;
 
 /** Preallocates the file. Resolves to false if the system or the file system does not support that. */
-export function allocate(path: string, bytes: number): Promise<boolean> {
+export async function allocate(path: string, bytes: number): Promise<boolean> {
+  if (!shell?.isMissing && (await byCommand(path, bytes))) return true;
+  // A command that failed or timed out is not repeated through koffi, which would meet the same disk.
+  return shell?.isMissing === true && process.platform === "linux" && byLibrary(path, bytes);
+}
+
+function byLibrary(path: string, bytes: number): Promise<boolean> {
+  return new Promise((respond) => {
+    const timeout = setTimeout(respond, TIMEOUT_MS, false).unref();
+    callFallocate(path, bytes)
+      // koffi is not installed, or the file cannot be opened. The caller writes zeros, and reports its errors.
+      .then(respond, () => respond(false))
+      .finally(() => clearTimeout(timeout));
+  });
+}
+
+/** Uses its own descriptor, so that a call that outlasts the timeout cannot reach another file. */
+async function callFallocate(path: string, bytes: number): Promise<boolean> {
+  const libc = loadKoffi().load(null);
+  const fallocate = libc.func("int fallocate(int fd, int mode, long offset, long length)");
+  const file = await open(path, "r+");
+  return new Promise<boolean>((respond) => {
+    fallocate.async(file.fd, 0, 0, bytes, (error, result) => respond(!error && result === 0));
+  }).finally(() => file.close());
+}
+
+function byCommand(path: string, bytes: number): Promise<boolean> {
   const absolute = resolve(path);
   if (absolute.includes("\n")) return Promise.resolve(false);
   try {
@@ -36,6 +67,8 @@ export function allocate(path: string, bytes: number): Promise<boolean> {
 
 class Shell {
   isOver = false;
+  /** The system has no shell, so it is not worth spawning one again. */
+  isMissing = false;
   private readonly child = spawn("sh", ["-c", SCRIPT], { cwd: "/", stdio: ["pipe", "pipe", "ignore"] });
   private readonly waiting: ((isDone: boolean) => void)[] = [];
   private readonly idle = setTimeout(() => this.end(), IDLE_MS).unref();
@@ -45,6 +78,9 @@ class Shell {
 
   constructor() {
     const { child, input, output } = this;
+    child.on("error", (error) => {
+      this.isMissing = errorCode(error) === "ENOENT";
+    });
     for (const source of [child, input, output]) source?.on("error", () => this.end());
     output?.on("end", () => this.end());
     output?.on("data", (answers: Buffer) => {
