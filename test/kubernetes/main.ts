@@ -18,6 +18,7 @@ interface Options {
   readonly guide: string;
   readonly archive: string;
   readonly isShort: boolean;
+  readonly apiServerCount: number;
 }
 
 function findProgram(directory: string, name: string, installer: string): string {
@@ -27,7 +28,13 @@ function findProgram(directory: string, name: string, installer: string): string
   process.exit(2);
 }
 
-const { directory, guide: guideFile, archive, isShort }: Options = JSON.parse(process.argv[2]);
+const {
+  directory,
+  guide: guideFile,
+  archive,
+  isShort,
+  apiServerCount,
+}: Options = JSON.parse(process.argv[2]);
 findProgram(kubernetesBin(), "kubeadm", "scripts/kubernetes");
 const [goEtcd, goEtcdctl] = ["etcd", "etcdctl"].map((name) =>
   findProgram(referenceBin(), name, "scripts/reference-etcd"),
@@ -49,7 +56,7 @@ const cluster = await createCluster({
     [ours, image],
     [oursNext, image],
   ]),
-  apiServerCount: isShort ? 1 : 3,
+  apiServerCount,
   keyAlgorithm: isShort ? "ECDSA-P256" : "RSA-2048",
 });
 const guide = new Guide(guideFile);

@@ -58,7 +58,7 @@ export class Procedures {
   async goBackTo35(image: ImageName): Promise<void> {
     await this.prepareToGoBack(image, this.nodes);
     const [migrate, start] = this.guide.steps("To etcd 3.5", 2);
-    // The API server that is left longest writes what the member that stops first has to catch up on.
+    // The first node's API server keeps writing while there is a quorum, so the members stop at different indexes.
     for (const node of this.nodes.toReversed()) await migrate(node);
     await Promise.all(this.nodes.map((node) => start(node)));
     for (const node of this.nodes) await this.checks.runs(node, image);

@@ -1,11 +1,12 @@
 #!/usr/bin/env node
-// npm run test:kubernetes [-- --short]
+// npm run test:kubernetes [-- OPTIONS]
 //
 // Runs the commands of docs/kubernetes.md on a kubeadm cluster of three nodes, under writes through the API
 // server. Needs root on Linux, the Go etcd (REFERENCE_ETCD_BIN) and Kubernetes (scripts/kubernetes, or KUBE_BIN).
 //
-//   --short       starts one API server instead of three, and only takes over, upgrades and goes back
-//   --image FILE  tests this OCI archive instead of the one in release/
+//   --short          only takes over, upgrades and goes back, with keys that are faster to generate
+//   --api-servers N  starts an API server on N of the nodes (default 1), and writes through each of them
+//   --image FILE     tests this OCI archive instead of the one in release/
 //
 // The test runs in network, mount and PID namespaces of its own. It reaches no other machine, and the kernel
 // removes all of its processes and mounts when it exits. The logs of a failed run are kept.
@@ -23,6 +24,7 @@ const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
 const { values } = parseArgs({
   options: {
     short: { type: "boolean", default: false },
+    "api-servers": { type: "string", default: "1" },
     image: { type: "string", default: join(root, `release/etcd-${version}-linux.oci.tar`) },
   },
 });
@@ -33,6 +35,7 @@ function fail(message) {
 }
 
 if (process.platform !== "linux" || process.getuid() !== 0) fail("run it as root on Linux");
+if (!/^[123]$/.test(values["api-servers"])) fail("--api-servers must be 1, 2 or 3");
 if (!existsSync(values.image)) fail(`${values.image} is missing: npm run release -- linux-${process.arch}`);
 
 const directory = mkdtempSync(join(tmpdir(), "etcd-test-kubernetes-"));
@@ -49,6 +52,7 @@ const options = {
   guide: join(root, "docs/kubernetes.md"),
   archive: resolve(values.image),
   isShort: values.short,
+  apiServerCount: Number(values["api-servers"]),
 };
 const namespaces = ["--net", "--pid", "--mount-proc", "--kill-child"];
 const main = [process.execPath, join(directory, "main.mjs"), JSON.stringify(options)];
