@@ -3,9 +3,19 @@
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
+import { createInterface } from "node:readline";
 import { parse } from "yaml";
 
 const TIMEOUT_MS = 10_000;
+
+export class ApiError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
 
 export class Api {
   private readonly agent: Agent;
@@ -24,17 +34,51 @@ export class Api {
 
   /** Resolves to the response's JSON, or to its text if it is not JSON. Rejects unless the status is 2xx. */
   async call<T>(method: string, path: string, body?: object): Promise<T> {
+    const response = await this.send(method, path, body, AbortSignal.timeout(TIMEOUT_MS));
+    const text = await textOf(response);
+    return response.headers["content-type"] === "application/json" ? JSON.parse(text) : (text as T);
+  }
+
+  /** Returns a map by UID that follows the collection at `path`. If the watch ends, the process fails. */
+  async follow<T extends { metadata: { uid: string } }>(path: string): Promise<ReadonlyMap<string, T>> {
+    const objects = new Map<string, T>();
+    const lines = createInterface(await this.send("GET", `${path}?watch=true&timeoutSeconds=86400`));
+    lines.on("line", (line) => {
+      const { type, object }: { type: string; object: T } = JSON.parse(line);
+      if (type === "ERROR") throw new Error(`the watch of ${path} failed: ${line}`);
+      if (type === "DELETED") objects.delete(object.metadata.uid);
+      else objects.set(object.metadata.uid, object);
+    });
+    lines.on("close", () => {
+      throw new Error(`the watch of ${path} was closed`);
+    });
+    return objects;
+  }
+
+  private async send(
+    method: string,
+    path: string,
+    body?: object,
+    signal?: AbortSignal,
+  ): Promise<IncomingMessage> {
+    const json = JSON.stringify(body);
     const headers = {
       "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json",
+      // Node would send the body of a DELETE without any framing.
+      "content-length": Buffer.byteLength(json ?? ""),
     };
-    const options = { agent: this.agent, method, headers, signal: AbortSignal.timeout(TIMEOUT_MS) };
+    const options = { agent: this.agent, method, headers, signal };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request(this.server + path, options, resolve)
         .on("error", reject)
-        .end(JSON.stringify(body));
+        .end(json);
     });
-    const text = Buffer.concat(await response.toArray()).toString();
-    if (response.statusCode! >= 300) throw new Error(`${method} ${path}: ${response.statusCode} ${text}`);
-    return response.headers["content-type"] === "application/json" ? JSON.parse(text) : (text as T);
+    const status = response.statusCode!;
+    if (status >= 300) throw new ApiError(status, `${method} ${path}: ${status} ${await textOf(response)}`);
+    return response;
   }
+}
+
+async function textOf(response: IncomingMessage): Promise<string> {
+  return Buffer.concat(await response.toArray()).toString();
 }

@@ -9,23 +9,20 @@ import type { Machine, Variables } from "./machine.js";
 export type Step = (node: Machine, variables?: Variables) => Promise<string>;
 
 export class Guide {
-  private readonly sections: string[];
   /** The variables that "Before you start" has left in each node's shell. */
   private readonly shells = new Map<Machine, Variables>();
 
-  constructor(file: string) {
-    this.sections = readFileSync(file, "utf8").split(/^#{2,} /m);
-  }
+  constructor(private readonly file: string) {}
 
   async openShell(node: Machine): Promise<void> {
-    const [script] = this.scriptsOf("Before you start", 1);
+    const [script] = scriptsOf(this.file, "Before you start", 1);
     const lines = (await node.run(`set -a\n${script}\nenv -0`)).split("\0").filter(Boolean);
     this.shells.set(node, Object.fromEntries(lines.map((line) => line.split(/=(.*)/s, 2))));
   }
 
   /** @param count how many steps the caller knows, so that a step that is added to the guide fails the test */
   steps(heading: string, count: number): Step[] {
-    return this.scriptsOf(heading, count).map(
+    return scriptsOf(this.file, heading, count).map(
       (script) => (node, variables) => this.run(node, script, variables),
     );
   }
@@ -33,11 +30,13 @@ export class Guide {
   run(node: Machine, script: string, variables: Variables = {}): Promise<string> {
     return node.run(script, { ...this.shells.get(node), ...variables });
   }
+}
 
-  private scriptsOf(heading: string, count: number): string[] {
-    const section = this.sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
-    const blocks = [...section.matchAll(/^( *)```sh\n(.*?)^ *```$/gms)];
-    assert.equal(blocks.length, count, `the number of steps under "${heading}"`);
-    return blocks.map(([, indent, text]) => text.replace(new RegExp(`^${indent}`, "gm"), ""));
-  }
+/** Returns the steps under a heading of a guide, of which there must be `count`. */
+export function scriptsOf(file: string, heading: string, count: number): string[] {
+  const sections = readFileSync(file, "utf8").split(/^#{2,} /m);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
+  const blocks = [...section.matchAll(/^( *)```sh\n(.*?)^ *```$/gms)];
+  assert.equal(blocks.length, count, `the number of steps under "${heading}"`);
+  return blocks.map(([, indent, text]) => text.replace(new RegExp(`^${indent}`, "gm"), ""));
 }

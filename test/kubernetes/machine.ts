@@ -11,15 +11,15 @@ import type { KubeletOptions } from "./kubelet/main.js";
 import type { Image } from "./kubelet/pod.js";
 import type { PodEvent } from "./kubelet/pod-worker.js";
 
-const SUBNET = "10.77.0";
-const GATEWAY = `${SUBNET}.254`;
+export const SUBNET = "10.77.0";
+export const GATEWAY = `${SUBNET}.254`;
 const COMMAND_TIMEOUT_MS = 180_000;
 /** The kubelet stand-in uses it too: it is the only kubeconfig that needs no RBAC objects. */
 export const SUPER_ADMIN_CONF = "/etc/kubernetes/super-admin.conf";
 
 export type Variables = Readonly<Record<string, string>>;
 
-function ip(command: string): void {
+export function ip(command: string): void {
   execFileSync("ip", command.split(" "));
 }
 

@@ -3,11 +3,11 @@
 // of the guide's ways back is taken.
 
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { kubernetesBin, referenceBin } from "../support/programs.js";
 import { Checks } from "./checks.js";
 import { createCluster } from "./cluster.js";
+import { findProgram } from "./find-program.js";
 import { Guide } from "./guide.js";
 import { imageOfProgram, unpackImage } from "./images.js";
 import { Procedures } from "./procedures.js";
@@ -19,13 +19,6 @@ interface Options {
   readonly archive: string;
   readonly isShort: boolean;
   readonly apiServerCount: number;
-}
-
-function findProgram(directory: string, name: string, installer: string): string {
-  const path = resolve(directory, name);
-  if (existsSync(path)) return path;
-  console.error(`test:kubernetes: ${path} is missing: run ${installer}`);
-  process.exit(2);
 }
 
 const {

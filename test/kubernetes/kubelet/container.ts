@@ -59,7 +59,7 @@ export async function startContainer(
   return { exit: exit.signal, exited, kill };
 }
 
-function scriptOf(wanted: ContainerProcess, { rootfs }: Image, { hostsFile }: Sandbox): string {
+function scriptOf(wanted: ContainerProcess, { rootfs }: Image, { etcFiles }: Sandbox): string {
   const inRoot = (path: string): string => join(ROOT, path);
   const [upper, work] = ["upper", "work"].map((name) => join(SCRATCH, name));
   const variables = [...wanted.env].map(([name, value]) => `${name}=${value}`);
@@ -76,7 +76,7 @@ function scriptOf(wanted: ContainerProcess, { rootfs }: Image, { hostsFile }: Sa
     ],
     ["mount", "-t", "proc", "proc", inRoot("proc")],
     ["mount", "-t", "sysfs", "-o", "ro", "sysfs", inRoot("sys")],
-    ["cp", hostsFile, inRoot("etc/hosts")],
+    ["cp", ...etcFiles, inRoot("etc")],
     ["touch", ...DEVICES.map(inRoot)],
     ...DEVICES.map((device) => ["mount", "--bind", device, inRoot(device)]),
     ...wanted.mounts.map(({ source, target, isReadOnly }) => {

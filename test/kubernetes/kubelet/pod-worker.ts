@@ -1,19 +1,30 @@
 // Keeps one pod running as the kubelet does: starts its container, probes it, restarts it when it exits or is
-// unhealthy, and stops it within the grace period. It does not know where the pod comes from. static-pods.ts feeds
-// it manifests; pods of the API server need only another Sandbox.
+// unhealthy, and stops it within the grace period. It does not know where the pod comes from: static-pods.ts
+// reads manifests, and ../../helm/scheduled-pods.ts watches the API server.
 
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { type RunningContainer, startContainer } from "./container.js";
-import { containerOf, type Image, type Pod, type PodStatus, processOf, type Sandbox } from "./pod.js";
+import {
+  type Container,
+  containerOf,
+  type Image,
+  type Pod,
+  type PodStatus,
+  processOf,
+  type Sandbox,
+} from "./pod.js";
 import { Prober } from "./probes.js";
 
 const RESTART_DELAY_MS = 1000;
 
 export interface PodEvent {
   readonly pod: string;
-  /** Stopped: it exited after the worker asked it to. Crashed: it exited by itself. */
-  readonly reason: "Started" | "Stopped" | "Crashed" | "Unhealthy";
+  /**
+   * Stopped: it exited after the worker asked it to. Completed: an init container, or that of a Job, exited
+   * with 0. Crashed: any other exit.
+   */
+  readonly reason: "Started" | "Stopped" | "Completed" | "Crashed" | "Unhealthy";
   /** The image, the exit code, or the probe that failed. */
   readonly detail: string;
 }
@@ -27,6 +38,7 @@ export interface NodeServices {
 
 export class PodWorker {
   private container: RunningContainer | undefined;
+  private phase: PodStatus["phase"] = "Pending";
   private isReady = false;
   private isStopping = false;
   private readonly finished: Promise<void>;
@@ -36,13 +48,14 @@ export class PodWorker {
     private readonly sandbox: Sandbox,
     private readonly node: NodeServices,
   ) {
-    const image = node.images[containerOf(pod).image];
-    this.finished = image === undefined ? Promise.resolve() : this.keepRunning(image);
+    const containers = [...(pod.spec.initContainers ?? []), containerOf(pod)];
+    const hasImages = containers.every(({ image }) => image in node.images);
+    this.finished = hasImages ? this.keepRunning() : Promise.resolve();
   }
 
   get status(): PodStatus {
     return {
-      phase: this.container === undefined ? "Pending" : "Running",
+      phase: this.phase,
       podIP: this.sandbox.ip,
       conditions: [{ type: "Ready", status: this.isReady && !this.isStopping ? "True" : "False" }],
     };
@@ -54,28 +67,46 @@ export class PodWorker {
     await this.finished;
   }
 
-  private async keepRunning(image: Image): Promise<void> {
-    const { pod, sandbox } = this;
-    const logFile = join(this.node.logDirectory, `${pod.metadata.name}.log`);
+  private async keepRunning(): Promise<void> {
+    const { initContainers = [], restartPolicy = "Always" } = this.pod.spec;
+    for (const init of initContainers)
+      while (!this.isStopping && !(await this.completes(init, true))) await pause(RESTART_DELAY_MS);
     while (!this.isStopping) {
-      const container = await startContainer(processOf(pod, image, sandbox), image, sandbox, logFile);
-      this.container = container;
-      this.report("Started", containerOf(pod).image);
-      if (this.isStopping) this.terminate();
-      const probing = new Prober(containerOf(pod), sandbox.ip, container.exit).run({
-        setReady: (isReady) => {
-          this.isReady = isReady;
-        },
-        onUnhealthy: (probe) => {
-          this.report("Unhealthy", probe);
-          this.terminate();
-        },
-      });
-      const [code] = await Promise.all([container.exited, probing]);
-      this.isReady = false;
-      this.report(this.isStopping ? "Stopped" : "Crashed", String(code));
+      const isCompleted = await this.completes(containerOf(this.pod), restartPolicy !== "Always");
+      if (isCompleted || restartPolicy === "Never") {
+        this.phase = isCompleted ? "Succeeded" : "Failed";
+        return;
+      }
       if (!this.isStopping) await pause(RESTART_DELAY_MS);
     }
+  }
+
+  /** Runs a container until it exits. Returns true if it was meant to exit, and did so with 0. */
+  private async completes(spec: Container, mayExit: boolean): Promise<boolean> {
+    const { pod, sandbox } = this;
+    const image = this.node.images[spec.image];
+    const logFile = join(this.node.logDirectory, `${pod.metadata.name}.log`);
+    const container = await startContainer(processOf(pod, image, sandbox, spec), image, sandbox, logFile);
+    const isMain = spec === containerOf(pod);
+    this.container = container;
+    if (isMain) this.phase = "Running";
+    this.report("Started", spec.image);
+    if (this.isStopping) this.terminate();
+    const probing = new Prober(spec, sandbox.ip, container.exit).run({
+      setReady: (isReady) => {
+        this.isReady = isMain && isReady;
+      },
+      onUnhealthy: (probe) => {
+        this.report("Unhealthy", probe);
+        this.terminate();
+      },
+    });
+    const [code] = await Promise.all([container.exited, probing]);
+    this.isReady = false;
+    const isCompleted = mayExit && code === 0;
+    const reason = isCompleted ? "Completed" : "Crashed";
+    this.report(this.isStopping ? "Stopped" : reason, String(code));
+    return isCompleted;
   }
 
   private terminate(): void {

@@ -4,7 +4,7 @@ import { type Container, type ContainerProcess, processOf } from "./pod.js";
 function processWith(fields: Partial<Container>): ContainerProcess {
   const spec = { containers: [{ name: "etcd", image: "etcd", ...fields }] };
   const config = { Env: ["PATH=/bin", "OPTIONS=a=b"], Entrypoint: ["entry"], Cmd: ["default"] };
-  const sandbox = { ip: "10.0.0.1", enter: [], hostsFile: "/etc/hosts", pathOf: () => "/volume" };
+  const sandbox = { ip: "10.0.0.1", enter: [], etcFiles: [], pathOf: () => "/volume" };
   return processOf({ metadata: { name: "etcd-0", namespace: "db" }, spec }, { rootfs: "/", config }, sandbox);
 }
 

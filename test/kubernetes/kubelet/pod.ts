@@ -11,7 +11,9 @@ export interface Pod {
     readonly initContainers?: readonly Container[];
     readonly hostNetwork?: boolean;
     readonly nodeName?: string;
-    readonly securityContext?: SecurityContext;
+    readonly subdomain?: string;
+    readonly restartPolicy?: "Always" | "OnFailure" | "Never";
+    readonly securityContext?: SecurityContext & { readonly fsGroup?: number };
     readonly terminationGracePeriodSeconds?: number;
     readonly volumes?: readonly Volume[];
   };
@@ -48,12 +50,20 @@ export interface SecurityContext {
 export interface Volume {
   readonly name: string;
   readonly hostPath?: { readonly path: string; readonly type?: string };
+  readonly emptyDir?: object;
+  readonly secret?: { readonly secretName: string; readonly defaultMode: number };
+  readonly projected?: {
+    readonly sources: readonly { readonly secret?: { readonly name: string } }[];
+    readonly defaultMode: number;
+  };
+  readonly persistentVolumeClaim?: { readonly claimName: string };
 }
 
 export interface VolumeMount {
   readonly name: string;
   readonly mountPath: string;
   readonly readOnly?: boolean;
+  readonly subPath?: string;
 }
 
 export interface Probe {
@@ -70,7 +80,7 @@ export interface Probe {
 }
 
 export interface PodStatus {
-  readonly phase: "Pending" | "Running";
+  readonly phase: "Pending" | "Running" | "Succeeded" | "Failed";
   readonly podIP: string;
   readonly conditions: readonly { readonly type: "Ready"; readonly status: "True" | "False" }[];
 }
@@ -86,15 +96,15 @@ export interface Image {
   };
 }
 
-/** What a pod gets from its node. A source of pods with networks, Secrets or claims implements it anew. */
+/** What a pod gets from its node. */
 export interface Sandbox {
   readonly ip: string;
   /** A command prefix that enters the pod's network namespace. Empty for the node's network. */
   readonly enter: readonly string[];
-  /** The file that becomes /etc/hosts. */
-  readonly hostsFile: string;
-  /** The directory on the node that backs a volume. */
-  pathOf(volume: Volume): string;
+  /** The files that are copied into /etc, such as `hosts`. */
+  readonly etcFiles: readonly string[];
+  /** The directory on the node that backs a volume, or a subdirectory of it. */
+  pathOf(volume: Volume, subPath?: string): string;
 }
 
 export interface ContainerProcess {
@@ -117,14 +127,18 @@ export function unsupported(what: string): never {
 }
 
 export function containerOf({ spec }: Pod): Container {
-  if (spec.containers.length !== 1 || spec.initContainers?.length) unsupported("several containers in a pod");
-  for (const field of ["envFrom", "lifecycle"]) if (field in spec.containers[0]) unsupported(field);
+  if (spec.containers.length !== 1) unsupported("several containers in a pod");
   return spec.containers[0];
 }
 
 /** Combines pod and image as the kubelet and the container runtime do. */
-export function processOf(pod: Pod, { config }: Image, sandbox: Sandbox): ContainerProcess {
-  const container = containerOf(pod);
+export function processOf(
+  pod: Pod,
+  { config }: Image,
+  sandbox: Sandbox,
+  container = containerOf(pod),
+): ContainerProcess {
+  for (const field of ["envFrom", "lifecycle"]) if (field in container) unsupported(field);
   const variables = new Map<string, string>();
   const expand = (text: string): string =>
     text.replace(/\$\$|\$\(([^)]+)\)/g, (all, name) => (all === "$$" ? "$" : (variables.get(name) ?? all)));
@@ -144,10 +158,13 @@ export function processOf(pod: Pod, { config }: Image, sandbox: Sandbox): Contai
     gid: security.runAsGroup ?? 0,
     hasReadOnlyRoot: security.readOnlyRootFilesystem ?? false,
     mounts: (container.volumeMounts ?? []).map((mount) => {
-      if ("subPath" in mount) unsupported("subPath");
       const volume = pod.spec.volumes?.find(({ name }) => name === mount.name);
       if (volume === undefined) throw new Error(`${pod.metadata.name} has no volume ${mount.name}`);
-      return { source: sandbox.pathOf(volume), target: mount.mountPath, isReadOnly: mount.readOnly ?? false };
+      return {
+        source: sandbox.pathOf(volume, mount.subPath),
+        target: mount.mountPath,
+        isReadOnly: mount.readOnly ?? false,
+      };
     }),
   };
 }

@@ -75,8 +75,9 @@ function hostSandbox(pod: Pod, ip: string): Sandbox {
   return {
     ip,
     enter: [],
-    hostsFile: "/etc/hosts",
-    pathOf({ hostPath }) {
+    etcFiles: ["/etc/hosts"],
+    pathOf({ hostPath }, subPath) {
+      if (subPath !== undefined) unsupported("subPath in static pods");
       const { path, type } = hostPath ?? unsupported("volumes of static pods other than hostPath");
       if (type === "DirectoryOrCreate") mkdirSync(path, { recursive: true });
       return path;
