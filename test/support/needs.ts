@@ -8,7 +8,7 @@ import { existsSync, mkdtempSync, readFileSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inject } from "vitest";
-import { CHROMIUM, PYTHON, PYTHON_ENV, referenceBin, S3_MODULES } from "./programs.js";
+import { CHROMIUM, helmBin, PYTHON, PYTHON_ENV, referenceBin, S3_MODULES } from "./programs.js";
 
 interface Need {
   readonly what: string;
@@ -28,6 +28,7 @@ export type NeedName =
   | "bash"
   | "openssl"
   | "patchelf"
+  | "helm"
   | "mount"
   | "freeze"
   | "network"
@@ -73,6 +74,12 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
     get: "apt install patchelf",
     projects: ["main"],
     isThere: () => runs("patchelf", ["--version"]),
+  },
+  helm: {
+    what: "Helm",
+    get: "scripts/helm",
+    projects: ["main"],
+    isThere: () => existsSync(join(helmBin(), "helm")),
   },
   bash: {
     what: "bash",

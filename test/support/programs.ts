@@ -36,3 +36,9 @@ export function kubernetesBin(): string {
   const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
   return process.env.KUBE_BIN ?? join(cache, "etcd-test-kubernetes", "bin");
 }
+
+/** The directory in which scripts/helm has installed Helm. */
+export function helmBin(): string {
+  const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
+  return process.env.HELM_DIR ?? join(cache, "etcd-test-helm", "bin");
+}

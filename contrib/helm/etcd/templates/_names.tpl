@@ -1,0 +1,80 @@
+{{/*
+Names, labels and URLs. A StatefulSet cannot change its selector or its Service, and a member cannot change its peer
+URL, so these equal those of a release of Bitnami's chart, which can therefore be upgraded to this one.
+*/}}
+
+{{- define "etcd-ts.name" -}}
+{{- $suffix := ternary "" "-etcd" (contains "etcd" .Release.Name) -}}
+{{- .Values.fullnameOverride | default (print .Release.Name $suffix) -}}
+{{- end -}}
+
+{{- define "etcd-ts.labels" -}}
+app.kubernetes.io/name: etcd
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{/* Selects the members' pods, and not those of the Job. */}}
+{{- define "etcd-ts.selector" -}}
+{{ include "etcd-ts.labels" . }}
+app.kubernetes.io/component: etcd
+{{- end -}}
+
+{{- define "etcd-ts.serviceHost" -}}
+{{ include "etcd-ts.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{/* Each member is POD.DOMAIN. */}}
+{{- define "etcd-ts.domain" -}}
+{{ include "etcd-ts.name" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{/* Takes tls.client or tls.peer. */}}
+{{- define "etcd-ts.scheme" -}}
+{{ eq .source "none" | ternary "http" "https" }}
+{{- end -}}
+
+{{- define "etcd-ts.peerUrl" -}}
+{{ include "etcd-ts.scheme" .Values.tls.peer }}://$(POD_NAME).{{ include "etcd-ts.domain" . }}:2380
+{{- end -}}
+
+{{- define "etcd-ts.initialCluster" -}}
+{{- range $i := until (int .Values.replicas) -}}
+{{- $pod := printf "%s-%d" (include "etcd-ts.name" $) $i -}}
+{{ if $i }},{{ end }}{{ $pod }}={{ include "etcd-ts.peerUrl" $ | replace "$(POD_NAME)" $pod }}
+{{- end -}}
+{{- end -}}
+
+{{- define "etcd-ts.serverSecret" -}}
+{{ .Values.tls.client.secretName | default (print (include "etcd-ts.name" .) "-server") }}
+{{- end -}}
+
+{{- define "etcd-ts.peerSecret" -}}
+{{ .Values.tls.peer.secretName | default (print (include "etcd-ts.name" .) "-peer") }}
+{{- end -}}
+
+{{/*
+The certificates that the chart creates, by the CA that signs them. RBAC does not apply at the peer port, so peers have
+a CA of their own. The wildcard lets the cluster grow without new certificates.
+*/}}
+{{- define "etcd-ts.certificates" -}}
+{{- $name := include "etcd-ts.name" . -}}
+{{- $members := print "*." (include "etcd-ts.domain" .) -}}
+{{- $namespace := .Release.Namespace -}}
+client:
+  - secret: {{ $name }}-server
+    commonName: {{ $name }}-server
+    dnsNames:
+      - {{ $members | quote }}
+      - {{ include "etcd-ts.serviceHost" . }}
+      - {{ $name }}.{{ $namespace }}.svc
+      - {{ $name }}.{{ $namespace }}
+      - {{ $name }}
+      - localhost
+  - secret: {{ $name }}-root
+    commonName: root
+    dnsNames: []
+peer:
+  - secret: {{ $name }}-peer
+    commonName: {{ $name }}-peer
+    dnsNames: [{{ $members | quote }}]
+{{- end -}}

@@ -1,0 +1,85 @@
+{{/* What the members' pods and the Job's pod have in common. It satisfies the Pod Security Standard "restricted". */}}
+
+{{- define "etcd-ts.pod" -}}
+serviceAccountName: {{ include "etcd-ts.name" . }}
+automountServiceAccountToken: false
+{{- /* A Service named etcd would add variables such as ETCD_PORT, which the member reads as settings. */}}
+enableServiceLinks: false
+{{- $fixed := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") "fsGroupChangePolicy" "OnRootMismatch" }}
+securityContext: {{ merge (deepCopy (.Values.podSecurityContext | default dict)) $fixed | toJson }}
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+{{- if $value }}
+{{ $field }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "etcd-ts.container" -}}
+image: {{ quote .Values.image }}
+resources: {{ toJson .Values.resources }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end -}}
+
+{{/* Lets etcdctl connect to the client port, with the server's certificate as its own. */}}
+{{- define "etcd-ts.etcdctlTls" -}}
+{{- if ne .Values.tls.client.source "none" -}}
+- {name: ETCDCTL_CACERT, value: /etc/etcd/server/ca.crt}
+{{- if .Values.tls.client.requireCertificate }}
+- {name: ETCDCTL_CERT, value: /etc/etcd/server/tls.crt}
+- {name: ETCDCTL_KEY, value: /etc/etcd/server/tls.key}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* The environment and the volumes of a member, and of the container that restores its data. */}}
+{{- define "etcd-ts.member" -}}
+env:
+  - name: POD_NAME
+    valueFrom: {fieldRef: {fieldPath: metadata.name}}
+  - name: ETCD_INITIAL_CLUSTER
+    value: {{ include "etcd-ts.initialCluster" . | quote }}
+  - name: ETCDCTL_ENDPOINTS
+    value: {{ include "etcd-ts.scheme" .Values.tls.client }}://$(POD_NAME).{{ include "etcd-ts.domain" . }}:2379
+  {{- include "etcd-ts.etcdctlTls" . | nindent 2 }}
+  {{- range $name, $value := .Values.env }}
+  - name: {{ quote $name }}
+    {{- /* Helm reads numbers as floats, which `quote` alone would print as 8.589934592e+09. */}}
+    value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+  {{- end }}
+{{- with .Values.backup.credentialsSecretName }}
+envFrom:
+  - secretRef: {name: {{ quote . }}}
+{{- end }}
+volumeMounts:
+  - {name: data, mountPath: /var/lib/etcd}
+  - {name: tmp, mountPath: /tmp}
+  {{- if .Values.backup.claimName }}
+  - {name: backup, mountPath: /backup}
+  {{- end }}
+  {{- range $volume, $_ := include "etcd-ts.memberSecrets" . | fromYaml }}
+  - {name: {{ $volume }}, mountPath: /etc/etcd/{{ $volume }}, readOnly: true}
+  {{- end }}
+{{- end -}}
+
+{{/* The Secrets that a member mounts, by their directory in /etc/etcd. */}}
+{{- define "etcd-ts.memberSecrets" -}}
+{{- if ne .Values.tls.client.source "none" }}
+server: {{ include "etcd-ts.serverSecret" . | quote }}
+{{- end }}
+{{- if ne .Values.tls.peer.source "none" }}
+peer: {{ include "etcd-ts.peerSecret" . | quote }}
+{{- end }}
+{{- with .Values.auth.jwtKey.secretName }}
+jwt: {{ quote . }}
+{{- end }}
+{{- end -}}

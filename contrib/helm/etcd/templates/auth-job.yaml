@@ -1,0 +1,44 @@
+{{- if .Values.auth.rootPassword.secretName }}
+{{- $hasTls := ne .Values.tls.client.source "none" }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "etcd-ts.name" . }}-auth
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  template:
+    metadata:
+      labels:
+        {{- include "etcd-ts.labels" . | nindent 8 }}
+        app.kubernetes.io/component: auth
+    spec:
+      {{- include "etcd-ts.pod" . | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: auth
+          {{- include "etcd-ts.container" . | nindent 10 }}
+          command: [etcdctl, auth, enable]
+          args:
+            - --root-password-file=/etc/etcd/password/{{ .Values.auth.rootPassword.key }}
+            - --dial-timeout=2m
+            - --command-timeout=2m
+          env:
+            - name: ETCDCTL_ENDPOINTS
+              value: {{ include "etcd-ts.scheme" .Values.tls.client }}://{{ include "etcd-ts.serviceHost" . }}:2379
+            {{- include "etcd-ts.etcdctlTls" . | nindent 12 }}
+          volumeMounts:
+            - {name: password, mountPath: /etc/etcd/password, readOnly: true}
+            {{- if $hasTls }}
+            - {name: server, mountPath: /etc/etcd/server, readOnly: true}
+            {{- end }}
+      volumes:
+        - name: password
+          secret: {secretName: {{ quote .Values.auth.rootPassword.secretName }}}
+        {{- if $hasTls }}
+        - name: server
+          secret: {secretName: {{ include "etcd-ts.serverSecret" . | quote }}}
+        {{- end }}
+{{- end }}

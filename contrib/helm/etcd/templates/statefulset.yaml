@@ -1,0 +1,137 @@
+{{- $name := include "etcd-ts.name" . }}
+{{- $clientScheme := include "etcd-ts.scheme" .Values.tls.client }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+spec:
+  replicas: {{ add .Values.replicas .Values.retiringPods }}
+  serviceName: {{ $name }}-headless
+  # No member of a new cluster is ready before all have started. Upgrades still replace one pod at a time.
+  podManagementPolicy: Parallel
+  # Gives clients time to return to a member before the next one stops.
+  minReadySeconds: 5
+  selector:
+    matchLabels: {{- include "etcd-ts.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "etcd-ts.selector" . | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+    spec:
+      {{- include "etcd-ts.pod" . | nindent 6 }}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: {{ eq .Values.spread "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {{- include "etcd-ts.selector" . | nindent 14 }}
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "etcd-ts.selector" . | nindent 14 }}
+      {{- with .Values.backup.restore }}
+      initContainers:
+        - name: restore
+          {{- include "etcd-ts.container" $ | nindent 10 }}
+          {{- include "etcd-ts.member" $ | nindent 10 }}
+          command: [etcdutl, snapshot, restore]
+          args:
+            - {{ printf "%s/%s" ($.Values.backup.url | trimSuffix "/" | default "/backup") . | quote }}
+            - --name=$(POD_NAME)
+            - --data-dir=/var/lib/etcd/data
+            - --initial-advertise-peer-urls={{ include "etcd-ts.peerUrl" $ }}
+            - --initial-cluster=$(ETCD_INITIAL_CLUSTER)
+            - {{ print "--initial-cluster-token=" . | quote }}
+            # Revisions must not go backwards for clients that have seen later ones.
+            - --bump-revision=1000000000
+            - --mark-compacted
+      {{- end }}
+      containers:
+        - name: etcd
+          {{- include "etcd-ts.container" . | nindent 10 }}
+          {{- include "etcd-ts.member" . | nindent 10 }}
+          command: [etcd]
+          args:
+            - --auto-join
+            - --name=$(POD_NAME)
+            - --data-dir=/var/lib/etcd/data
+            - --listen-client-urls={{ $clientScheme }}://0.0.0.0:2379
+            - --advertise-client-urls={{ $clientScheme }}://$(POD_NAME).{{ include "etcd-ts.domain" . }}:2379
+            - --listen-peer-urls={{ include "etcd-ts.scheme" .Values.tls.peer }}://0.0.0.0:2380
+            - --initial-advertise-peer-urls={{ include "etcd-ts.peerUrl" . }}
+            - --listen-metrics-urls=http://0.0.0.0:2381
+            {{- if ne .Values.tls.client.source "none" }}
+            - --cert-file=/etc/etcd/server/tls.crt
+            - --key-file=/etc/etcd/server/tls.key
+            {{- if .Values.tls.client.requireCertificate }}
+            - --trusted-ca-file=/etc/etcd/server/ca.crt
+            - --client-cert-auth
+            {{- end }}
+            {{- end }}
+            {{- if ne .Values.tls.peer.source "none" }}
+            - --peer-cert-file=/etc/etcd/peer/tls.crt
+            - --peer-key-file=/etc/etcd/peer/tls.key
+            - --peer-trusted-ca-file=/etc/etcd/peer/ca.crt
+            - --peer-client-cert-auth
+            {{- if ne .Values.tls.peer.source "secret" }}
+            # This CA signs only members, so a reverse lookup of a new pod's address would add nothing but delay.
+            - --peer-skip-client-san-verification
+            {{- end }}
+            {{- end }}
+            {{- if .Values.auth.jwtKey.secretName }}
+            - --auth-token=jwt,sign-method=RS256,ttl=10m,priv-key=/etc/etcd/jwt/{{ .Values.auth.jwtKey.key }}
+            {{- end }}
+            {{- with .Values.backup }}
+            {{- if or .claimName .url }}
+            - {{ empty .url | ternary "--backup-dir=/backup" (print "--backup-url=" .url) | quote }}
+            - --backup-interval={{ .interval }}
+            - --backup-keep={{ int .keep }}
+            {{- end }}
+            {{- end }}
+          ports:
+            - {name: client, containerPort: 2379}
+            - {name: peer, containerPort: 2380}
+            - {name: metrics, containerPort: 2381}
+          # A member with a large database can take minutes to start.
+          startupProbe:
+            httpGet: {port: metrics, path: /livez}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: {port: metrics, path: /livez}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 6
+          # New pods count as ready until the old ones list them, or the rollout that tells the old ones would not begin.
+          readinessProbe:
+            httpGet: {port: metrics, path: "/readyz?exclude=listed"}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        {{- with .Values.backup.claimName }}
+        - name: backup
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
+        {{- range $volume, $secret := include "etcd-ts.memberSecrets" . | fromYaml }}
+        - name: {{ $volume }}
+          secret: {secretName: {{ quote $secret }}}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ quote .Values.storage.size }}

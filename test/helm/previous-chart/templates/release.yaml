@@ -1,0 +1,70 @@
+{{- $name := print .Release.Name "-etcd" }}
+{{- $domain := printf "%s-headless.%s.svc.cluster.local" $name .Release.Namespace }}
+{{- $labels := dict "app.kubernetes.io/name" "etcd" "app.kubernetes.io/instance" .Release.Name "app.kubernetes.io/component" "etcd" | toJson }}
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: {{ $name }}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: {{ $name }}}
+stringData: {etcd-root-password: {{ .Values.auth.rbac.rootPassword }}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: {{ $name }}-jwt-token}
+stringData: {jwt-token.pem: {{ genPrivateKey "rsa" | quote }}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: {{ $name }}}
+spec:
+  selector: {{ $labels }}
+  ports: [{name: client, port: 2379}, {name: peer, port: 2380}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: {{ $name }}-headless}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{ $labels }}
+  ports: [{name: client, port: 2379}, {name: peer, port: 2380}]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: {{ $name }}}
+spec:
+  replicas: {{ .Values.replicaCount }}
+  serviceName: {{ $name }}-headless
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {{ $labels }}}
+  template:
+    metadata: {labels: {{ $labels }}}
+    spec:
+      serviceAccountName: {{ $name }}
+      automountServiceAccountToken: false
+      securityContext: {runAsUser: 1001, runAsGroup: 1001, fsGroup: 1001, runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+      containers:
+        - name: etcd
+          image: {{ with .Values.image }}{{ .registry }}/{{ .repository }}:{{ .tag }}{{ end }}
+          command: {{ toJson .Values.command }}
+          securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          readinessProbe: {{ toJson .Values.customReadinessProbe }}
+          env:
+            - {name: ETCD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: ETCD_ON_K8S, value: "yes"}
+            - {name: ETCD_DATA_DIR, value: /bitnami/etcd/data}
+            - {name: ETCD_AUTH_TOKEN, value: "jwt,priv-key=/token/jwt-token.pem,sign-method=RS256"}
+            - {name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379"}
+            - {name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380"}
+            - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(ETCD_NAME).{{ $domain }}:2379"}
+            - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(ETCD_NAME).{{ $domain }}:2380"}
+            - {name: ETCD_INITIAL_CLUSTER_TOKEN, value: previous}
+            - name: ETCD_INITIAL_CLUSTER
+              value: {{ range $i := until (int .Values.replicaCount) }}{{ if $i }},{{ end }}{{ $name }}-{{ $i }}=http://{{ $name }}-{{ $i }}.{{ $domain }}:2380{{ end }}
+          volumeMounts: [{name: data, mountPath: /bitnami/etcd}, {name: token, mountPath: /token}]
+      volumes: [{name: token, secret: {secretName: {{ $name }}-jwt-token}}]
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Gi}}}
