@@ -59,9 +59,6 @@ export class JoiningHost extends Host {
     this.joiner = joiner;
     this.isWaiting = false;
     this.outdated = undefined;
-    // The data directory stands for a mounted volume. Otherwise a crash between its creation and the fsync of
-    // its parent would let a later power loss take it, which the platform does not count as a lost disk.
-    await disk.syncDirectory("/");
     const booted = await joiner.boot(options);
     if (life.isOver) return booted;
     this.onBooted(life, booted);
