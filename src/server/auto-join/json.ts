@@ -28,7 +28,7 @@ export const flag: Reader<boolean> = (value) => (typeof value === "boolean" ? va
 export const id: Reader<bigint> = (value) =>
   typeof value === "string" && /^[1-9a-f][0-9a-f]{0,15}$/.test(value) ? BigInt(`0x${value}`) : undefined;
 
-export function oneOf<const T extends string>(...choices: T[]): Reader<T> {
+export function oneOf<T extends string>(...choices: T[]): Reader<T> {
   return (value) => choices.find((choice) => choice === value);
 }
 
