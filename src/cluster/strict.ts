@@ -26,7 +26,7 @@ export interface Connectivity {
   activeSince(id: MemberId): number | undefined;
 }
 
-function quorum(voters: number): number {
+export function quorumOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
@@ -55,7 +55,7 @@ export function addError(
   const voters = votersOf(members);
   // A single-member cluster may always grow, because that is how a cluster is rebuilt from one member.
   if (voters.length <= 1) return undefined;
-  const after = quorum(voters.length + 1);
+  const after = quorumOf(voters.length + 1);
   if (!isLearner && startedCount(voters) < after) return ErrMemberNotEnoughStarted;
   return connectedCount(voters, view) < after ? ErrUnhealthy : undefined;
 }
@@ -69,16 +69,16 @@ export function removeError(
   if (members.some((member) => member.id === id && member.isLearner)) return undefined;
   const voters = votersOf(members);
   const others = voters.filter((member) => member.id !== id);
-  if (startedCount(others) < quorum(others.length)) return ErrMemberNotEnoughStarted;
+  if (startedCount(others) < quorumOf(others.length)) return ErrMemberNotEnoughStarted;
   // A member that is down does not contribute to the current quorum, so removing it is safe.
   if (id !== view.selfId && view.activeSince(id) === undefined) return undefined;
-  return connectedCount(voters, view) - 1 < quorum(voters.length - 1) ? ErrUnhealthy : undefined;
+  return connectedCount(voters, view) - 1 < quorumOf(voters.length - 1) ? ErrUnhealthy : undefined;
 }
 
 /** Returns an error if promoting a learner now would endanger the quorum. */
 export function promoteError(members: readonly Member[]): RpcError | undefined {
   const voters = votersOf(members);
-  return startedCount(voters) + 1 < quorum(voters.length + 1) ? ErrMemberNotEnoughStarted : undefined;
+  return startedCount(voters) + 1 < quorumOf(voters.length + 1) ? ErrMemberNotEnoughStarted : undefined;
 }
 
 /**

@@ -3,7 +3,7 @@
 // wherever the last one stopped. DESIGN.md explains the rules and has a table of cases, and reconciler.ts
 // carries out the decision.
 
-import { hexId, type Member } from "#cluster";
+import { hexId, type Member, quorumOf } from "#cluster";
 import type { MemberId } from "#proto";
 import {
   type EmptyReport,
@@ -13,7 +13,6 @@ import {
   type Listed,
   listText,
   type OutdatedReport,
-  quorumOf,
   type Report,
   type RunningReport,
   sharesUrl,

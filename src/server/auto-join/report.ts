@@ -2,7 +2,7 @@
 // --initial-cluster lists, and whether it has usable data. All decisions of auto-join are based on these
 // reports. A report only describes its sender, and is never a request for a change.
 
-import type { Member } from "#cluster";
+import { type Member, quorumOf } from "#cluster";
 import type { MemberId } from "#proto";
 import { arrayOf, decode, encode, flag, id, objectOf, oneOf, type Reader, text } from "./json.js";
 
@@ -115,10 +115,6 @@ export function listText(list: readonly Listed[]): string {
 /** Returns true if the member has run. Its name proves nothing, because founders have one from the start. */
 export function hasPublished({ clientUrls }: Member): boolean {
   return clientUrls.length > 0;
-}
-
-export function quorumOf(voters: number): number {
-  return Math.floor(voters / 2) + 1;
 }
 
 /** Returns true if a quorum of `voters` has reported a list that contains `entry`. */
