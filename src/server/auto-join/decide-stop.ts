@@ -1,5 +1,5 @@
 // Decides whether the reports of the listed members prove that a member with data must stop. Raft does not
-// tell a member that it was removed while it was down, and a sole voter needs nobody to serve clients.
+// tell a member that it was removed while it was down, and a sole voter needs no peer to serve clients.
 //
 // A report with the same cluster ID is not always about the same history. A restore, or another bootstrap
 // with the same list and token, reuses the IDs, and a volume from before that may be started again.

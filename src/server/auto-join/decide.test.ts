@@ -112,7 +112,7 @@ const CHANGE_CASES: readonly ChangeCase[] = [
   ["The leader is the only one that is not listed", three, [2, 3], lists([2, 3], 2, 3), "transfer leadership m2"],
   ["m3 is dead, and the list has m4 in its place", three, SWAPPED, [...lists(SWAPPED, 2), empty(4, {}, SWAPPED)], "remove m3: no longer listed", { absent: ids(3) }],
   ["The same, but m4 has not been started", three, SWAPPED, lists(SWAPPED, 2), "nothing", { absent: ids(3) }],
-  ["The learner m4 is stopped, and nobody lists it", [...three, learner(4)], THREE, lists(THREE, 2, 3), "remove m4: no longer listed", { absent: ids(4) }],
+  ["The learner m4 is stopped, and no member lists it", [...three, learner(4)], THREE, lists(THREE, 2, 3), "remove m4: no longer listed", { absent: ids(4) }],
   ["An unlisted learner runs, and m3 waits to be added", [...without(3), learner(4)], THREE, [running(2), empty(3), running(4, {}, FIVE)], "wait"],
 ];
 

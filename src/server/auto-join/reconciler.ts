@@ -75,7 +75,7 @@ export class Reconciler {
    */
   async whenServing(hasJoined: boolean): Promise<void> {
     const { replica } = this.parts;
-    // A sole voter needs nobody to become ready, even if it is an old copy from before the cluster grew.
+    // A sole voter needs no peer to become ready, even if it is an old copy from before the cluster grew.
     if (replica.isOnlyVoter) this.stopIfOutdated(await this.pollAll(this.list), true);
     while (hasJoined && replica.isLearner && !replica.isStopped)
       await sleep(this.environment.clock, PROMOTION_CHECK_MS);
