@@ -132,15 +132,16 @@ test("a member that waits for the others ends with the cluster", async () => {
 test("a member that is being started again ends with the cluster, however long it takes to let go of its files", async () => {
   const cluster = await Etcd.cluster(2);
   await cluster.kill(1);
-  const { start } = Etcd;
+  const starter = Etcd as unknown as { launch: typeof Etcd.start };
+  const { launch } = starter;
   const order: string[] = [];
   let letGo = (): void => {};
   const held = new Promise<void>((resolve) => {
     letGo = resolve;
   });
-  const slow = vi.spyOn(Etcd, "start").mockImplementation(async (...given) => {
+  const slow = vi.spyOn(starter, "launch").mockImplementation(async (...given) => {
     try {
-      return await start(...given);
+      return await launch(...given);
     } finally {
       await held;
       order.push("member ended");

@@ -12,7 +12,7 @@ import { type AddressInfo, createServer, type Server, Socket } from "node:net";
 /** How many bytes one direction of a connection buffers before it stops reading. */
 const HELD_BYTES_MAX = 1 << 20;
 /** Listen options for a free port. Without `exclusive`, the workers of `node:cluster` would all share it. */
-export const ANY_PORT = { host: "127.0.0.1", port: 0, exclusive: true } as const;
+const ANY_PORT = { host: "127.0.0.1", port: 0, exclusive: true } as const;
 const SENDER = /x-server-from: ([0-9a-f]+)/i;
 
 interface Endpoint {

@@ -3,9 +3,7 @@
 // or partition a member while the process keeps running. A member that is killed and restarted still has
 // everything that it had fsynced.
 
-import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sleep } from "#base";
@@ -14,9 +12,9 @@ import { ConfigError } from "#config";
 import { ZapShapedLogger } from "#observability";
 import { NODE_CLOCK } from "#rpc";
 import { MemoryDisk } from "#storage";
-import { ANY_PORT, ClusterNetwork } from "./cluster-network.js";
+import { ClusterNetwork } from "./cluster-network.js";
 import type { EtcdSettings } from "./config.js";
-import { checkNames, type EmbedOptions, type Names } from "./embed-options.js";
+import { checkNames, type Names, type StartOptions } from "./embed-options.js";
 import type { Member } from "./member.js";
 import { OpenClients } from "./open-clients.js";
 
@@ -35,6 +33,9 @@ type OwnSettings =
   | ("name" | "dataDir" | "walDir" | "logOutputs" | "initialCluster" | "initialClusterState")
   | ("listenClientUrls" | "listenPeerUrls" | "advertiseClientUrls" | "initialAdvertisePeerUrls");
 
+/** The kernel chooses the port as it is bound, so no other program can take it first. */
+const ANY_URL = "http://127.0.0.1:0";
+
 /** How often `leader` checks whether there is a leader. */
 const LEADER_POLL_MS = 20;
 
@@ -44,7 +45,7 @@ interface RunningMember {
   stop(): Promise<void>;
 }
 
-type StartMember = (settings: EtcdSettings, options: EmbedOptions) => Promise<RunningMember>;
+type StartMember = (settings: EtcdSettings, options: StartOptions) => Promise<RunningMember>;
 
 /** The state of one member, which outlives the servers that are started and killed for it. */
 class Slot {
@@ -154,21 +155,21 @@ export class EtcdCluster implements AsyncDisposable {
     // From here on, `kill` applies to the server that is being started.
     slot.server = undefined;
     await slot.ending;
-    const [peerPort, clientPort] = await freePorts(2);
     signal.throwIfAborted();
+    // The previous server's ports are released, so they may already belong to another program.
+    for (const network of [this.peers, this.outside]) network.lead(i, 0);
     this.peers.reset(i);
     slot.isDown = false;
     this.connect();
     const { memory, settings } = this.options;
     const logger = this.loggerOf(slot);
-    this.peers.lead(i, peerPort);
-    this.outside.lead(i, clientPort);
-    const own = {
-      ...slot.settings,
-      listenPeerUrls: [`http://127.0.0.1:${peerPort}`],
-      listenClientUrls: [`http://127.0.0.1:${clientPort}`],
+    const onBound = (peerPort: number, clientPort: number): void => {
+      if (signal.aborted) return;
+      this.peers.lead(i, peerPort);
+      this.outside.lead(i, clientPort);
     };
-    const options = { memory, memoryDisk: slot.disk, logger, signal };
+    const own = { ...slot.settings, listenPeerUrls: [ANY_URL], listenClientUrls: [ANY_URL] };
+    const options = { memory, memoryDisk: slot.disk, logger, signal, onBound };
     const starting = this.startMember({ ...settings, ...own }, options);
     slot.ending = starting.catch(() => {});
     slot.server = await starting;
@@ -279,16 +280,4 @@ function voteOf({ server, isFrozen }: Slot): { id: bigint; leader: bigint } | un
   if (server === undefined || isFrozen || server.member.isStopped) return undefined;
   const { cluster, leader } = server.member;
   return { id: cluster.localId, leader };
-}
-
-/** Returns ports that are free at the moment. */
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(ANY_PORT));
-  const ports: number[] = [];
-  for (const server of servers) {
-    if (!server.listening) await once(server, "listening");
-    ports.push((server.address() as AddressInfo).port);
-  }
-  for (const server of servers) server.close();
-  return ports;
 }

@@ -40,6 +40,12 @@ export interface EmbedOptions {
   readonly signal?: AbortSignal;
 }
 
+/** The options with which a test cluster starts its members. */
+export interface StartOptions extends EmbedOptions {
+  /** Called when the ports are bound, before the member contacts its peers. */
+  readonly onBound?: (peerPort: number, clientPort: number) => void;
+}
+
 export const EMBED_OPTIONS: Names<EmbedOptions> = {
   memory: true,
   memoryDisk: true,

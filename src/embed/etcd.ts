@@ -21,7 +21,7 @@ import type { ClusterOptions, EtcdCluster } from "./cluster.js";
 import { completeConfig, type EtcdSettings } from "./config.js";
 import { checkConfig } from "./config-check.js";
 import { createMember, type MemberParts } from "./create-member.js";
-import { checkNames, EMBED_OPTIONS, type EmbedOptions } from "./embed-options.js";
+import { checkNames, EMBED_OPTIONS, type EmbedOptions, type StartOptions } from "./embed-options.js";
 import { createHttp, type Poller } from "./http.js";
 import { Listeners } from "./listeners.js";
 import { type Member, memberOf } from "./member.js";
@@ -77,6 +77,10 @@ export class Etcd {
    */
   static async start(settings: EtcdSettings = {}, options: EmbedOptions = {}): Promise<Etcd> {
     checkNames(options, EMBED_OPTIONS, "Etcd.start");
+    return Etcd.launch(settings, options);
+  }
+
+  private static async launch(settings: EtcdSettings, options: StartOptions): Promise<Etcd> {
     const config = completeConfig(settings);
     checkConfig(config);
     // An embedded server logs only errors unless the application configures logging.
@@ -99,7 +103,7 @@ export class Etcd {
   private static async attempt(
     config: EtcdConfig,
     settings: EtcdSettings,
-    options: EmbedOptions,
+    options: StartOptions,
     logger: ZapShapedLogger,
     outdated?: Identity,
   ): Promise<Etcd> {
@@ -110,6 +114,7 @@ export class Etcd {
     try {
       certificates = await loadCertificates(config, logger);
       listeners = await Listeners.bind(config, certificates, logger);
+      options.onBound?.(listeners.port("peers", 0), listeners.port("clients", 0));
       if (settings.advertiseClientUrls === undefined) config.advertiseClientUrls = listeners.urls("clients");
       if (config.autoJoin) autoJoin = new AutoJoin(listeners, options.signal, outdated);
       parts = await createMember(config, options, certificates, logger, autoJoin);
@@ -144,7 +149,7 @@ export class Etcd {
    */
   static async cluster(count: number, options: ClusterOptions = {}): Promise<EtcdCluster> {
     const { EtcdCluster } = await import("./cluster.js");
-    return EtcdCluster.start(count, options, (settings, own) => Etcd.start(settings, own));
+    return EtcdCluster.start(count, options, (settings, own) => Etcd.launch(settings, own));
   }
 
   /** Creates a client that calls this server directly, without the network. It is closed with the server. */
