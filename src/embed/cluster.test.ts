@@ -12,7 +12,7 @@ import { hexId, Membership, memberIdOf } from "#cluster";
 import { defaultConfig, type EtcdConfig } from "#config";
 import { ZapShapedLogger } from "#observability";
 import { sha1 } from "#server";
-import { until } from "#testing";
+import { freePort, until } from "#testing";
 import { Authority } from "../../test/client/certificates.js";
 import { Etcd } from "./etcd.js";
 
@@ -21,15 +21,6 @@ const open: { close(): Promise<void> | void }[] = [];
 afterEach(async () => {
   for (const one of open.splice(0).reverse()) await one.close();
 });
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const address = server.address();
-      server.close(() => resolve(address !== null && typeof address === "object" ? address.port : 0));
-    });
-  });
-}
 
 function start(name: string, peerUrl: string, more: Partial<EtcdConfig>, memory = true): Promise<Etcd> {
   const logger = new ZapShapedLogger("error", "json", { write: () => {} });

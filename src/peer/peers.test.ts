@@ -261,7 +261,6 @@ describe("membership", () => {
     await connected(members);
     const [one, two] = members;
     await two.stop();
-    two.port = 0;
     await two.reserve();
     await two.start();
     one.host.addresses = [one.address, two.address];

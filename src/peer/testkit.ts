@@ -12,7 +12,7 @@ import {
   type SnapshotTransfer,
 } from "#proto";
 import { RpcListener, type ServerTls } from "#rpc";
-import { until } from "#testing";
+import { freePort, until } from "#testing";
 import { PeerHttpClient, type PeerTls } from "./http-client.js";
 import { Peers } from "./peers.js";
 import type { HashKv, LeaseTimeToLive, PeerAddress, PeerHost, PeerVersions, Standing } from "./ports.js";
@@ -161,10 +161,7 @@ export class TestMember {
 
   /** Picks a free port without serving on it, so that the other members can be told the URL first. */
   async reserve(): Promise<void> {
-    const listener = new RpcListener({});
-    await listener.listen({ host: "127.0.0.1", port: this.port });
-    this.port = listener.port;
-    await listener.close();
+    this.port = await freePort();
   }
 
   async start(): Promise<void> {

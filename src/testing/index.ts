@@ -5,6 +5,7 @@ export { cases, seeds } from "./cases.js";
 export { ManualClock } from "./manual-clock.js";
 export { MemoryBuckets } from "./memory-buckets.js";
 export * from "./message-text.js";
+export { freePort } from "./ports.js";
 export * from "./scenario.js";
 export { turns } from "./turns.js";
 export { until } from "./until.js";

@@ -13,8 +13,6 @@ const RUN_MS_MAX = 240_000;
 const VIOLATIONS_SHOWN = 10;
 /** An end that nobody can catch, as by SIGKILL, loses no more than these. */
 const RUNS_BETWEEN_SUMS = 10;
-/** Apart from the ports of vitest's workers, which could take one while a member is down. */
-const PORTS = { TEST_PORT_FIRST: "10000", TEST_PORT_LAST: "25999" };
 
 type Outcome = { readonly report: RunReport } | { readonly error: string };
 
@@ -50,7 +48,7 @@ export class Campaign {
   async run(): Promise<boolean> {
     if (!this.canStall) print("Left out: disk stalls, which need root, loop devices and fsfreeze");
     const { runs, parallel } = this.options;
-    await Promise.all(Array.from({ length: parallel }, (_, lane) => this.work(lane)));
+    await Promise.all(Array.from({ length: parallel }, () => this.work()));
     print(this.sum());
     if (this.failed === 0) rmSync(this.root, { recursive: true, force: true });
     return this.ended === runs && this.failed === 0;
@@ -62,12 +60,12 @@ export class Campaign {
     for (const child of this.running) killAll(child);
   }
 
-  private async work(lane: number): Promise<void> {
+  private async work(): Promise<void> {
     while (this.next < this.options.runs && !this.isStopping) {
       const seed = this.options.seed + this.next++;
       const folder = join(this.root, `seed-${seed}`);
       mkdirSync(folder);
-      const outcome = await this.runOne(seed, folder, lane);
+      const outcome = await this.runOne(seed, folder);
       if (this.isStopping) return;
       const hasFailed = this.count(seed, outcome, folder);
       if (!hasFailed) rmSync(folder, { recursive: true, force: true });
@@ -75,10 +73,9 @@ export class Campaign {
     }
   }
 
-  private async runOne(seed: number, folder: string, lane: number): Promise<Outcome> {
+  private async runOne(seed: number, folder: string): Promise<Outcome> {
     const args = [String(seed), this.options.kind, folder, this.canStall ? "yes" : "no"];
     const child = fork(this.worker, args, {
-      env: { ...process.env, ...PORTS, VITEST_POOL_ID: String(lane) },
       serialization: "advanced", // a violation has ids, which are bigints
       detached: true, // a process group, so that its members end with it
       ...(this.canStall ? { execPath: "unshare", execArgv: ["--mount", process.execPath] } : {}),
