@@ -27,6 +27,7 @@ export type { OtherMembers, PeerLinks, Questions } from "./peers.js";
 export { openServer, type Server, type ServerEnvironment } from "./server.js";
 export { sha1 } from "./sha1.js";
 export { RemovedError } from "./tasks/removal.js";
+export { type Mark, Timeline } from "./timeline.js";
 export { findV2Keys, mayServeV2, v2KeysProblem } from "./v2-keys.js";
 export { type Evidence, judge, PROOF_TIMEOUTS } from "./voting/judge.js";
 export { standingOf } from "./voting/standing.js";

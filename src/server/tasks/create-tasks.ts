@@ -9,6 +9,7 @@ import { Leader } from "../leader.js";
 import { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
 import type { OtherMembers } from "../peers.js";
 import { type HashKvOf, hasherOf } from "../store-hashes.js";
+import { Timeline } from "../timeline.js";
 import { autoCompact } from "./auto-compact.js";
 import { type BackgroundTask, together } from "./background-task.js";
 import { ClusterVersion } from "./cluster-version.js";
@@ -40,6 +41,7 @@ export interface BackgroundTasks {
   readonly readiness: Readiness;
   readonly revokeLeases: RevokeLeases;
   readonly statistics: MaintenanceStatistics;
+  readonly timeline: Timeline;
   readonly transferLeadership: TransferLeadership;
   readonly votingRight: VotingRight;
 }
@@ -65,7 +67,13 @@ export function createBackgroundTasks(
   const revokeLeases = new RevokeLeases(leases, auth, replica, environment);
   const votingRight = new VotingRight(booted, members, replica, ask, environment);
   const readiness = new Readiness(members, replica, ask, votingRight, corruptionCheck, environment);
+  const applied = () =>
+    replica.statistics.isInstalling
+      ? undefined
+      : { index: replica.appliedIndex, revision: store.currentRevision };
+  const timeline = new Timeline(applied, environment.clock);
   const all = together([
+    timeline,
     votingRight,
     followMembers(members, links),
     new ClusterVersion(members, replica, ask, environment),
@@ -95,6 +103,7 @@ export function createBackgroundTasks(
     readiness,
     revokeLeases,
     statistics,
+    timeline,
     transferLeadership,
     votingRight,
   };

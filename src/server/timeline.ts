@@ -1,0 +1,110 @@
+// Remembers when this member applied which index and revision. Raft entries carry no time, so this is what
+// turns a time into a revision, for the archive and for clients. It samples on the server's tick, which costs
+// a write nothing. It is kept in memory only, and older marks are thinned out so that its size is bounded.
+//
+// A mark may be late, but should never be early: whoever goes back to a time must not get a write that came
+// after it. So when the wall clock is stepped back, or another member's clock is ahead, the timeline keeps to
+// the later clock. It does so for a limited time, or one wrong reading would shift all marks forever.
+
+import type { Clock } from "#base";
+
+/** By `timeMs`, in milliseconds since 1970, the entries up to `index` were applied and led to `revision`. */
+export interface Mark {
+  readonly index: number;
+  readonly revision: number;
+  readonly timeMs: number;
+}
+
+/** With constant writes, at least the last 100 seconds keep a mark for every tick. */
+export const MARKS_MAX = 4096;
+/** How long the timeline keeps to a later clock after it last saw it. */
+export const LATER_CLOCK_MS = 3_600_000;
+
+interface Sample {
+  readonly index: number;
+  readonly revision: number;
+  /** By `Clock.now`. */
+  readonly atMs: number;
+  /** What had to be added to `atMs` to get the time of day. */
+  readonly offsetMs: number;
+}
+
+export class Timeline {
+  private samples: Sample[] = [];
+  private offsetMs = Number.NEGATIVE_INFINITY;
+  private offsetSeenAtMs = 0;
+
+  /** @param applied returns undefined while a snapshot is installed, when index and revision may disagree */
+  constructor(
+    private readonly applied: () => Omit<Mark, "timeMs"> | undefined,
+    private readonly clock: Pick<Clock, "now" | "wallTime">,
+  ) {}
+
+  onTick(): void {
+    this.mark();
+  }
+
+  /** Records the present state, and returns it with the present time. */
+  mark(): Mark | undefined {
+    const timeMs = this.now();
+    const applied = this.applied();
+    if (applied === undefined) return undefined;
+    const { index, revision } = applied;
+    if (index !== this.samples.at(-1)?.index) {
+      if (this.samples.length >= MARKS_MAX) this.thin();
+      this.samples.push({ index, revision, atMs: this.clock.now(), offsetMs: this.offsetMs });
+    }
+    return { index, revision, timeMs };
+  }
+
+  /** The time of day by the latest clock that is known, in milliseconds since 1970. */
+  now(): number {
+    this.observe(this.clock.wallTime());
+    return Math.ceil(this.clock.now() + this.offsetMs);
+  }
+
+  /** Notes that some member's clock has already shown `timeMs`. */
+  observe(timeMs: number): void {
+    const nowMs = this.clock.now();
+    if (timeMs - nowMs < this.offsetMs && nowMs - this.offsetSeenAtMs < LATER_CLOCK_MS) return;
+    this.offsetMs = timeMs - nowMs;
+    this.offsetSeenAtMs = nowMs;
+  }
+
+  /** Returns the marks with an index above `index`, oldest first. */
+  marksAfter(index: number): Mark[] {
+    return this.samples
+      .filter((sample) => sample.index > index)
+      .map(({ index, revision, atMs, offsetMs }) => {
+        // If the clock has been stepped forward since, it was probably behind when the sample was taken.
+        return { index, revision, timeMs: Math.ceil(atMs + Math.max(offsetMs, this.offsetMs)) };
+      });
+  }
+
+  /** Returns the newest mark that has no write after `timeMs`; undefined if the timeline starts later. */
+  markAt(timeMs: number): Mark | undefined {
+    const marks = this.marksAfter(-1);
+    const after = marks.findIndex((mark) => mark.timeMs > timeMs);
+    return after < 0 ? marks.at(-1) : marks[after - 1];
+  }
+
+  /** How long ago the entry after `index` was applied; undefined if no mark has it yet. */
+  ageAfter(index: number): number | undefined {
+    const sample = this.samples[this.samples.findLastIndex((sample) => sample.index <= index) + 1];
+    return sample === undefined ? undefined : this.clock.now() - sample.atMs;
+  }
+
+  /**
+   * Drops a quarter of the samples: those whose loss leaves the shortest interval in relation to its age. It
+   * never drops two neighbours, the oldest sample, or one of the newest quarter.
+   */
+  private thin(): void {
+    const { samples } = this;
+    const nowMs = this.clock.now();
+    const loss = (i: number): number =>
+      (samples[i + 1].atMs - samples[i - 1].atMs) / (nowMs - samples[i].atMs + 1);
+    const candidates = Array.from({ length: (MARKS_MAX * 3) / 8 }, (_, i) => 2 * i + 1);
+    const dropped = new Set(candidates.sort((a, b) => loss(a) - loss(b)).slice(0, MARKS_MAX / 4));
+    this.samples = samples.filter((_, i) => !dropped.has(i));
+  }
+}
