@@ -2,6 +2,7 @@
 // these rules. The checks run in etcd's order, so that both report the same error when there are several.
 
 import { isIP } from "node:net";
+import { resolve } from "node:path";
 import { parseBucketUrl } from "#backup";
 import { errorText, type LogLevel } from "#base";
 import {
@@ -20,7 +21,7 @@ import {
   withDefaults,
 } from "#config";
 import { parseLimit } from "#fairness";
-import { checkRotated, parseCollector, parseRotation } from "#observability";
+import { checkRotated, logFiles, parseCollector, parseRotation } from "#observability";
 import { suiteOptions } from "#rpc";
 
 const ELECTION_MS_MAX = 50_000;
@@ -127,8 +128,18 @@ function checkLogging(config: EtcdConfig): void {
     logFormat === "json" || logFormat === "console",
     `unknown log format: ${String(logFormat)}, supported values json, console`,
   );
+  const { auditLog = "", auditLogReadPrefixes = [] } = config;
+  const isAuditFile = !["", "stdout", "stderr"].includes(auditLog);
+  demand(
+    auditLog !== "" || auditLogReadPrefixes.length === 0,
+    "--audit-log-read-prefixes needs --audit-log, which names the file to write to",
+  );
+  demand(
+    !isAuditFile || !logFiles(logOutputs).some((path) => resolve(path) === resolve(auditLog)),
+    "--audit-log and --log-outputs name the same file; give the audit log a file of its own",
+  );
   if (!enableLogRotation) return;
-  checkRotated(logOutputs);
+  if (!isAuditFile || logFiles(logOutputs).length > 0) checkRotated(logOutputs);
   parseRotation(logRotation);
 }
 

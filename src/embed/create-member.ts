@@ -11,7 +11,7 @@ import type { ZapShapedLogger } from "#observability";
 import { Ask, PeerHttpClient, Peers } from "#peer";
 import { ETCD_VERSION } from "#proto";
 import { NODE_CLOCK } from "#rpc";
-import { boot, openServer, RemovedError, type Server } from "#server";
+import { type AuditQueue, boot, openServer, RemovedError, type Server } from "#server";
 import {
   BboltBackend,
   MemoryDisk,
@@ -45,6 +45,7 @@ export async function createMember(
   certificates: ServerCertificates,
   logger: ZapShapedLogger,
   autoJoin: AutoJoin | undefined,
+  auditQueue: AuditQueue | undefined,
 ): Promise<MemberParts> {
   if (options.memory === true) checkMemoryOption(config, logger);
   useNativeCrc32c();
@@ -59,6 +60,7 @@ export async function createMember(
     random: new SeededRandom((Math.random() * 0x100000000) | 0),
     logger,
     failure,
+    auditQueue,
     bounds: options.memory === true ? { walSegmentBytes: MEMORY_SEGMENT_BYTES } : undefined,
   };
   const bootOptions: AutoJoinOptions = {

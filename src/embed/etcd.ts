@@ -16,6 +16,7 @@ import { inProcessConnector } from "#proxy";
 import { NODE_CLOCK, RpcServer } from "#rpc";
 import { type Identity, registerMethods, type Server } from "#server";
 import { GRPC_OVERHEAD_BYTES } from "#state";
+import { type OpenAuditLog, openAuditLog } from "./audit-log.js";
 import { AutoJoin } from "./auto-join.js";
 import type { ClusterOptions, EtcdCluster } from "./cluster.js";
 import { completeConfig, type EtcdSettings } from "./config.js";
@@ -52,12 +53,13 @@ export class Etcd {
     readonly logger: ZapShapedLogger,
     parts: MemberParts,
     private readonly listeners: Listeners,
+    private readonly auditLog: OpenAuditLog | undefined,
   ) {
     this.server = parts.server;
     this.peers = parts.peers;
     this.certificates = parts.certificates;
     this.rpc = createRpcServer(config, this.server, logger);
-    this.recipes = new Recipes(this.rpc, () => this.server.replica.isLearner);
+    this.recipes = new Recipes(this.rpc, () => this.server.replica.isLearner, auditLog !== undefined);
     this.backups = Backups.of(config, parts.server, NODE_CLOCK, logger);
     this.spans = config.tracing.enabled ? new SpanExporter(config.tracing, logger) : undefined;
     parts.failure.listen(() => {
@@ -89,11 +91,14 @@ export class Etcd {
       options.logger ?? createLogger(isLoggingConfigured ? config : { ...config, logLevel: "error" });
     const closeLog = (): void => (options.logger === undefined ? logger.close() : undefined);
     logStart(config, logger);
+    let auditLog: OpenAuditLog | undefined;
     try {
-      const etcd = await Etcd.attempt(config, settings, options, logger);
+      auditLog = await openAuditLog(config, logger);
+      const etcd = await Etcd.attempt(config, settings, options, logger, auditLog);
       etcd.closeLog = closeLog;
       return etcd;
     } catch (error) {
+      await auditLog?.close();
       closeLog();
       throw error;
     }
@@ -105,6 +110,7 @@ export class Etcd {
     settings: EtcdSettings,
     options: StartOptions,
     logger: ZapShapedLogger,
+    auditLog: OpenAuditLog | undefined,
     outdated?: Identity,
   ): Promise<Etcd> {
     let autoJoin: AutoJoin | undefined;
@@ -117,8 +123,8 @@ export class Etcd {
       options.onBound?.(listeners.port("peers", 0), listeners.port("clients", 0));
       if (settings.advertiseClientUrls === undefined) config.advertiseClientUrls = listeners.urls("clients");
       if (config.autoJoin) autoJoin = new AutoJoin(listeners, options.signal, outdated);
-      parts = await createMember(config, options, certificates, logger, autoJoin);
-      const etcd = new Etcd(config, logger, parts, listeners);
+      parts = await createMember(config, options, certificates, logger, autoJoin, auditLog?.queue);
+      const etcd = new Etcd(config, logger, parts, listeners, auditLog);
       await unlessAborted(etcd.startServing(autoJoin), options.signal);
       return etcd;
     } catch (error) {
@@ -134,7 +140,7 @@ export class Etcd {
       const cause = parts?.failure.error ?? error;
       const identity = autoJoin?.outdatedBy(cause);
       if (identity === undefined) throw cause;
-      return Etcd.attempt(config, settings, options, logger, identity);
+      return Etcd.attempt(config, settings, options, logger, auditLog, identity);
     }
   }
 
@@ -157,13 +163,18 @@ export class Etcd {
     return this.clients.create({
       ...config,
       endpoints: ["in-process:1"],
-      connector: inProcessConnector(this.rpc),
+      connector: inProcessConnector(this.rpc, undefined, { via: "embedded" }),
     });
   }
 
   /** Returns the port of the n-th client listener. This is useful for listen URLs with port 0. */
   clientPort(n = 0): number {
     return this.listeners.port("clients", n);
+  }
+
+  /** Reopens the file of the audit log, after an external tool such as logrotate has renamed it. */
+  reopenAuditLog(): void {
+    this.auditLog?.reopen();
   }
 
   /**
@@ -181,7 +192,16 @@ export class Etcd {
 
   private async startServing(autoJoin: AutoJoin | undefined): Promise<void> {
     const { config, logger, server, peers, certificates, listeners, rpc, backups } = this;
-    const { http, pollers } = createHttp(config, server, peers, rpc, certificates, backups, logger);
+    const { http, pollers } = createHttp(
+      config,
+      server,
+      peers,
+      rpc,
+      certificates,
+      backups,
+      logger,
+      this.auditLog?.queue,
+    );
     if (this.spans !== undefined) traceCalls(rpc, config.tracing.samplesPerMillion, this.spans);
     listeners.serve("peers", undefined, peers.serve(server.peerHost));
     server.start(rpc.group);
@@ -220,6 +240,7 @@ export class Etcd {
       await server.stop();
     } finally {
       // This must also run if the disk has failed, or background tasks would keep the process alive.
+      await this.auditLog?.close();
       await this.spans?.close();
       closeCertificates(this.certificates);
     }

@@ -19,7 +19,15 @@ import {
 import type { Peers } from "#peer";
 import { JsonGateway } from "#proxy";
 import type { RpcServer } from "#rpc";
-import { HealthChecks, HttpApi, Metrics, registerMetrics, type Server } from "#server";
+import {
+  type AuditQueue,
+  auditMetrics,
+  HealthChecks,
+  HttpApi,
+  Metrics,
+  registerMetrics,
+  type Server,
+} from "#server";
 import { NodeDisk } from "#storage";
 
 /** A background task that feeds the HTTP endpoints. It runs for as long as the server serves clients. */
@@ -36,6 +44,7 @@ export function createHttp(
   certificates: ServerCertificates,
   backups: Backups | undefined,
   logger: ZapShapedLogger,
+  auditQueue: AuditQueue | undefined,
 ): { readonly http: HttpApi; readonly pollers: readonly Poller[] } {
   const { replica, state } = server;
   const checks = new HealthChecks(replica, state.alarms);
@@ -48,6 +57,7 @@ export function createHttp(
   );
   metrics.add(inodes.rows);
   registerBackups(metrics, backups);
+  if (auditQueue !== undefined) metrics.add(auditMetrics(auditQueue));
   registerExpiry(metrics, certificates);
   registerSharedCa(metrics, certificates);
   const samples =

@@ -29,6 +29,7 @@ export class Recipes {
   constructor(
     private readonly rpc: RpcServer,
     isLearner: () => boolean,
+    private readonly isAudited = false,
   ) {
     for (const [service, methods] of Object.entries(RECIPES))
       for (const [name, kind] of Object.entries(methods)) {
@@ -46,9 +47,10 @@ export class Recipes {
 
   private handlerOf(name: string): Handler {
     if (this.clients === undefined) {
-      this.clients = new InProcessClients(this.rpc);
-      const { withClient } = this.clients;
-      this.methods = [...lockMethods(withClient), ...electionMethods(withClient)];
+      const clients = new InProcessClients(this.rpc);
+      const via = (name: string) => (this.isAudited ? clients.withAuditedClient(name) : clients.withClient);
+      this.clients = clients;
+      this.methods = [...lockMethods(via("lock")), ...electionMethods(via("election"))];
     }
     return this.methods.find((method) => method.name === name)!.handler as Handler;
   }

@@ -44,6 +44,16 @@ export class ApplyResult {
   succeeded = false;
 }
 
+/** What the last write or transaction did. It is valid until the next one. */
+export interface WriteTrace {
+  /** The number of keys that were put or deleted. */
+  readonly changes: number;
+  /** For a transaction, whether its comparisons held, and then those of each nested one that was executed. */
+  readonly path: readonly boolean[];
+  /** For a transaction, the number of keys that each executed DeleteRange deleted. */
+  readonly deleted: readonly number[];
+}
+
 export class Store implements History {
   private readonly state: StoreState;
   private readonly leases: Leases;
@@ -140,6 +150,10 @@ export class Store implements History {
    */
   get writeCost(): number {
     return this.size.cost;
+  }
+
+  get lastWrite(): WriteTrace {
+    return { changes: this.write.changes, path: this.txns.path, deleted: this.txns.deleted };
   }
 
   /** Applies a Put. The response body is written to `out`, which is undefined if no client is waiting. */

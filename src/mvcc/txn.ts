@@ -39,7 +39,10 @@ const TAG_SUCCEEDED = 0x10;
 const TAG_RESPONSES = 0x1a;
 export class TxnRunner {
   /** The branch chosen for each transaction (true means success), in pre-order. */
-  private readonly path: boolean[] = [];
+  readonly path: boolean[] = [];
+  /** The number of keys that each executed DeleteRange has deleted. Later elements are stale. */
+  readonly deleted: number[] = [];
+  private deletes = 0;
   private pathAt = 0;
   private readonly revision = new KeyRevision();
   private readonly cursor: KeyCursor;
@@ -66,6 +69,7 @@ export class TxnRunner {
     const error = this.check(req);
     if (error !== undefined) return error;
     this.pathAt = 0;
+    this.deletes = 0;
     this.execute(req, out);
     return undefined;
   }
@@ -184,7 +188,7 @@ export class TxnRunner {
 
   private perform(op: RequestOp, out: WireWriter | undefined): void {
     if (op instanceof PutRequest) this.write.put(op, this.state.index.find(op.key), out);
-    else if (op instanceof DeleteRangeRequest) this.write.deleteRange(op, out);
+    else if (op instanceof DeleteRangeRequest) this.deleted[this.deletes++] = this.write.deleteRange(op, out);
     else if (isTxn(op)) this.execute(op, out);
     else if (op !== undefined && out !== undefined) this.range(op, out);
   }

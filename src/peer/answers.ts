@@ -5,6 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { fromBinary } from "@bufbuild/protobuf";
 import { leasepb, messageBytes, type RpcError, rpcpb } from "#proto";
+import { remoteName } from "#rpc";
 import { readBody } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
 import { BODY_BYTES_MAX, LEASE_BODY_BYTES_MAX } from "./limits.js";
@@ -42,7 +43,7 @@ export function standing(host: PeerHost, path: string): Reply {
 export async function promote(host: PeerHost, request: IncomingMessage, path: string): Promise<Reply> {
   const id = /^\d{1,20}$/.test(path) ? BigInt(path) : undefined;
   if (id === undefined || id >= 2n ** 64n) return textReply(404, `member ${path} not found in cluster`);
-  const outcome = await host.promote(id, request.headers.authorization ?? "");
+  const outcome = await host.promote(id, request.headers.authorization ?? "", remoteName(request.socket));
   return outcome.ok ? members(host) : refuse(outcome.error);
 }
 

@@ -106,8 +106,8 @@ export interface PeerHost {
   versions(): PeerVersions;
   /** Returns the member's report as JSON, or undefined if it runs without --auto-join. */
   autoJoinReport?(): string | undefined;
-  /** Promotes a learner. `token` is the client's auth token, or empty if it has none. */
-  promote(id: MemberId, token: string): Promise<Outcome<void>>;
+  /** Promotes a learner. `token` is the client's auth token, or empty; `remote` is the peer's address. */
+  promote(id: MemberId, token: string, remote?: string): Promise<Outcome<void>>;
   /** Renews a lease and returns its TTL in seconds, or ErrNotLeader if this member is not the leader. */
   renewLease(id: bigint): Promise<Outcome<number>>;
   leaseTimeToLive(id: bigint, withKeys: boolean): Promise<Outcome<LeaseTimeToLive>>;

@@ -6,7 +6,7 @@ import { type DescMessage, fromBinary, type MessageInitShape, type MessageShape 
 import { errorText, WireError } from "#base";
 import { type Client, EtcdError, type SessionLease, type UnaryMethod } from "#client";
 import { messageBytes, StatusCode } from "#proto";
-import type { CallObserver, Metadata } from "#rpc";
+import type { CallObserver, CallOrigin, Metadata } from "#rpc";
 
 /** A call as its handler sees it. The rpc module's ServerCall implements this. */
 export interface ProxyCall {
@@ -17,6 +17,9 @@ export interface ProxyCall {
    * without a certificate.
    */
   readonly commonName?: string | undefined;
+  /** The caller's address, and what forwards its call if it has no connection of its own. */
+  readonly remote?: string;
+  readonly origin?: CallOrigin | undefined;
   /**
    * A unary handler sets this to be notified of cancellation. The transport must then call its `onCancel`.
    */
@@ -44,7 +47,7 @@ export type ProxyMethod = { readonly service: string; readonly name: string } & 
 
 /** Runs `work` with a client that has the permissions of the caller of `call`. */
 export type WithClient = <T>(
-  call: Pick<ProxyCall, "commonName" | "metadata">,
+  call: Pick<ProxyCall, "commonName" | "metadata" | "origin" | "remote">,
   work: (client: Client) => Promise<T>,
 ) => Promise<T>;
 

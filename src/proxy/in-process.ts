@@ -2,15 +2,16 @@
 // services that it implements on top of its own API, such as Lock and Election.
 
 import { Client, type Connector, rpcConnector } from "#client";
-import { connectInProcess, type RpcServer } from "#rpc";
+import { type CallOrigin, connectInProcess, type RpcServer } from "#rpc";
 import type { WithClient } from "./call.js";
 
 /**
  * Returns a connector that always connects to `server`, ignoring the endpoint.
  * @param commonName the user to authenticate as, as if by a client certificate
+ * @param origin what the audit log shows about the client
  */
-export function inProcessConnector(server: RpcServer, commonName?: string): Connector {
-  return rpcConnector(() => connectInProcess(server, { commonName }));
+export function inProcessConnector(server: RpcServer, commonName?: string, origin?: CallOrigin): Connector {
+  return rpcConnector(() => connectInProcess(server, { commonName, origin }));
 }
 
 /**
@@ -27,22 +28,36 @@ export class InProcessClients {
   readonly withClient: WithClient = async ({ commonName, metadata }, work) => {
     const hasToken = metadata?.get("token") !== undefined || metadata?.get("authorization") !== undefined;
     if (commonName === undefined || hasToken) return work(this.shared);
-    const own = this.create(commonName);
-    try {
-      return await work(own);
-    } finally {
-      own.close();
-    }
+    return this.withOwn(work, commonName);
   };
+
+  /** Like `withClient`, but every caller gets a dedicated client, so that the audit log can name it. */
+  withAuditedClient(via: string): WithClient {
+    return ({ commonName, origin, remote }, work) =>
+      this.withOwn(work, commonName, { via, remote, commonName: origin?.commonName ?? commonName });
+  }
 
   close(): void {
     this.shared.close();
   }
 
-  private create(commonName: string | undefined): Client {
+  private async withOwn<T>(
+    work: (client: Client) => Promise<T>,
+    commonName: string | undefined,
+    origin?: CallOrigin,
+  ): Promise<T> {
+    const own = this.create(commonName, origin);
+    try {
+      return await work(own);
+    } finally {
+      own.close();
+    }
+  }
+
+  private create(commonName: string | undefined, origin?: CallOrigin): Client {
     return new Client({
       endpoints: ["in-process:1"],
-      connector: inProcessConnector(this.server, commonName),
+      connector: inProcessConnector(this.server, commonName, origin),
     });
   }
 }

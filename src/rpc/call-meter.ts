@@ -1,5 +1,5 @@
 // Hooks through which the owner of a server measures what each client costs, for fair scheduling and usage
-// metrics. The rpc module itself knows only connections and calls, not clients.
+// metrics, and follows calls for its audit log. The rpc module knows only connections and calls, not clients.
 
 /** Receives the costs of one call. Its methods must not throw. */
 export interface CallMeter {
@@ -8,6 +8,21 @@ export interface CallMeter {
   onSent(bytes: number): void;
   /** The main thread has spent this long on the call. */
   onWorked(ms: number): void;
+}
+
+/** Is told the final status of one call, even if the client has cancelled it. It must not throw. */
+export interface CallAudit {
+  onEnded(code: number, text: string): void;
+}
+
+/** On whose behalf an in-process connection makes its calls. It is only logged, and grants no permissions. */
+export interface CallOrigin {
+  /** The part of the server that makes the calls. */
+  readonly via: string;
+  /** The client's address, if it differs from that of the connection. */
+  readonly remote?: string | undefined;
+  /** The common name in the client's verified certificate. */
+  readonly commonName?: string | undefined;
 }
 
 /** State that the handlers attach to a connection for as long as it is open. */

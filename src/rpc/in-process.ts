@@ -4,6 +4,7 @@
 
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
+import type { CallOrigin } from "./call-meter.js";
 import { NODE_CLOCK } from "./node-clock.js";
 import type { RpcServer } from "./server.js";
 
@@ -14,6 +15,8 @@ export interface Caller {
   readonly remotePort?: number | undefined;
   /** The calling user, who is treated as if a client certificate had this common name. */
   readonly commonName?: string | undefined;
+  /** What the audit log shows about the client. */
+  readonly origin?: CallOrigin | undefined;
 }
 
 /** Returns the client's end of a new connection. It emits "connect" in a later event-loop iteration. */
@@ -22,7 +25,9 @@ export function connectInProcess(server: RpcServer, caller: Caller = {}): Socket
   const far = new MemorySocket(caller);
   near.peer = far;
   far.peer = near;
-  server.accept(far as unknown as Socket).provedName = caller.commonName;
+  const connection = server.accept(far as unknown as Socket);
+  connection.provedName = caller.commonName;
+  connection.origin = caller.origin;
   NODE_CLOCK.setNext(() => near.emit("connect"));
   return near as unknown as Socket;
 }

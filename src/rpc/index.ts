@@ -4,13 +4,14 @@
 export { ADDRESSES } from "./addresses.js";
 export { BoundPort, type ListenAddress, listenOn } from "./bound-port.js";
 export { BUDGETS, HTTP_LIMITS } from "./budgets.js";
-export type { Attachment, CallMeter, ConnectionSlot } from "./call-meter.js";
+export type { Attachment, CallAudit, CallMeter, CallOrigin, ConnectionSlot } from "./call-meter.js";
 export { CallStatus, RpcStatusError } from "./call-status.js";
 export { commonNameIn, isValidFor, namesOf } from "./certificate-names.js";
 export { Usage } from "./certificate-path.js";
 export type { ClientCall, ClientObserver } from "./client-call.js";
 export { type CallMetadata, type CallOptions, ClientConnection } from "./client-connection.js";
 export { CLIENT_MARK } from "./client-mark.js";
+export { remoteName } from "./connection.js";
 export { type ConnectionGroup, TransportCounters } from "./connection-group.js";
 export { type ConnectOptions, dial, type ServerAddress } from "./dial.js";
 export { type DialOptions, dialTls } from "./dial-tls.js";

@@ -11,7 +11,7 @@
 import { assert, EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
 import { messageTooLarge, type RpcError, StatusCode } from "#proto";
 import { BUDGETS } from "./budgets.js";
-import type { CallMeter, ConnectionSlot } from "./call-meter.js";
+import type { CallAudit, CallMeter, CallOrigin, ConnectionSlot } from "./call-meter.js";
 import type { CallQueue } from "./call-queue.js";
 import type { Http2Connection } from "./connection.js";
 import { writeHeaders } from "./frame-writer.js";
@@ -106,6 +106,7 @@ interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly maxReceiveBytes: number;
   readonly maxSendBytes: number;
   readonly commonName: string | undefined;
+  readonly origin: CallOrigin | undefined;
   readonly onPanic: ((panic: Panic) => void) | undefined;
   awaitTurn(): void;
   countHead(head: RequestHead, by: 1 | -1): number;
@@ -123,6 +124,8 @@ export class ServerCall extends GrpcStream implements InboxCall {
   meter: CallMeter | undefined = undefined;
   /** Set by the handler to tell the log what the request is about. */
   subject: Uint8Array | undefined = undefined;
+  /** Set by the handler to learn how the call ends. */
+  audit: CallAudit | undefined = undefined;
   /** The total size of the messages sent so far. */
   sentBytes = 0;
   /** The callbacks of a streaming handler. A unary handler may set it to learn of a cancellation. */
@@ -192,6 +195,10 @@ export class ServerCall extends GrpcStream implements InboxCall {
    */
   get commonName(): string | undefined {
     return this.owner.commonName;
+  }
+
+  get origin(): CallOrigin | undefined {
+    return this.owner.origin;
   }
 
   // -- for the handler ----------------------------------------------------------------------------------
@@ -523,6 +530,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
     }
     const { stats, timer } = this.method;
     stats.handled[code]++;
+    this.audit?.onEnded(code, text);
     if (timer !== undefined) timer.onHandled(this, code, this.owner.group.clock.now() - this.beganMs, text);
   }
 

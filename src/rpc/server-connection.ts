@@ -6,7 +6,7 @@ import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { Panic } from "#base";
 import { BUDGETS, DEFAULTS } from "./budgets.js";
-import type { Attachment } from "./call-meter.js";
+import type { Attachment, CallOrigin } from "./call-meter.js";
 import { CallQueue } from "./call-queue.js";
 import { commonNameOf } from "./certificate-names.js";
 import { CLOSED_BY_US } from "./closed-streams.js";
@@ -85,6 +85,8 @@ export class ServerConnection extends Http2Connection {
    * it.
    */
   provedName: string | undefined = undefined;
+  /** Set for an in-process connection. */
+  origin: CallOrigin | undefined = undefined;
   attachment: Attachment | undefined = undefined;
   private readonly keepalive: Keepalive;
   private readonly heavyWatch = new StallWatch(BUDGETS.heavyStallMs);

@@ -5,6 +5,7 @@
 export type { SharingCall, StreamCall, UnaryCall } from "./api/call.js";
 export { METHODS, type MethodRow, pathOf, registerMethods } from "./api/methods.js";
 export { Services } from "./api/services.js";
+export { type AuditOutput, AuditQueue, auditMetrics } from "./audit/queue.js";
 export { JwtTokens } from "./auth/jwt.js";
 export { createJwtSigner } from "./auth/jwt-keys.js";
 export { BCRYPT_COST_DEFAULT, isBcryptCost, PasswordHasher } from "./auth/password-hash.js";

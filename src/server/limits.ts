@@ -18,6 +18,20 @@ export const READ_COST = REQUEST_COST / 2;
 export const RANGE_COST = 32 * REQUEST_COST;
 /** Bytes of a key, and of the end of a range, in the log line of a slow request. */
 export const LOGGED_KEY_BYTES_MAX = 127;
+/** Keys and names in the audit log are truncated to these sizes. */
+export const AUDIT_KEY_BYTES_MAX = 2048;
+export const AUDIT_NAME_BYTES_MAX = 256;
+/** The operations of a transaction continue on another line of the audit log beyond this size. */
+export const AUDIT_SPLIT_BYTES = 6 * 1024;
+/** The size of a buffer for audit lines. It is written once it is half full, so it never has to grow. */
+export const AUDIT_CHUNK_BYTES = 512 * 1024;
+/** The total size of those buffers, beyond which lines are dropped. */
+export const AUDIT_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
+/** How long an audit line waits for others, so that they share a write. */
+export const AUDIT_FLUSH_MS = 20;
+export const AUDIT_RETRY_MS = 1000;
+/** How long a member that stops waits for its audit log. */
+export const AUDIT_CLOSE_MS = 3000;
 /** The longest throttle. */
 export const THROTTLE_MS_MAX = 30 * 24 * 3600 * 1000;
 /** The rate limiter of a client is dropped when it has been idle for this long. */

@@ -10,6 +10,7 @@ import { BUILD, ETCD_VERSION, type MemberId } from "#proto";
 import type { Replica } from "#replica";
 import { publisherIn, type State } from "#state";
 import type { Services } from "./api/services.js";
+import type { Audited } from "./audit/audit-log.js";
 import type { Reconciler } from "./auto-join/reconciler.js";
 import { confirmed } from "./own-requests.js";
 import type { BackgroundTasks } from "./tasks/create-tasks.js";
@@ -22,7 +23,7 @@ export function createPeerHost(
   replica: Replica,
   tasks: Pick<BackgroundTasks, "fullDisk" | "hashKv" | "votingRight">,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
-  { clock, config, failure }: Pick<Environment, "clock" | "config" | "failure">,
+  { auditLog, clock, config, failure }: Pick<Environment, "clock" | "config" | "failure"> & Audited,
   reconciler?: Pick<Reconciler, "report">,
 ): PeerHost {
   const { members } = state;
@@ -58,7 +59,14 @@ export function createPeerHost(
       const isDiskFull = tasks.fullDisk.problem !== undefined;
       return { ...standing, leaderPriority: config.leaderPriority ?? 0, isDiskFull };
     },
-    promote: (id) => cluster.reconfigure.promote(id),
+    promote: async (id, _token, remote = "") => {
+      const outcome = await cluster.reconfigure.promote(id);
+      auditLog?.record("MemberPromote", "peer", outcome.ok ? undefined : outcome.error, (line) => {
+        line.name("address", remote);
+        line.id("target_member", id);
+      });
+      return outcome;
+    },
     renewLease: (id) => lease.renewals.renew(id),
     leaseTimeToLive: (id, withKeys) => lease.timeToLiveHere(id, withKeys),
     hashKv: async (wanted) => {

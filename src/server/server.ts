@@ -9,6 +9,8 @@ import type { PeerHost } from "#peer";
 import { Replica, type ReplicaEnvironment } from "#replica";
 import { State } from "#state";
 import { Services } from "./api/services.js";
+import { AuditLog } from "./audit/audit-log.js";
+import type { AuditQueue } from "./audit/queue.js";
 import type { PasswordHasher } from "./auth/password-hash.js";
 import { Reconciler } from "./auto-join/reconciler.js";
 import type { Booted } from "./boot/boot.js";
@@ -22,6 +24,8 @@ import { translatingLinks } from "./translating-links.js";
 
 export interface ServerEnvironment extends ReplicaEnvironment {
   readonly failure: Failure;
+  /** Receives the lines of the audit log. Undefined without --audit-log. */
+  readonly auditQueue?: AuditQueue | undefined;
 }
 
 /** How users are authenticated. */
@@ -42,6 +46,7 @@ export class Server {
   readonly peerHost: PeerHost;
   /** Flushes the responses that were written in the current event-loop iteration. */
   private output = { flush(): void {} };
+  private readonly auditLog: AuditLog | undefined;
   private announcedTerm = 0;
   private isAbandoned = false;
 
@@ -56,9 +61,10 @@ export class Server {
     private readonly environment: ServerEnvironment,
     keptIndex: readonly ArrayBuffer[] | undefined,
   ) {
-    const { failure } = environment;
-    const guarded = { ...environment, clock: guardedClock(environment) };
-    this.state = new State(booted.origin.backend, tokens, guarded, keptIndex);
+    const { auditQueue, failure } = environment;
+    this.state = new State(booted.origin.backend, tokens, environment, keptIndex);
+    this.auditLog = auditQueue && new AuditLog(auditQueue, this.state.store);
+    const guarded = { ...environment, clock: guardedClock(environment), auditLog: this.auditLog };
     const remedying = { ...guarded, failure: withRemedies(guarded, this.state.members, booted.localId) };
     const links = translatingLinks(others.links, this.state.members);
     this.replica = new Replica(booted.origin, this.state, links, remedying);
@@ -82,6 +88,11 @@ export class Server {
    */
   start(output: { flush(): void }): void {
     this.output = output;
+    this.auditLog?.record("AuditStart", "server", undefined, (line) => {
+      line.id("cluster_id", this.booted.clusterId);
+      line.id("member_id", this.booted.localId);
+      if (this.environment.config.forceNewCluster) line.value("force_new_cluster", true);
+    });
     this.replica.start(this);
     this.tasks.all.start();
     this.reconciler?.start();
@@ -102,6 +113,7 @@ export class Server {
     this.replica.stop();
     this.halt();
     await inTurn([() => this.settle(), () => closeAll(this.booted.files)]);
+    this.auditLog?.record("AuditStop", "server", undefined, () => {});
   }
 
   private createReconciler({ ask }: OtherMembers, environment: Environment): Reconciler {

@@ -1,6 +1,7 @@
 // The testing module holds the helpers that the tests of several modules share. Only tests import it, and it
 // is not published.
 
+export * from "./audit-lines.js";
 export { cases, seeds } from "./cases.js";
 export { ManualClock } from "./manual-clock.js";
 export { MemoryBuckets } from "./memory-buckets.js";

@@ -361,7 +361,7 @@ const ADVISORIES: readonly Advisory<Place>[] = [
     mistake: "requests to the gateway are those of the user whom the server's own certificate names",
     patch: {
       file: "proxy/json/gateway.js",
-      find: "connectInProcess(this.rpc, { remoteAddress, remotePort })",
+      find: "connectInProcess(this.rpc, { remoteAddress, remotePort, origin })",
       replace: 'connectInProcess(this.rpc, { remoteAddress, remotePort, commonName: "root" })',
     },
     expected: ["400"],

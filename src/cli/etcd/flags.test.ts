@@ -11,6 +11,8 @@ import { ETCD_FLAGS } from "./flags.js";
 const OWN = [
   "client-limits",
   ...[
+    "audit-log",
+    "audit-log-read-prefixes",
     "auto-join",
     "backup-dir",
     "backup-url",

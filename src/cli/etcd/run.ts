@@ -43,6 +43,7 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
   process.on("SIGTERM", stopBy);
   process.on("SIGINT", stopBy);
   if (logFiles(config.logOutputs).length > 0) process.on("SIGHUP", () => logger.reopen());
+  if (config.auditLog) process.on("SIGHUP", () => void starting.then((etcd) => etcd?.reopenAuditLog()));
   if ((await starting) === undefined) return;
   isStarted = true;
   process.prependListener("exit", ZapShapedLogger.writeInBackground(logger));

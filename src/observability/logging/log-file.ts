@@ -58,8 +58,7 @@ export class LogFile implements LogSink {
   private size = 0;
   private isFailing = false;
   private isClosed = false;
-  /** The queue of compressions and deletions of rotated files, which run one at a time. */
-  private tidying: Promise<void> = Promise.resolve();
+  private readonly rotated: RotatedFiles | undefined;
 
   /** @throws the system's error if the file cannot be opened */
   constructor(
@@ -67,13 +66,14 @@ export class LogFile implements LogSink {
     private readonly rotation?: Rotation,
   ) {
     this.fd = this.open();
+    this.rotated = rotation && new RotatedFiles(path, rotation, (error) => this.warn(error));
   }
 
   write(line: string): void {
     if (this.isClosed) return;
     const bytes = Buffer.from(line);
     try {
-      if (this.isFullWith(bytes)) this.rotate(this.rotation!);
+      if (this.isFullWith(bytes)) this.rotate(this.rotated!);
       writeSync(this.fd, bytes);
       this.size += bytes.length;
       this.isFailing = false;
@@ -87,7 +87,7 @@ export class LogFile implements LogSink {
     if (this.isClosed) return;
     const bytes = Buffer.from(lines);
     try {
-      if (this.isFullWith(bytes)) await this.rotateAsync(this.rotation!);
+      if (this.isFullWith(bytes)) await this.rotateAsync(this.rotated!);
       await writeAsync(this.fd, bytes);
       this.size += bytes.length;
       this.isFailing = false;
@@ -115,7 +115,7 @@ export class LogFile implements LogSink {
 
   /** Resolves when the rotated files have been compressed and the old ones deleted. */
   settle(): Promise<void> {
-    return this.tidying;
+    return this.rotated?.tidying ?? Promise.resolve();
   }
 
   private open(): number {
@@ -132,16 +132,16 @@ export class LogFile implements LogSink {
     return this.rotation !== undefined && this.size > 0 && this.size + length > this.rotation.maxBytes;
   }
 
-  private rotate(rotation: Rotation): void {
+  private rotate(rotated: RotatedFiles): void {
     if (!existsSync(this.path)) return this.reopen(); // Another process renamed or removed it.
-    const renamed = this.rotatedPath(rotation);
+    const renamed = rotated.nextPath();
     renameSync(this.path, renamed);
     this.reopen();
-    this.tidy(renamed, rotation);
+    rotated.tidy(renamed);
   }
 
-  private async rotateAsync(rotation: Rotation): Promise<void> {
-    const renamed = this.rotatedPath(rotation);
+  private async rotateAsync(rotated: RotatedFiles): Promise<void> {
+    const renamed = rotated.nextPath();
     try {
       await rename(this.path, renamed);
     } catch (error) {
@@ -152,18 +152,45 @@ export class LogFile implements LogSink {
     this.fd = await openAsync(this.path, "a");
     this.size = 0;
     await closeAsync(old);
-    this.tidy(renamed, rotation);
+    rotated.tidy(renamed);
   }
 
-  private rotatedPath({ isLocalTime }: Rotation): string {
+  /** Warns only once for a series of consecutive failures. */
+  private warn(error: unknown): void {
+    if (this.isFailing) return;
+    this.isFailing = true;
+    process.emitWarning(`log file ${this.path}: ${errorText(error)}`);
+  }
+}
+
+/** Names, compresses and deletes the rotated files of one log. */
+export class RotatedFiles {
+  /** The queue of compressions and deletions, which run one at a time. */
+  tidying: Promise<void> = Promise.resolve();
+  private lastMs = 0;
+
+  /** @param mode the permissions of compressed files */
+  constructor(
+    private readonly path: string,
+    private readonly rotation: Rotation,
+    private readonly warn: (error: unknown) => void,
+    private readonly mode = 0o666,
+  ) {}
+
+  /** Returns the name for the file that is rotated now. */
+  nextPath(): string {
+    // Two rotations in the same millisecond must not get the same name.
+    this.lastMs = Math.max(Date.now(), this.lastMs + 1);
     const extension = extname(this.path);
     const stem = this.path.slice(0, this.path.length - extension.length);
-    return `${stem}-${timeInName(new Date(), isLocalTime)}${extension}`;
+    return `${stem}-${timeInName(new Date(this.lastMs), this.rotation.isLocalTime)}${extension}`;
   }
 
-  private tidy(renamed: string, rotation: Rotation): void {
+  /** Compresses a rotated file and deletes old ones, in the background. */
+  tidy(renamed: string): void {
+    const { rotation } = this;
     this.tidying = this.tidying
-      .then(() => (rotation.compresses ? compress(renamed) : undefined))
+      .then(() => (rotation.compresses ? compress(renamed, this.mode) : undefined))
       .then(() => this.removeOld(rotation))
       .catch((error: unknown) => this.warn(error));
   }
@@ -188,13 +215,6 @@ export class LogFile implements LogSink {
       return isRotated ? [{ path: join(directory, name), time }] : [];
     });
   }
-
-  /** Warns only once for a series of consecutive failures. */
-  private warn(error: unknown): void {
-    if (this.isFailing) return;
-    this.isFailing = true;
-    process.emitWarning(`log file ${this.path}: ${errorText(error)}`);
-  }
 }
 
 const TIME_IN_NAME = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/;
@@ -204,8 +224,8 @@ function timeInName(time: Date, isLocal: boolean): string {
   return shown.toISOString().slice(0, -1).replaceAll(":", "-");
 }
 
-async function compress(path: string): Promise<void> {
-  await pipeline(createReadStream(path), createGzip(), createWriteStream(path + COMPRESSED));
+async function compress(path: string, mode: number): Promise<void> {
+  await pipeline(createReadStream(path), createGzip(), createWriteStream(path + COMPRESSED, { mode }));
   await rm(path);
 }
 

@@ -3,13 +3,33 @@
 
 import { write, writeSync } from "node:fs";
 import { promisify } from "node:util";
-import { errorCode } from "#base";
+import { errorCode, WorkQueue } from "#base";
 import type { AsyncLogSink } from "./background-sink.js";
 
 const writeAsync = promisify(write);
 
 /** The backoff after EAGAIN, which occurs if the output is non-blocking and its reader is slow. */
-const RETRY_MS = 5;
+export const RETRY_MS = 5;
+
+const queues = { 1: new WorkQueue(), 2: new WorkQueue() };
+
+/**
+ * Writes all bytes, unless an error occurs. Calls run one at a time, because a pipe would otherwise mix the
+ * lines of the log with those of the audit log.
+ */
+export function writeToStream(fd: 1 | 2, bytes: Uint8Array): Promise<{ bytes: number; error?: unknown }> {
+  return queues[fd].run(async () => {
+    for (let at = 0; at < bytes.length; ) {
+      try {
+        at += (await writeAsync(fd, bytes, at)).bytesWritten;
+      } catch (error) {
+        if (errorCode(error) !== "EAGAIN") return { bytes: at, error };
+        await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      }
+    }
+    return { bytes: bytes.length };
+  });
+}
 
 export class StandardOutput implements AsyncLogSink {
   private isGone = false;
@@ -26,29 +46,23 @@ export class StandardOutput implements AsyncLogSink {
       try {
         at += writeSync(this.fd, bytes, at);
       } catch (error) {
-        if (!this.mayRetry(error)) return;
+        this.noteError(error);
+        if (errorCode(error) !== "EAGAIN") return;
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MS);
       }
     }
   }
 
   async writeAsync(lines: string): Promise<void> {
-    const bytes = Buffer.from(lines);
-    for (let at = 0; at < bytes.length && !this.isGone; ) {
-      try {
-        at += (await writeAsync(this.fd, bytes, at)).bytesWritten;
-      } catch (error) {
-        if (!this.mayRetry(error)) return;
-        await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-      }
-    }
+    if (this.isGone) return;
+    const { error } = await writeToStream(this.fd, Buffer.from(lines));
+    if (error !== undefined) this.noteError(error);
   }
 
-  private mayRetry(error: unknown): boolean {
+  private noteError(error: unknown): void {
     if (errorCode(error) === "EPIPE" && !this.isGone) {
       this.isGone = true;
       this.onReaderGone();
     }
-    return errorCode(error) === "EAGAIN";
   }
 }

@@ -130,9 +130,10 @@ export class JsonGateway {
     const known = this.connections.get(socket);
     if (known?.usable === true) return known;
     const { remoteAddress, remotePort } = socket;
+    const origin = { via: "gateway", commonName: commonNameOf(socket) };
     const connection = await dial({
       address: { path: "gateway" },
-      openSocket: () => connectInProcess(this.rpc, { remoteAddress, remotePort }),
+      openSocket: () => connectInProcess(this.rpc, { remoteAddress, remotePort, origin }),
       maxReceiveBytes: RESPONSE_BYTES_MAX,
     });
     this.connections.set(socket, connection);

@@ -16,6 +16,7 @@ import {
 import { ReadWaiter, type Replica } from "#replica";
 import type { CallObserver } from "#rpc";
 import type { Alarms } from "#state";
+import type { AuditRule } from "../audit/rules.js";
 import type { Clients } from "../clients/clients.js";
 import type { MeteredMethod } from "../clients/session.js";
 import type { Throttling } from "../clients/throttling.js";
@@ -59,6 +60,8 @@ export interface MethodRule extends MeteredMethod {
    * lagging member may not know yet that the alarm has been cleared.
    */
   readonly grows: boolean;
+  /** What the audit log records of a call. */
+  readonly audit: AuditRule | undefined;
 }
 
 export type Handler<Call> = (call: Call, message: Uint8Array) => CallObserver | undefined;
@@ -72,6 +75,9 @@ export class Admission {
     private readonly alarms: Alarms,
     private readonly clients: Clients,
     private readonly throttling: Throttling,
+    private readonly auditor:
+      | { onEntered(call: Caller, method: MethodRule, message: Uint8Array): void }
+      | undefined,
   ) {}
 
   /**
@@ -87,6 +93,7 @@ export class Admission {
     isLate = (this.authorizer.auth.enabled && this.authorizer.isLate(call)) ||
       (method.grows && this.alarms.noSpace),
   ): CallObserver | undefined {
+    this.auditor?.onEntered(call, method, message);
     if (isLate) return this.enterLater(method, handler, call, copyBytes(message));
     const session = this.clients.attribute(call, method, message);
     const limiter = method.isUrgent ? undefined : this.throttling.delayOf(session, message.length);

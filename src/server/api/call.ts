@@ -5,7 +5,7 @@
 import { type DescMessage, fromBinary, type MessageShape } from "@bufbuild/protobuf";
 import { errorText, WireError } from "#base";
 import { type Outcome, type RpcError, withoutMisreadFields } from "#proto";
-import type { CallMeter, CallObserver, ConnectionSlot, Metadata } from "#rpc";
+import type { CallAudit, CallMeter, CallObserver, CallOrigin, ConnectionSlot, Metadata } from "#rpc";
 
 /** What is known of the client of a call. */
 export interface Caller {
@@ -24,6 +24,10 @@ export interface Caller {
   /** Set by `Clients.attribute` before the handler runs, as is `subject`. */
   meter?: CallMeter | undefined;
   subject?: Uint8Array | undefined;
+  /** Set for a call that a part of this server makes on behalf of a client. */
+  readonly origin?: CallOrigin | undefined;
+  /** Set by the Auditor with --audit-log; see `auditOf`. */
+  audit?: CallAudit | undefined;
 }
 
 /**

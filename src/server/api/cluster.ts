@@ -4,6 +4,7 @@
 import type { Member, Membership } from "#cluster";
 import type { Environment } from "#config";
 import { messageBytes, type Outcome, rpcpb } from "#proto";
+import { auditOf } from "../audit/audited-call.js";
 import { Reconfigure } from "../reconfigure.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { decodeMessage, replyAfter, type UnaryCall } from "./call.js";
@@ -31,6 +32,7 @@ export class ClusterService {
   memberAdd(call: UnaryCall, message: Uint8Array): void {
     const { peerURLs, isLearner } = decodeMessage(rpcpb.MemberAddRequestSchema, message);
     replyAfter(call, this.reconfigure.add(peerURLs, isLearner), (added) => {
+      auditOf(call)?.onCreating("target_member", added.id);
       const fields = { member: memberFields(added), members: this.members.list().map(memberFields) };
       this.responder.answer(call, messageBytes(rpcpb.MemberAddResponseSchema, fields), NO_REVISION);
     });

@@ -15,6 +15,7 @@ import {
   type RpcError,
 } from "#proto";
 import type { CallObserver } from "#rpc";
+import { auditOf } from "../audit/audited-call.js";
 import { KEEPALIVE_QUEUE_MAX } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
 import { failWith, type StreamCall } from "./call.js";
@@ -55,7 +56,10 @@ export class KeepAliveStream implements CallObserver {
     if (this.rejection !== undefined) return;
     const id = decodeLeaseId(message);
     this.rejection = this.responder.authorizer.renewalRejection(this.call, id);
-    if (this.rejection !== undefined) return this.endIfDone();
+    if (this.rejection !== undefined) {
+      auditOf(this.call)?.onRenewalDenied(this.call, id, this.rejection);
+      return this.endIfDone();
+    }
     this.queued.push(id);
     this.work();
     if (this.queued.length > KEEPALIVE_QUEUE_MAX) this.end(ErrUnreadRenewals);

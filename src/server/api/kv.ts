@@ -42,6 +42,7 @@ import {
 } from "#proto";
 import { OutcomeCallbacks, ReadCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
+import { auditOf } from "../audit/audited-call.js";
 import { RANGE_COST, READ_COST } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
@@ -202,6 +203,7 @@ export class KvService {
     if (call === undefined) return;
     const out = this.responder.begin();
     const { error } = this.store.applyTxn(request, out);
+    auditOf(call)?.onExecuted(error);
     if (error !== undefined) return failWith(call, error);
     call.reply(out.view());
   };

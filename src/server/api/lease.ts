@@ -18,6 +18,7 @@ import {
   rpcpb,
 } from "#proto";
 import type { CallObserver } from "#rpc";
+import { auditOf } from "../audit/audited-call.js";
 import { confirmed } from "../own-requests.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { authorizedEach } from "./authorizer.js";
@@ -60,6 +61,7 @@ export class LeaseService {
     // This is also checked here, because a log entry only preserves TTLs in the valid range.
     if (request.TTL > TTL_SECONDS_MAX) return failWith(call, ErrLeaseTTLTooLarge);
     if (request.ID === NO_LEASE) request.ID = this.newId();
+    auditOf(call)?.onCreating("lease", request.ID);
     this.responder.propose(call, Operation.LeaseGrant, request);
   }
 

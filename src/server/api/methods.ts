@@ -7,6 +7,7 @@ import type { DescMessage } from "@bufbuild/protobuf";
 import { EMPTY_BYTES } from "#base";
 import { type LogOperation, Operation } from "#proto";
 import type { CallObserver, RpcServer } from "#rpc";
+import { auditRuleOf } from "../audit/rules.js";
 import { subjectKindOf } from "../clients/subject.js";
 import type { Access, Handler, MethodRule } from "./admission.js";
 import type { SharingCall, UnaryCall, Unauthorized } from "./call.js";
@@ -70,7 +71,8 @@ function rowsOf<Call, Result>(kind: MethodRow["kind"]) {
     };
     const isUrgent = URGENT.has(service) || URGENT.has(name);
     const subject = subjectKindOf(name);
-    const row = { service, name, kind, access, ...traits, isUrgent, subject, handler } as MethodRow;
+    const audit = auditRuleOf(service, name);
+    const row = { service, name, kind, access, ...traits, isUrgent, subject, audit, handler } as MethodRow;
     return row;
   };
 }

@@ -4,6 +4,8 @@
 import type { Environment } from "#config";
 import type { Replica } from "#replica";
 import type { State } from "#state";
+import type { Audited } from "../audit/audit-log.js";
+import { Auditor } from "../audit/auditor.js";
 import type { PasswordHasher } from "../auth/password-hash.js";
 import { Clients } from "../clients/clients.js";
 import { Scheduler } from "../clients/scheduler.js";
@@ -41,9 +43,9 @@ export class Services {
     replica: Replica,
     tasks: BackgroundTasks,
     passwords: PasswordHasher,
-    environment: Environment,
+    environment: Environment & Audited,
   ) {
-    const { clock, config, logger } = environment;
+    const { auditLog, clock, config, logger } = environment;
     const { alarms, auth, leases, members, store } = state;
     const scheduler = new Scheduler(replica, leases, environment);
     const authorizer = new Authorizer(auth, replica, scheduler, clock, config.clientTls.clientCertAuth);
@@ -52,7 +54,8 @@ export class Services {
     this.scheduler = scheduler;
     this.clients = new Clients(authorizer, clock);
     this.throttling = new Throttling(state.throttles, environment);
-    this.admission = new Admission(replica, authorizer, alarms, this.clients, this.throttling);
+    const auditor = auditLog && new Auditor(auditLog, authorizer, config);
+    this.admission = new Admission(replica, authorizer, alarms, this.clients, this.throttling, auditor);
     this.health = new HealthService(logger);
     this.kv = new KvService(store, responder, tasks, environment);
     this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock);

@@ -16,6 +16,7 @@ import {
   STATUS_NAMES,
 } from "#proto";
 import type { CallObserver } from "#rpc";
+import { auditOf } from "../audit/audited-call.js";
 import {
   WATCH_BYTES_PER_COST,
   WATCH_CONTROL_QUEUE_MAX,
@@ -216,6 +217,7 @@ class WatchSession implements CallObserver {
   private create(spec: WatchSpec): void {
     const key = spec.key.length === 0 ? SMALLEST_KEY : spec.key;
     const rejection = spec.startRevision < 0 ? undefined : this.rejection(key, spec.rangeEnd);
+    if (spec.startRevision >= 0) auditOf(this.call)?.onWatch(this.call, spec, rejection, spec.startRevision);
     if (rejection !== undefined) {
       this.stream.refuse(reasonOf(rejection));
       return;
@@ -241,7 +243,9 @@ class WatchSession implements CallObserver {
     for (const watcher of this.stream.watchers.values()) {
       const { key, rangeEnd } = watcher.interval;
       const rejection = authorizer.rangeRejection(this.identity, key, rangeEnd);
-      if (rejection !== undefined) this.stream.revoke(watcher, reasonOf(rejection));
+      if (rejection === undefined) continue;
+      auditOf(this.call)?.onWatch(this.call, watcher.interval, rejection);
+      this.stream.revoke(watcher, reasonOf(rejection));
     }
   }
 

@@ -7,6 +7,9 @@ import { hexId, type Membership } from "#cluster";
 import type { Environment } from "#config";
 import type { MemberId, RpcError } from "#proto";
 import type { Replica } from "#replica";
+import type { Audited } from "../audit/audit-log.js";
+import { outcomeOf } from "../audit/outcome.js";
+import { describePeerUrls } from "../audit/rules.js";
 import type { Booted } from "../boot/boot.js";
 import { LostDataError } from "../lost-data.js";
 import type { Reconfigure } from "../reconfigure.js";
@@ -25,6 +28,13 @@ const ABSENT_MS = 5000;
 const REMOVAL_CHECK_MS = 10_000;
 /** How often the leader repeats why it waits. */
 const REMINDER_MS = 30_000;
+
+const METHOD_OF_CHANGE = {
+  add: "MemberAdd",
+  promote: "MemberPromote",
+  remove: "MemberRemove",
+  "transfer leadership": "MoveLeader",
+};
 
 type Address = Pick<Listed, "peerUrls">;
 
@@ -50,7 +60,7 @@ export class Reconciler {
 
   constructor(
     private readonly parts: ReconcilerParts,
-    private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
+    private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger"> & Audited,
   ) {
     this.list = listOf(environment.config);
   }
@@ -178,6 +188,12 @@ export class Reconciler {
     }
     const { id, name, peerUrls } = change.do === "add" ? { id: change.id, ...change.entry } : change.member;
     const error = await this.propose(change);
+    // A change that fails is retried in every round.
+    if (outcomeOf(error) !== "failed")
+      this.environment.auditLog?.record(METHOD_OF_CHANGE[change.do], "auto-join", error, (line) => {
+        line.id("target_member", id);
+        describePeerUrls(line, peerUrls);
+      });
     if (error !== undefined) {
       this.logWait(`the change "${change.do} ${name || hexId(id)}" has failed: ${error.message}`);
       return false;

@@ -20,6 +20,7 @@ import {
 import { createGate, ReadWaiter, type Replica, Waiter } from "#replica";
 import type { Unauthorized } from "../api/call.js";
 import { bindToCall } from "../api/client-metadata.js";
+import { auditOf } from "../audit/audited-call.js";
 import { sessionOf } from "./session.js";
 
 type Call = Unauthorized<unknown>;
@@ -132,6 +133,7 @@ class Write extends Waiter implements Work {
     const { body, scheduler } = this;
     this.body = EMPTY_BYTES;
     this.enteredMs = scheduler.clock.now();
+    auditOf(this.call)?.onProposed();
     scheduler.replica.propose(this.operation, body, this, this.caller);
   }
 
@@ -143,6 +145,7 @@ class Write extends Waiter implements Work {
     const { call, scheduler } = this;
     if (this.operation === Operation.LeaseGrant && outcome.error === undefined)
       scheduler.onGranted(call, outcome);
+    auditOf(call)?.onExecuted(outcome.error);
     this.waiter.onApplied(outcome);
     const nowMs = scheduler.clock.now();
     call.meter?.onWorked(nowMs - outcome.beganMs);
@@ -150,6 +153,7 @@ class Write extends Waiter implements Work {
   }
 
   onFailed(error: RpcError): void {
+    auditOf(this.call)?.onFailed(error);
     this.waiter.onFailed(error);
     this.scheduler.writes.abort(this.cost, this.scheduler.clock.now());
   }

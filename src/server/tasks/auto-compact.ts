@@ -7,6 +7,7 @@ import { formatDuration, type Timer } from "#base";
 import type { Environment } from "#config";
 import { ErrCompacted, Operation, type RpcError } from "#proto";
 import type { Replica } from "#replica";
+import type { Audited } from "../audit/audit-log.js";
 import { type Proposer, proposeOwn } from "../own-requests.js";
 import type { BackgroundTask } from "./background-task.js";
 
@@ -18,7 +19,7 @@ const STEPS = 10;
 export function autoCompact(
   store: { readonly currentRevision: number },
   replica: Pick<Replica, "isLeader"> & Proposer,
-  { clock, config, logger }: Pick<Environment, "clock" | "config" | "logger">,
+  { auditLog, clock, config, logger }: Pick<Environment, "clock" | "config" | "logger"> & Audited,
 ): BackgroundTask {
   /** Mode periodic: milliseconds of history kept; mode revision: revisions kept. */
   const { autoCompactionMode: mode, autoCompactionRetention: retention } = config;
@@ -59,6 +60,7 @@ export function autoCompact(
       { revision: BigInt(revision) },
       (error: RpcError | undefined) => {
         isUnderWay = false;
+        auditLog?.record("Compact", "auto-compaction", error, (line) => line.value("at_revision", revision));
         // ErrCompacted: a client has already compacted to this revision or a later one.
         if (error !== undefined && error !== ErrCompacted)
           return logger.warn(`failed auto ${mode} compaction`, { revision, ...kept, error: error.message });

@@ -15,6 +15,8 @@ import type { HashKv } from "#peer";
 import { ErrFutureRev, type MemberId, NO_MEMBER, Operation, type Outcome, rpcpb } from "#proto";
 import type { Replica } from "#replica";
 import { AlarmType, type State } from "#state";
+import type { Audited } from "../audit/audit-log.js";
+import { describeAlarm } from "../audit/rules.js";
 import { confirmed, proposeOwn } from "../own-requests.js";
 import type { Questions } from "../peers.js";
 import type { HashKvOf } from "../store-hashes.js";
@@ -70,7 +72,7 @@ export class CorruptionCheck implements BackgroundTask {
     private readonly replica: Replica,
     private readonly ask: Questions,
     private readonly hashKv: HashKvOf,
-    private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
+    private readonly environment: Pick<Environment, "clock" | "config" | "logger"> & Audited,
   ) {
     const { clock, config } = environment;
     const { corruptCheckTimeMs, compactHashCheckTimeMs } = config;
@@ -252,8 +254,11 @@ export class CorruptionCheck implements BackgroundTask {
   private raise(memberID: MemberId): void {
     if (this.state.alarms.isActive(memberID, AlarmType.CORRUPT)) return;
     const action = rpcpb.AlarmRequest_AlarmAction.ACTIVATE;
+    const fields = { memberID, action, alarm: AlarmType.CORRUPT };
     // If the proposal is lost, the next check raises the alarm again.
-    proposeOwn(this.replica, Operation.Alarm, { memberID, action, alarm: AlarmType.CORRUPT });
+    proposeOwn(this.replica, Operation.Alarm, fields, (error) =>
+      this.environment.auditLog?.record("Alarm", "server", error, (line) => describeAlarm(line, fields)),
+    );
   }
 }
 

@@ -4,6 +4,7 @@
 import { type Environment, requestTimeoutMs } from "#config";
 import type { Replica } from "#replica";
 import type { State } from "#state";
+import type { Audited } from "../audit/audit-log.js";
 import type { Booted } from "../boot/boot.js";
 import { Leader } from "../leader.js";
 import { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
@@ -51,7 +52,7 @@ export function createBackgroundTasks(
   state: State,
   replica: Replica,
   { ask, links }: OtherMembers,
-  environment: Environment,
+  environment: Environment & Audited,
 ): BackgroundTasks {
   const { auth, leases, members, store } = state;
   const { backend, keptHeads, wal } = booted.origin;
@@ -62,7 +63,7 @@ export function createBackgroundTasks(
   const leader = new Leader(replica, members, ask, environment.clock, requestTimeoutMs(environment.config));
   const transferLeadership = new TransferLeadership(replica, environment);
   const fullDisk = new FullDisk(members, replica, wal, transferLeadership, ask, environment);
-  const noSpace = new NoSpace(state, replica, wal, fullDisk, environment.logger);
+  const noSpace = new NoSpace(state, replica, wal, fullDisk, environment.logger, environment.auditLog);
   const defragment = new Defragment(store, backend, noSpace, statistics, environment);
   const revokeLeases = new RevokeLeases(leases, auth, replica, environment);
   const votingRight = new VotingRight(booted, members, replica, ask, environment);

@@ -12,6 +12,8 @@ import { type DiskError, isFullDisk, type Logger } from "#base";
 import { ErrNoSpace, type MemberId, Operation, type RpcError, rpcpb } from "#proto";
 import type { Replica } from "#replica";
 import { AlarmType, type State } from "#state";
+import type { AuditLog } from "../audit/audit-log.js";
+import { describeAlarm } from "../audit/rules.js";
 import { proposeOwn } from "../own-requests.js";
 import type { BackgroundTask } from "./background-task.js";
 import type { FullDisk } from "./full-disk.js";
@@ -60,6 +62,7 @@ export class NoSpace implements BackgroundTask {
     private readonly log: LogSpace,
     private readonly fullDisk: Pick<FullDisk, "verdict">,
     private readonly logger: Logger,
+    private readonly auditLog?: AuditLog,
   ) {}
 
   /**
@@ -182,7 +185,8 @@ export class NoSpace implements BackgroundTask {
     this.proposed = true;
     // If the proposal fails, the next write that hits the quota raises the alarm again, or a later tick
     // clears it.
-    proposeOwn(replica, Operation.Alarm, fields, () => {
+    proposeOwn(replica, Operation.Alarm, fields, (error) => {
+      this.auditLog?.record("Alarm", "server", error, (line) => describeAlarm(line, fields));
       this.proposed = false;
     });
   }

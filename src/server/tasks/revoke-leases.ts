@@ -8,6 +8,8 @@ import type { Environment } from "#config";
 import { type Lessor, REVOKES_IN_FLIGHT_MAX } from "#lease";
 import { type LeaseId, Operation, type RpcError } from "#proto";
 import { OutcomeCallbacks, type Replica } from "#replica";
+import type { Audited } from "../audit/audit-log.js";
+import { outcomeOf } from "../audit/outcome.js";
 import { proposeAsLeader } from "../own-requests.js";
 import type { BackgroundTask } from "./background-task.js";
 
@@ -19,7 +21,7 @@ export class RevokeLeases implements BackgroundTask {
     private readonly leases: Lessor,
     private readonly auth: Pick<Auth, "ownIdentity">,
     private readonly replica: Replica,
-    private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
+    private readonly environment: Pick<Environment, "clock" | "config" | "logger"> & Audited,
   ) {}
 
   /**
@@ -68,7 +70,10 @@ export class RevokeLeases implements BackgroundTask {
       const revocation = new OutcomeCallbacks(
         // The lease is gone, through this revocation or a client's. Others may have been waiting for a free
         // slot.
-        () => this.revokeExpired(),
+        ({ error }) => {
+          if (error === undefined) this.audit(id, undefined);
+          this.revokeExpired();
+        },
         (error) => this.onRefused(id, error),
       );
       const request = Operation.LeaseRevoke.encode({ ID: id });
@@ -81,8 +86,17 @@ export class RevokeLeases implements BackgroundTask {
    * The lessor lists the lease again after a while. Trying the next one now would only fail in the same way.
    */
   private onRefused(id: LeaseId, error: RpcError): void {
+    if (outcomeOf(error) === "unknown") this.audit(id, error);
     this.leases.revocationRefused(id, this.environment.clock.now());
     this.environment.logger.warn("failed to revoke lease", { "lease-id": id, error: error.message });
+  }
+
+  private audit(id: LeaseId, error: RpcError | undefined): void {
+    const { auditLog } = this.environment;
+    auditLog?.record("LeaseRevoke", "expiry", error, (line) => {
+      line.id("lease", id);
+      if (error === undefined) line.value("keys", auditLog.store.lastWrite.changes);
+    });
   }
 
   /**

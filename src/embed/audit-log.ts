@@ -1,0 +1,39 @@
+// Opens a member's audit log, and writes its last lines if the process exits without stopping the member.
+
+import type { Logger } from "#base";
+import type { EtcdConfig } from "#config";
+import { openAuditOutput, parseRotation } from "#observability";
+import { NODE_CLOCK } from "#rpc";
+import { AuditQueue } from "#server";
+
+export interface OpenAuditLog {
+  readonly queue: AuditQueue;
+  reopen(): void;
+  close(): Promise<void>;
+}
+
+/** The queues of all members in this process share one exit listener. */
+const queues = new Set<AuditQueue>();
+
+function flushAll(): void {
+  for (const queue of queues) queue.flushSync();
+}
+
+/**
+ * @returns undefined without --audit-log
+ * @throws ConfigError if the file cannot be opened
+ */
+export async function openAuditLog(config: EtcdConfig, logger: Logger): Promise<OpenAuditLog | undefined> {
+  const { auditLog: path = "", enableLogRotation, logRotation, name } = config;
+  if (path === "") return undefined;
+  const output = await openAuditOutput(path, enableLogRotation ? parseRotation(logRotation) : undefined);
+  const queue = new AuditQueue(output, name, NODE_CLOCK, logger);
+  if (queues.size === 0) process.prependListener("exit", flushAll);
+  queues.add(queue);
+  const close = async (): Promise<void> => {
+    await queue.close();
+    queues.delete(queue);
+    if (queues.size === 0) process.off("exit", flushAll);
+  };
+  return { queue, reopen: () => output.reopen(), close };
+}

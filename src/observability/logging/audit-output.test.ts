@@ -1,0 +1,53 @@
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { utf8 } from "#base";
+import { openAuditOutput } from "./audit-output.js";
+import { parseRotation } from "./log-file.js";
+
+let directory: string;
+let path: string;
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), "audit-output-"));
+  path = join(directory, "audit.log");
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+test("rotates into private files, without losing a line", async () => {
+  const output = await openAuditOutput(path, { ...parseRotation("{}"), maxBytes: 3 });
+  for (const line of ["a\n", "b\n", "c\n"]) await output.write(utf8(line));
+  await output.close();
+  const files = readdirSync(directory)
+    .sort()
+    .map((name) => join(directory, name));
+  expect(files.map((file) => readFileSync(file, "utf8"))).toEqual(["a\n", "b\n", "c\n"]);
+  expect(files.map((file) => statSync(file).mode & 0o777)).toEqual([0o600, 0o600, 0o600]);
+});
+
+test("ends a torn line, makes the file private, and reopens it", async () => {
+  writeFileSync(path, "torn", { mode: 0o644 });
+  const output = await openAuditOutput(path);
+  await output.write(utf8("a\n"));
+  expect(statSync(path).mode & 0o007).toBe(0);
+  renameSync(path, `${path}.1`);
+  output.reopen();
+  await output.write(utf8("b\n"));
+  await output.close();
+  expect([readFileSync(`${path}.1`, "utf8"), readFileSync(path, "utf8")]).toEqual(["torn\na\n", "b\n"]);
+});
+
+test.runIf(existsSync("/dev/full"))("reports a full disk", async () => {
+  const output = await openAuditOutput("/dev/full");
+  expect(await output.write(utf8("a\n"))).toMatchObject({ bytes: 0, error: { code: "ENOSPC" } });
+  await output.close();
+});

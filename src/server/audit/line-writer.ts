@@ -1,0 +1,117 @@
+// Encodes the JSON lines of the audit log as bytes into a reused buffer. This runs once per write, and building
+// an object for JSON.stringify would cost several times as much.
+//
+// Keys and names are chosen by clients, so they are escaped. A backslash, a byte that is not valid UTF-8, and
+// each byte of a control or invisible character become \xNN. That is reversible, and it leaves nothing that
+// could end a line or change how a terminal displays it.
+
+import { createHash } from "node:crypto";
+import { sequenceLength, utf8, WireWriter } from "#base";
+import { AUDIT_KEY_BYTES_MAX, AUDIT_NAME_BYTES_MAX } from "../limits.js";
+
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const HEX = utf8("0123456789abcdef");
+/** The size of an escaped byte in JSON, in which its backslash is doubled. */
+const ESCAPE_BYTES = 5;
+
+/** The ranges of control characters, line separators, bidirectional controls and zero-width characters. */
+// biome-ignore format: a table
+const INVISIBLE = [
+  [0x80, 0xa0], [0xad, 0xad], [0x61c, 0x61c], [0x180e, 0x180e], [0x200b, 0x200f], [0x2028, 0x202e],
+  [0x2060, 0x206f], [0xfeff, 0xfeff], [0xfff9, 0xffff], [0xe0000, 0xe0fff],
+];
+
+/** The methods that take a field name append a comma and that field to an open JSON object. */
+export class LineWriter extends WireWriter {
+  /** Appends ASCII text that is not from a client, without escaping it. */
+  literal(text: string): void {
+    this.reserve(text.length);
+    const { buf } = this;
+    let at = this.length;
+    for (let i = 0; i < text.length; i++) buf[at++] = text.charCodeAt(i);
+    this.length = at;
+  }
+
+  /** Like `literal`, for a string field. */
+  word(field: string, text: string): void {
+    this.literal(`,"${field}":"${text}"`);
+  }
+
+  value(field: string, value: number | bigint | boolean): void {
+    this.literal(`,"${field}":${typeof value === "number" && !Number.isFinite(value) ? null : value}`);
+  }
+
+  /** Appends the digits of a non-negative safe integer, without creating a string. */
+  digits(value: number): void {
+    let count = 1;
+    for (let bound = 10; bound <= value; bound *= 10) count++;
+    this.reserve(count);
+    for (let at = this.length + count - 1, rest = value; at >= this.length; at--) {
+      const tens = Math.floor(rest / 10);
+      this.buf[at] = 0x30 + (rest - tens * 10);
+      rest = tens;
+    }
+    this.length += count;
+  }
+
+  /** Appends a member or lease ID in hex, as etcdctl prints it. */
+  id(field: string, id: bigint): void {
+    this.word(field, BigInt.asUintN(64, id).toString(16));
+  }
+
+  range(key: Uint8Array, rangeEnd?: Uint8Array): void {
+    this.data("key", key, AUDIT_KEY_BYTES_MAX);
+    if (rangeEnd !== undefined && rangeEnd.length > 0) this.data("range_end", rangeEnd, AUDIT_KEY_BYTES_MAX);
+  }
+
+  name(field: string, text: string): void {
+    this.data(field, utf8(text), AUDIT_NAME_BYTES_MAX);
+  }
+
+  /** Data beyond `bytesMax` is truncated. Its length and hash then still identify it. */
+  private data(field: string, bytes: Uint8Array, bytesMax: number): void {
+    this.literal(',"');
+    this.literal(field);
+    this.literal('":');
+    if (bytes.length <= bytesMax) return this.quoted(bytes);
+    this.quoted(bytes.subarray(0, bytesMax));
+    this.value(`${field}_bytes`, bytes.length);
+    this.word(`${field}_sha256`, createHash("sha256").update(bytes).digest("hex"));
+  }
+
+  private quoted(bytes: Uint8Array): void {
+    this.reserve(2 + ESCAPE_BYTES * bytes.length);
+    const { buf } = this;
+    let at = this.length;
+    buf[at++] = QUOTE;
+    for (let i = 0; i < bytes.length; ) {
+      const byte = bytes[i];
+      if (byte >= 0x20 && byte < 0x7f && byte !== BACKSLASH) {
+        if (byte === QUOTE) buf[at++] = BACKSLASH;
+        buf[at++] = bytes[i++];
+        continue;
+      }
+      const size = visibleLength(bytes, i);
+      for (const end = i + size; i < end; ) buf[at++] = bytes[i++];
+      if (size > 0) continue;
+      buf[at++] = BACKSLASH;
+      buf[at++] = BACKSLASH;
+      buf[at++] = 0x78;
+      buf[at++] = HEX[byte >> 4];
+      buf[at++] = HEX[byte & 15];
+      i++;
+    }
+    buf[at++] = QUOTE;
+    this.length = at;
+  }
+}
+
+/** Returns the length of the visible non-ASCII character at `at`, or 0 if there is none. */
+function visibleLength(bytes: Uint8Array, at: number): number {
+  const size = sequenceLength(bytes, at);
+  if (size < 2) return 0;
+  let code = bytes[at] & (0x7f >> size);
+  for (let i = 1; i < size; i++) code = (code << 6) | (bytes[at + i] & 0x3f);
+  return INVISIBLE.some((range) => code >= range[0] && code <= range[1]) ? 0 : size;
+}
