@@ -538,6 +538,16 @@ groups:
           remedy: check for leader changes
           command: etcdctl doctor
           guide: docs/troubleshooting.md#high-latency-and-frequent-elections
+      - alert: EtcdAuditLinesDropped
+        expr: increase(etcd_audit_log_dropped_lines_total{job="etcd"}[15m]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ with $labels.instance }}{{ . }}: {{ end }}{{ $value | printf "%.0f" }} lines of the audit log were dropped in 15 minutes'
+          risk: there is no record of who made those calls
+          remedy: free up space on the audit log's disk, or move the log to a faster one
+          guide: docs/audit-log.md#dropped-lines
       - alert: EtcdCallsFail
         expr: |-
           100 * sum by (job, instance, grpc_service, grpc_method) (rate(grpc_server_handled_total{job="etcd", grpc_code=~"Unknown|DeadlineExceeded|ResourceExhausted|FailedPrecondition|Internal|Unavailable|DataLoss"}[5m])) / sum by (job, instance, grpc_service, grpc_method) (rate(grpc_server_handled_total{job="etcd"}[5m])) > 5

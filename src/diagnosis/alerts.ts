@@ -407,6 +407,13 @@ export const ALERTS: readonly Alert[] = [
     { count: WHOLE },
   ),
   alert(
+    "EtcdAuditLinesDropped",
+    "instance",
+    "1m",
+    `increase(etcd_audit_log_dropped_lines_total${ETCD}[15m]) > 0`,
+    { count: WHOLE },
+  ),
+  alert(
     "EtcdCallsFail",
     "instance",
     "10m",

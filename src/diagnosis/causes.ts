@@ -47,6 +47,7 @@ function cause<Param extends string = never>(
 
 /** The sections of the manual that explain faults. */
 const SECTION = {
+  auditLog: "docs/audit-log.md#dropped-lines",
   backups: "docs/backup-and-recovery.md#backups",
   certificates: "docs/security.md#expiring-and-expired-certificates",
   clocks: "docs/troubleshooting.md#clock-skew",
@@ -364,6 +365,11 @@ export const CAUSES = {
     risk: "clients have to retry them",
     remedy: "check for leader changes",
     command: "etcdctl doctor",
+  })),
+  EtcdAuditLinesDropped: cause<"count">("audit log", "warning", SECTION.auditLog, ({ count }) => ({
+    cause: `${count} lines of the audit log were dropped in 15 minutes`,
+    risk: "there is no record of who made those calls",
+    remedy: "free up space on the audit log's disk, or move the log to a faster one",
   })),
   EtcdCallsFail: cause<"share" | "method">(
     "failed calls",

@@ -278,7 +278,12 @@ test("without a member list, a member that was removed is not reported", () => {
 });
 
 test("every fault is covered, except the rates that only Prometheus sees", () => {
-  const rates: readonly CauseName[] = ["EtcdLeaderChanges", "EtcdProposalsFail", "EtcdCallsFail"];
+  const rates: readonly CauseName[] = [
+    "EtcdLeaderChanges",
+    "EtcdProposalsFail",
+    "EtcdCallsFail",
+    "EtcdAuditLinesDropped",
+  ];
   const tested = new Set([...FAULTS.map(([name]) => name), ...rates]);
   expect([...tested].sort()).toEqual(Object.keys(CAUSES).sort());
 });

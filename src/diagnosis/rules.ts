@@ -16,7 +16,7 @@ import type { Rules } from "./rules/rule.js";
 import { STORAGE_RULES } from "./rules/storage.js";
 
 /** These faults are rates over many minutes. Only Prometheus has that history, so they have no rule. */
-type AlertOnly = "EtcdLeaderChanges" | "EtcdProposalsFail" | "EtcdCallsFail";
+type AlertOnly = "EtcdLeaderChanges" | "EtcdProposalsFail" | "EtcdCallsFail" | "EtcdAuditLinesDropped";
 
 export type RuleName = Exclude<CauseName, AlertOnly>;
 

@@ -42,6 +42,7 @@ async function finish(): Promise<AuditLine[]> {
   expect(text).not.toMatch(new RegExp(`${SECRET}|[\\p{Cc}\\p{Cf}\\p{Zl}\\ufffd](?<!\\n)`, "u"));
   expect(Math.max(...text.split("\n").map((line) => Buffer.byteLength(line)))).toBeLessThan(32 * 1024);
   const lines = parseLines(text);
+  for (const { time } of lines) expect(new Date(String(time)).toISOString()).toBe(time);
   expect([lines[0].method, lines.at(-1)?.method]).toEqual(["AuditStart", "AuditStop"]);
   return lines.slice(1, -1);
 }

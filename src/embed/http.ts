@@ -57,7 +57,7 @@ export function createHttp(
   );
   metrics.add(inodes.rows);
   registerBackups(metrics, backups);
-  if (auditQueue !== undefined) metrics.add(auditMetrics(auditQueue));
+  metrics.add(auditMetrics(auditQueue));
   registerExpiry(metrics, certificates);
   registerSharedCa(metrics, certificates);
   const samples =

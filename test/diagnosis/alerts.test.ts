@@ -163,6 +163,7 @@ const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Serie
   ],
   EtcdLeaderChanges: [{}, {}, { etcd_server_leader_changes_seen_total: "0+1" }],
   EtcdProposalsFail: [{}, {}, { etcd_server_proposals_failed_total: "0+1" }],
+  EtcdAuditLinesDropped: [{}, {}, { etcd_audit_log_dropped_lines_total: "0+1" }],
   EtcdCallsFail: [
     {},
     {},

@@ -16,6 +16,7 @@ export interface Audited {
 export type OwnCause = "expiry" | "auto-compaction" | "auto-join" | "peer" | "server";
 
 const SUCCEEDED = utf8(',"outcome":"ok","revision":');
+const CHANGED_ONE_KEY = utf8(',"keys":1,"outcome":"ok","revision":');
 
 export class AuditLog {
   constructor(
@@ -38,10 +39,14 @@ export class AuditLog {
     this.end(line, outcomeOf(error), error);
   }
 
-  /** Completes a line that `queue.begin` has opened. */
-  end(line: LineWriter, outcome: AuditOutcome, error: Status | undefined): void {
+  /**
+   * Completes a line that `queue.begin` has opened.
+   * @param keys the number of keys that a successful request has changed, if it can change any
+   */
+  end(line: LineWriter, outcome: AuditOutcome, error: Status | undefined, keys?: number): void {
     if (outcome === "ok") {
-      line.raw(SUCCEEDED);
+      if (keys !== undefined && keys !== 1) line.value("keys", keys);
+      line.encoded(keys === 1 ? CHANGED_ONE_KEY : SUCCEEDED);
       line.digits(this.store.currentRevision);
     } else line.word("outcome", outcome);
     if (error !== undefined) line.word("error", errorOf(error));

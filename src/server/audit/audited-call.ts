@@ -3,7 +3,7 @@
 // effect even if its client has left by then.
 
 import { type Auth, Identity } from "#auth";
-import { WireError } from "#base";
+import { BytePages, copyInto, EMPTY_BYTES, WireError } from "#base";
 import { isTxnReadOnly, type WriteTrace } from "#mvcc";
 import {
   decodeRangeRequest,
@@ -19,7 +19,7 @@ import type { CallAudit } from "#rpc";
 import { type Caller, decodeMessage } from "../api/call.js";
 import { AUDIT_SPLIT_BYTES } from "../limits.js";
 import type { AuditLog } from "./audit-log.js";
-import type { LineWriter } from "./line-writer.js";
+import { LineWriter } from "./line-writer.js";
 import { type AuditOutcome, outcomeOf, type Status } from "./outcome.js";
 import type { KeyRange, ReadPrefixes } from "./read-prefixes.js";
 import type { AuditRule } from "./rules.js";
@@ -47,16 +47,30 @@ export function auditOf({ audit }: Caller): AuditedCall | undefined {
   return audit instanceof AuditedCall ? audit : undefined;
 }
 
+/** The calls in flight share pages for what they keep of their requests. */
+const pages = new BytePages();
+const FIELDS_PAGE_BYTES = 64 * 1024;
+let fieldsPage = new LineWriter();
+
 export class AuditedCall implements CallAudit {
   private created: readonly [field: string, id: bigint] | undefined = undefined;
+  /** A copy of the request, whose own memory is reused once its handler returns. */
+  private request = EMPTY_BYTES;
+  /** For a rule of the kind "keys", `fields[fieldsStart, fieldsEnd)` describes the request instead. */
+  private fields = EMPTY_BYTES;
+  private fieldsStart = 0;
+  private fieldsEnd = 0;
   private state: "open" | "proposed" | "logged" = "open";
 
   constructor(
     private readonly context: AuditContext,
     private readonly method: { readonly name: string; readonly audit: AuditRule | undefined },
     public caller: AuditedCaller,
-    private readonly request: Uint8Array,
-  ) {}
+    message: Uint8Array,
+  ) {
+    if (method.audit?.kind === "keys") this.keepFields(method.audit, message);
+    else if (message.length > 0) this.keepRequest(message);
+  }
 
   /** Reports the ID of the lease or member that the call creates, which the server may have chosen. */
   onCreating(field: "lease" | "target_member", id: bigint): void {
@@ -68,11 +82,14 @@ export class AuditedCall implements CallAudit {
     if (this.state === "open") this.state = "proposed";
   }
 
-  /** Must be called directly after the store has executed the request, while `lastWrite` describes it. */
-  onExecuted(error: RpcError | undefined): void {
+  /**
+   * Must be called directly after the store has executed the request, while `lastWrite` describes it.
+   * @param nowMs the monotonic time, if it is known
+   */
+  onExecuted(error: RpcError | undefined, nowMs?: number): void {
     // A write takes effect even if its response is too large to send.
     const hasRun = error === undefined || error.name === "MessageTooLarge";
-    if (hasRun) this.finish("ok", error, this.context.log.store.lastWrite);
+    if (hasRun) this.finish("ok", error, this.context.log.store.lastWrite, nowMs);
     else this.onFailed(error);
   }
 
@@ -105,6 +122,20 @@ export class AuditedCall implements CallAudit {
     this.context.log.end(line, "denied", denial);
   }
 
+  private keepRequest(message: Uint8Array): void {
+    const at = pages.reserve(message.length);
+    copyInto(pages.buf, at, message, 0, message.length);
+    this.request = pages.cut(at, at + message.length);
+  }
+
+  private keepFields(rule: AuditRule, message: Uint8Array): void {
+    if (fieldsPage.length > FIELDS_PAGE_BYTES / 2) fieldsPage = new LineWriter(FIELDS_PAGE_BYTES);
+    this.fieldsStart = fieldsPage.length;
+    describe(fieldsPage, rule, message);
+    this.fields = fieldsPage.buf;
+    this.fieldsEnd = fieldsPage.length;
+  }
+
   /** Two errors are either about the caller, or about the user that a request of root names. */
   private isCallerUnknown({ message }: Status): boolean {
     if (message !== ErrUserEmpty.message && message !== ErrUserNotFound.message) return false;
@@ -112,25 +143,23 @@ export class AuditedCall implements CallAudit {
     return auth.checkRoot(new Identity(this.caller.user, auth.revision))?.message === message;
   }
 
-  private finish(outcome: AuditOutcome, error: Status | undefined, trace: WriteTrace | undefined): void {
+  private finish(
+    outcome: AuditOutcome,
+    error: Status | undefined,
+    trace: WriteTrace | undefined,
+    nowMs?: number,
+  ): void {
     if (this.state === "logged") return;
     this.state = "logged";
     const rule = this.method.audit ?? UNDECIDED;
     if (rule.kind === "txn") return this.finishTxn(outcome, error, trace);
     if (!this.isLogged(rule, outcome)) return;
-    const line = rule.kind === "login" ? this.beginLogin() : this.begin();
+    const line = rule.kind === "login" ? this.beginLogin() : this.begin(nowMs);
     if (line === undefined) return;
     if (this.created !== undefined) line.id(this.created[0], this.created[1]);
-    try {
-      rule.describe?.(line, this.request);
-    } catch (thrown) {
-      ignoreMalformed(thrown);
-    }
-    if (rule.kind === "keys" && trace !== undefined) {
-      line.literal(',"keys":');
-      line.digits(trace.changes);
-    }
-    this.context.log.end(line, outcome, error);
+    if (rule.kind === "keys") line.rawRange(this.fields, this.fieldsStart, this.fieldsEnd);
+    else describe(line, rule, this.request);
+    this.context.log.end(line, outcome, error, rule.kind === "keys" ? trace?.changes : undefined);
   }
 
   private isLogged({ kind, changes }: AuditRule, outcome: AuditOutcome): boolean {
@@ -147,10 +176,10 @@ export class AuditedCall implements CallAudit {
     }
   }
 
-  private begin(): LineWriter | undefined {
-    const line = this.context.log.queue.begin();
+  private begin(nowMs?: number): LineWriter | undefined {
+    const line = this.context.log.queue.begin(nowMs);
     if (line === undefined) return undefined;
-    line.raw(this.caller.fields);
+    line.encoded(this.caller.fields);
     this.writeMethod(line);
     return line;
   }
@@ -191,11 +220,8 @@ export class AuditedCall implements CallAudit {
       if (part > 1) line.value("part", part);
       next = writeSteps(line, steps, next);
       if (hadNoEffect && next < steps.length) line.value("ops_omitted", steps.length - next);
-      if (trace !== undefined && part === 1) {
-        line.literal(trace.path[0] ? ',"succeeded":true,"keys":' : ',"succeeded":false,"keys":');
-        line.digits(trace.changes);
-      }
-      this.context.log.end(line, outcome, error);
+      if (trace !== undefined) line.literal(trace.path[0] ? ',"succeeded":true' : ',"succeeded":false');
+      this.context.log.end(line, outcome, error, part === 1 ? trace?.changes : undefined);
     }
   }
 
@@ -216,6 +242,14 @@ export class AuditedCall implements CallAudit {
 }
 
 const UNDECIDED: AuditRule = { kind: "always" };
+
+function describe(line: LineWriter, rule: AuditRule, request: Uint8Array): void {
+  try {
+    rule.describe?.(line, request);
+  } catch (thrown) {
+    ignoreMalformed(thrown);
+  }
+}
 
 /** Writes the steps from `first` on until the line is full, and returns the index of the next one. */
 function writeSteps(line: LineWriter, steps: readonly TxnStep[], first: number): number {

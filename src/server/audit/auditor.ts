@@ -1,7 +1,6 @@
 // Attaches an AuditedCall to each call that enters the server, and identifies its caller. The caller's fields
 // are encoded once per connection and token, because this is on the hot path of every request.
 
-import { BytePages, copyInto, EMPTY_BYTES } from "#base";
 import type { EtcdConfig } from "#config";
 import { txnPartsMax } from "#mvcc";
 import type { MethodRule } from "../api/admission.js";
@@ -19,8 +18,6 @@ interface CachedCaller extends AuditedCaller {
   readonly epoch: number;
 }
 
-/** Holds copies of the requests, whose own memory is reused once their handler returns. */
-const pages = new BytePages();
 const scratch = new LineWriter();
 
 export class Auditor implements AuditContext {
@@ -42,7 +39,7 @@ export class Auditor implements AuditContext {
     const caller = this.callerOf(call);
     const known = auditOf(call);
     if (known !== undefined) known.caller = caller;
-    else call.audit = new AuditedCall(this, method, caller, copyOf(message));
+    else call.audit = new AuditedCall(this, method, caller, message);
   }
 
   callerOf(call: Caller): AuditedCaller {
@@ -69,11 +66,4 @@ function describeConnection(line: LineWriter, { origin, commonName, remote }: Ca
   const address = origin?.remote ?? remote ?? "@";
   line.name("address", address === "@" ? LOCAL : address);
   if (origin !== undefined) line.word("via", origin.via);
-}
-
-function copyOf(message: Uint8Array): Uint8Array {
-  if (message.length === 0) return EMPTY_BYTES;
-  const at = pages.reserve(message.length);
-  copyInto(pages.buf, at, message, 0, message.length);
-  return pages.cut(at, at + message.length);
 }

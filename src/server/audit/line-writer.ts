@@ -33,6 +33,13 @@ export class LineWriter extends WireWriter {
     this.length = at;
   }
 
+  /** Appends encoded text. For more than a few bytes, this is faster than `literal` and `raw`. */
+  encoded(bytes: Uint8Array): void {
+    this.reserve(bytes.length);
+    this.buf.set(bytes, this.length);
+    this.length += bytes.length;
+  }
+
   /** Like `literal`, for a string field. */
   word(field: string, text: string): void {
     this.literal(`,"${field}":"${text}"`);
@@ -65,6 +72,13 @@ export class LineWriter extends WireWriter {
     if (rangeEnd !== undefined && rangeEnd.length > 0) this.data("range_end", rangeEnd, AUDIT_KEY_BYTES_MAX);
   }
 
+  /** Like `range`, for the single key `message[start, end)`. */
+  key(message: Uint8Array, start: number, end: number): void {
+    if (end - start > AUDIT_KEY_BYTES_MAX) return this.range(message.subarray(start, end));
+    this.literal(',"key":');
+    this.quoted(message, start, end);
+  }
+
   name(field: string, text: string): void {
     this.data(field, utf8(text), AUDIT_NAME_BYTES_MAX);
   }
@@ -74,26 +88,26 @@ export class LineWriter extends WireWriter {
     this.literal(',"');
     this.literal(field);
     this.literal('":');
-    if (bytes.length <= bytesMax) return this.quoted(bytes);
-    this.quoted(bytes.subarray(0, bytesMax));
+    this.quoted(bytes, 0, Math.min(bytes.length, bytesMax));
+    if (bytes.length <= bytesMax) return;
     this.value(`${field}_bytes`, bytes.length);
     this.word(`${field}_sha256`, createHash("sha256").update(bytes).digest("hex"));
   }
 
-  private quoted(bytes: Uint8Array): void {
-    this.reserve(2 + ESCAPE_BYTES * bytes.length);
+  private quoted(bytes: Uint8Array, start: number, end: number): void {
+    this.reserve(2 + ESCAPE_BYTES * (end - start));
     const { buf } = this;
     let at = this.length;
     buf[at++] = QUOTE;
-    for (let i = 0; i < bytes.length; ) {
+    for (let i = start; i < end; ) {
       const byte = bytes[i];
       if (byte >= 0x20 && byte < 0x7f && byte !== BACKSLASH) {
         if (byte === QUOTE) buf[at++] = BACKSLASH;
         buf[at++] = bytes[i++];
         continue;
       }
-      const size = visibleLength(bytes, i);
-      for (const end = i + size; i < end; ) buf[at++] = bytes[i++];
+      const size = visibleLength(bytes, i, end);
+      for (const next = i + size; i < next; ) buf[at++] = bytes[i++];
       if (size > 0) continue;
       buf[at++] = BACKSLASH;
       buf[at++] = BACKSLASH;
@@ -108,9 +122,9 @@ export class LineWriter extends WireWriter {
 }
 
 /** Returns the length of the visible non-ASCII character at `at`, or 0 if there is none. */
-function visibleLength(bytes: Uint8Array, at: number): number {
+function visibleLength(bytes: Uint8Array, at: number, end: number): number {
   const size = sequenceLength(bytes, at);
-  if (size < 2) return 0;
+  if (size < 2 || at + size > end) return 0;
   let code = bytes[at] & (0x7f >> size);
   for (let i = 1; i < size; i++) code = (code << 6) | (bytes[at + i] & 0x3f);
   return INVISIBLE.some((range) => code >= range[0] && code <= range[1]) ? 0 : size;

@@ -3,7 +3,7 @@
 // queue is full, new lines are dropped and counted. When the output has caught up, a line at the position of
 // the gap says how many are missing.
 
-import { type Clock, endOf, errorText, type Logger, type Timer, utf8 } from "#base";
+import { type Clock, endOf, errorText, type Logger, type Timer } from "#base";
 import {
   AUDIT_CHUNK_BYTES,
   AUDIT_CLOSE_MS,
@@ -12,6 +12,7 @@ import {
   AUDIT_RETRY_MS,
 } from "../limits.js";
 import type { MetricRows } from "../metrics/registry.js";
+import { LineHead } from "./line-head.js";
 import { LineWriter } from "./line-writer.js";
 
 /** The destination of the audit log. At most one `write` is in flight. */
@@ -47,24 +48,27 @@ export class AuditQueue {
   private isClosed = false;
   /** The lines that have been dropped since the last queued one. */
   private gap: { lines: number; readonly sinceMs: number } | undefined;
-  /** The first fields of every line, cached for the millisecond `headMs`. */
-  private head: Uint8Array = new Uint8Array(0);
-  private headMs = Number.NaN;
+  private readonly head: LineHead;
 
   constructor(
     private readonly output: AuditOutput,
-    private readonly member: string,
+    member: string,
     private readonly clock: Clock,
     private readonly logger: Logger,
-  ) {}
+  ) {
+    this.head = new LineHead(member, clock);
+  }
 
   /** For how long the output has accepted nothing although lines are waiting. */
   get stalledMs(): number {
     return this.attemptedAt === undefined ? 0 : this.clock.now() - this.attemptedAt;
   }
 
-  /** Opens a line, which `end` must close. Returns undefined if the line is dropped. */
-  begin(): LineWriter | undefined {
+  /**
+   * Opens a line, which `end` must close. Returns undefined if the line is dropped.
+   * @param nowMs the monotonic time, if the caller has just read it
+   */
+  begin(nowMs?: number): LineWriter | undefined {
     if (this.gap !== undefined || this.isClosed) return this.drop();
     if (this.last.out.length >= AUDIT_CHUNK_BYTES / 2) {
       if ((this.chunks.length + 1) * AUDIT_CHUNK_BYTES > AUDIT_QUEUE_BYTES_MAX) return this.drop();
@@ -73,20 +77,13 @@ export class AuditQueue {
       if (!this.isFailing) this.flush();
     }
     const { out } = this.last;
-    const wallMs = Math.floor(this.clock.wallTime());
-    if (wallMs !== this.headMs) {
-      const start = out.length;
-      out.literal(`{"time":"${new Date(wallMs).toISOString()}"`);
-      out.name("member", this.member);
-      this.head = new Uint8Array(out.buf.subarray(start, out.length));
-      this.headMs = wallMs;
-    } else out.raw(this.head);
+    out.encoded(this.head.at(nowMs ?? this.clock.now()));
     return out;
   }
 
   end(): void {
     const { last } = this;
-    last.out.raw(LINE_END);
+    last.out.literal("}\n");
     last.lines++;
     if (this.writing === undefined) this.timer ??= this.clock.setTimer(AUDIT_FLUSH_MS, this.flush);
   }
@@ -198,19 +195,18 @@ export class AuditQueue {
   }
 }
 
-const LINE_END = utf8("}\n");
-
 function countLines(bytes: Uint8Array): number {
   return bytes.reduce((count, byte) => count + (byte === 0x0a ? 1 : 0), 0);
 }
 
-export function auditMetrics(queue: AuditQueue): MetricRows {
+/** Without --audit-log, all metrics are 0. */
+export function auditMetrics(queue: AuditQueue | undefined): MetricRows {
   // biome-ignore format: a table, one metric a line
   return {
-    gauges: [["etcd_audit_log_stalled_seconds", "For how long the audit log's output has accepted nothing although lines are waiting.", () => queue.stalledMs / 1000]],
+    gauges: [["etcd_audit_log_stalled_seconds", "For how long the audit log's output has accepted nothing although lines are waiting.", () => (queue?.stalledMs ?? 0) / 1000]],
     counters: [
-      ["etcd_audit_log_lines_total", "Lines that were written to the audit log.", () => queue.writtenLines],
-      ["etcd_audit_log_dropped_lines_total", "Lines that are missing from the audit log, because its output was too slow or had failed.", () => queue.droppedLines],
+      ["etcd_audit_log_lines_total", "Lines that were written to the audit log.", () => queue?.writtenLines ?? 0],
+      ["etcd_audit_log_dropped_lines_total", "Lines that are missing from the audit log, because its output was too slow or had failed.", () => queue?.droppedLines ?? 0],
     ],
   };
 }

@@ -3,21 +3,16 @@
 // here, which rules.test.ts checks.
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
-import {
-  clientspb,
-  decodeDeleteRangeRequest,
-  decodePutRequest,
-  decodeRangeRequest,
-  NO_LEASE,
-  rpcpb as pb,
-} from "#proto";
+import { WireReader } from "#base";
+import { clientspb, decodeDeleteRangeRequest, decodeRangeRequest, NO_LEASE, rpcpb as pb } from "#proto";
 import { decodeMessage } from "../api/call.js";
 import type { LineWriter } from "./line-writer.js";
 
 export interface AuditRule {
   /**
    *   always    every call is logged
-   *   keys      every call is logged, with the number of keys that it changed
+   *   keys      every call is logged, with the number of keys that it changed. The request is described on
+   *             arrival, so that no value has to be copied.
    *   read      a call is logged if it is denied, or if its range overlaps an audited prefix
    *   txn       like "keys" for a transaction that can write, and like "read" for any other
    *   login     every call is logged, with the user that it names
@@ -52,9 +47,22 @@ const RANGE: AuditRule = {
   },
 };
 
+const reader = new WireReader();
+
+/** Reads the request in place, because this is the hot path. As in `decodePutRequest`, the last key wins. */
 function put(line: LineWriter, request: Uint8Array): void {
-  const { key, lease } = decodePutRequest(request);
-  line.range(key);
+  const r = reader.reset(request, 0, request.length);
+  let keyBytes = 0;
+  let keyEnd = 0;
+  let lease = NO_LEASE;
+  for (let tag = r.tag(); tag > 0; tag = r.tag()) {
+    if (tag === 0x0a) {
+      keyBytes = r.skipBytes();
+      keyEnd = r.pos;
+    } else if (tag === 0x18) lease = r.bigInt64();
+    else r.skip(tag);
+  }
+  line.key(request, keyEnd - keyBytes, keyEnd);
   if (lease !== NO_LEASE) line.id("lease", lease);
 }
 

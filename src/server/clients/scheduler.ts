@@ -145,7 +145,7 @@ class Write extends Waiter implements Work {
     const { call, scheduler } = this;
     if (this.operation === Operation.LeaseGrant && outcome.error === undefined)
       scheduler.onGranted(call, outcome);
-    auditOf(call)?.onExecuted(outcome.error);
+    auditOf(call)?.onExecuted(outcome.error, outcome.beganMs);
     this.waiter.onApplied(outcome);
     const nowMs = scheduler.clock.now();
     call.meter?.onWorked(nowMs - outcome.beganMs);
