@@ -121,6 +121,7 @@ const files = await bundle("etcd", { external }, { codeSplitting: LATER });
 await bundle("etcdutl", { treeshake, external }, { minify: true });
 const threads = {
   "commit-worker": "dist/storage/backend/commit-worker.js",
+  "encrypt-worker": "dist/backup/store/encrypt-worker.js",
   "hash-worker": "dist/storage/backend/hash-worker.js",
   "load-worker": "dist/backup/load-worker.js",
 };

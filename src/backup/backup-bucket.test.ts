@@ -6,7 +6,9 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { trustOptions } from "#rpc";
-import { BackupBucket, parseBucketUrl, type S3Library } from "./backup-bucket.js";
+import { BackupBucket } from "./backup-bucket.js";
+import { BucketStore } from "./store/bucket-store.js";
+import { parseBucketUrl, type S3Library } from "./store/s3-client.js";
 
 type Input = Readonly<Record<string, unknown>>;
 
@@ -67,6 +69,10 @@ class PlayedBucket {
         uploads.delete(String(UploadId));
         return {};
       }),
+      PutObjectCommand: command(({ Key, Body }) => {
+        objects.set(String(Key), Buffer.from(Body as Uint8Array));
+        return {};
+      }),
       DeleteObjectCommand: command(({ Key }) => {
         objects.delete(String(Key));
         return {};
@@ -106,7 +112,8 @@ test("backups have their sum behind them, and the oldest of this cluster are del
   const [newest, ...others] = await bucket.list();
   expect([newest.madeAt, newest.bytes, others.length]).toEqual([3e12, BYTES.length + 32, 2]);
   const sum = createHash("sha256").update(BYTES).digest();
-  expect((await buffer(bucket.read(newest.name))).equals(Buffer.concat([BYTES, sum]))).toBe(true);
+  const store = new BucketStore("s3://store/a/b/", undefined, played.library);
+  expect((await buffer(store.read(newest.name))).equals(Buffer.concat([BYTES, sum]))).toBe(true);
   for (const { name } of others) await bucket.delete(name);
   expect([...played.objects.keys()]).toEqual([
     "a/b/etcd-d-20010909T014640Z.db",
@@ -147,7 +154,7 @@ test("a server that does not answer any more holds up no end", async () => {
     return false;
   };
   const written = bucket.write({ size: BYTES.length, chunks: chunks() }, 0, isStopped);
-  await expect(written).rejects.toThrow("This operation was aborted");
+  await expect(written).rejects.toThrow("the access to s3://store was canceled");
 });
 
 function bucketOfTwoPages(lastPage: Input): { played: PlayedBucket; bucket: BackupBucket } {

@@ -5,12 +5,13 @@
 //   etcd-CLUSTER-TIME.db             a backup (backup-files.ts)
 //   etcd-CLUSTER-MEMBER.partial      a backup that a member is still writing
 
-import { readdir, rename, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
-import { errorCode } from "#base";
 import type { DatabaseSnapshot, MemberId } from "#proto";
-import { NodeDisk, readBack, TRAILER_BYTES, WorkerHost, workerFile, writeLong } from "#storage";
-import { type Backup, backupName, contentOf, listBackups, STOPPING } from "./backup-files.js";
+import { NODE_CLOCK } from "#rpc";
+import { WorkerHost, workerFile } from "#storage";
+import { type Backup, backupName, checkedContentOf, listBackupsIn, throwIfStopped } from "./backup-files.js";
+import { Deadlines } from "./store/deadlines.js";
+import { DirectoryStore } from "./store/directory-store.js";
+import { type Encoding, PLAIN } from "./store/index.js";
 
 /**
  * A partial file that has not changed for this long, or for one backup interval if that is shorter, was
@@ -18,29 +19,40 @@ import { type Backup, backupName, contentOf, listBackups, STOPPING } from "./bac
  */
 const ABANDONED_MS = 600_000;
 
+/** The deadline for test-loading a backup, which runs at a low priority. */
+const CHECK_MS = 600_000;
+
 type Check = (path: string, bytes: number) => Promise<void>;
 
 export class BackupDirectory {
+  private readonly store: DirectoryStore;
+  private readonly deadlines: Deadlines;
   private readonly clusterId: string;
   private readonly partial: string;
   private readonly abandonedMs: number;
 
-  /** @param check rejects if a file cannot be restored although its checksum is correct */
+  /**
+   * @param check rejects if a file cannot be restored although its checksum is correct. An encoded backup is
+   * not checked, because that would need a plain copy of it.
+   */
   constructor(
-    private readonly directory: string,
+    directory: string,
     clusterId: MemberId,
     memberId: MemberId,
     private readonly check: Check = async () => {},
     intervalMs = ABANDONED_MS,
+    private readonly encoding: Encoding = PLAIN,
   ) {
+    this.store = new DirectoryStore(directory);
+    this.deadlines = new Deadlines(directory, NODE_CLOCK);
     this.clusterId = clusterId.toString(16);
     this.partial = `etcd-${this.clusterId}-${memberId.toString(16)}.partial`;
     this.abandonedMs = Math.min(ABANDONED_MS, intervalMs);
   }
 
   /** Returns the backups of this cluster, newest first. */
-  async list(): Promise<Backup[]> {
-    return (await listBackups(this.directory)).filter(({ clusterId }) => clusterId === this.clusterId);
+  list(): Promise<Backup[]> {
+    return listBackupsIn(this.store, this.clusterId);
   }
 
   /**
@@ -53,62 +65,38 @@ export class BackupDirectory {
     madeAt: number,
     isStopped: () => boolean,
   ): Promise<string | undefined> {
-    const partial = join(this.directory, this.partial);
-    const disk = new NodeDisk();
-    // Another user of a shared directory may have left a symlink under this name, which must not be followed.
-    await disk.remove(partial);
-    const file = await disk.open(partial, "wx+");
-    try {
+    const { store, encoding } = this;
+    return store.withDraft(this.partial, async (draft) => {
       if (await this.isAnotherMemberWriting()) return undefined;
-      await file.truncate(1); // A non-empty file tells the other members that this one is writing.
-      const throwIfStopped = (): void => {
-        if (isStopped()) throw new Error(STOPPING);
-      };
-      const bytes =
-        (await writeLong(file, abortable(throwIfStopped, contentOf(image)), () => true)) - TRAILER_BYTES;
-      if (bytes !== image.size) throw new Error(`the backup ends after ${bytes} of ${image.size} bytes`);
-      await file.sync();
-      if ((await readBack(file, throwIfStopped)) !== undefined)
-        throw new Error("the backup failed its checksum when it was read back: check the disk");
-      await this.check(partial, image.size);
-      const name = backupName(this.clusterId, madeAt);
-      await rename(partial, join(this.directory, name));
-      await disk.syncDirectory(this.directory);
+      await draft.markNonEmpty(); // This tells the other members that this one is writing.
+      await draft.fill(encoding.encode(checkedContentOf(image, isStopped)));
+      await draft.readBack(() => throwIfStopped(isStopped));
+      if (encoding.suffix === "")
+        await this.deadlines.within(CHECK_MS, () => this.check(draft.path, image.size));
+      const name = backupName(this.clusterId, madeAt) + encoding.suffix;
+      await draft.commit(store.localPath(name));
       return name;
-    } finally {
-      await file.close();
-      await rm(partial, { force: true });
-    }
+    });
   }
 
   delete(name: string): Promise<void> {
-    return rm(join(this.directory, name), { force: true });
+    return this.store.delete(name);
+  }
+
+  /** Rejects the calls in flight, so that a hung directory cannot delay the member's shutdown. */
+  close(): void {
+    this.store.close();
+    this.deadlines.close();
   }
 
   /** Whether another member is writing. If two start together, the one whose file name sorts first wins. */
   private async isAnotherMemberWriting(): Promise<boolean> {
-    for (const name of await readdir(this.directory)) {
-      if (!name.startsWith(`etcd-${this.clusterId}-`) || !name.endsWith(".partial") || name === this.partial)
-        continue;
-      const found = await stat(join(this.directory, name)).catch((error: unknown) => {
-        if (errorCode(error) !== "ENOENT") throw error; // The other member has just finished.
-      });
+    const entries = await this.store.list("", `etcd-${this.clusterId}-`);
+    return entries.some(({ name, bytes, modifiedMs }) => {
+      if (!name.endsWith(".partial") || name === this.partial) return false;
       // A modification time in the future comes from a clock that was ahead.
-      if (found === undefined || Math.abs(Date.now() - found.mtimeMs) > this.abandonedMs) continue;
-      if (found.size > 0 || name < this.partial) return true;
-    }
-    return false;
-  }
-}
-
-/** Passes the chunks through, and calls `throwIfStopped` before each. */
-async function* abortable(
-  throwIfStopped: () => void,
-  chunks: AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
-  for await (const chunk of chunks) {
-    throwIfStopped();
-    yield chunk;
+      return Math.abs(Date.now() - modifiedMs) <= this.abandonedMs && (bytes > 0 || name < this.partial);
+    });
   }
 }
 

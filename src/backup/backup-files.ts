@@ -1,16 +1,14 @@
-// Defines the name and the contents of a backup, and lists the backups in a directory. A backup is named
-// `etcd-CLUSTER-20261220T021731Z.db`, after the time at which its state was current. It contains the
-// database, followed by its SHA-256.
+// Defines the name and the contents of a backup, and lists the backups at a location. A backup is named
+// `etcd-CLUSTER-20261220T021731Z.db`, after the time at which its state was current, followed by the suffix of
+// its encoding if it has one. It contains the database, followed by its SHA-256.
 
 import { createHash } from "node:crypto";
-import { readdir, stat } from "node:fs/promises";
-import { join } from "node:path";
-import { errorCode } from "#base";
 import type { DatabaseSnapshot } from "#proto";
+import { type BackupStore, openStore } from "./store/index.js";
 
 /** The error message of a backup that is aborted by a shutdown. */
 export const STOPPING = "the member is stopping";
-const NAME = /^etcd-([0-9a-f]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.db$/;
+const NAME = /^etcd-([0-9a-f]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.db(?:\.gz)?(?:\.age)?$/;
 
 export interface Backup {
   readonly name: string;
@@ -31,25 +29,25 @@ export function backupOf(name: string, bytes: number): Backup | undefined {
   return { name, clusterId, madeAt, bytes };
 }
 
-/** Lists the backups in a directory, newest first. */
-export async function listBackups(directory: string): Promise<Backup[]> {
-  const backups: Backup[] = [];
-  for (const name of await readdir(directory)) {
-    const bytes = NAME.test(name) ? await sizeOf(join(directory, name)) : undefined;
-    const backup = bytes === undefined ? undefined : backupOf(name, bytes);
-    if (backup !== undefined) backups.push(backup);
+/** Lists the backups in a directory or at s3://BUCKET/PREFIX, newest first. */
+export async function backupsIn(place: string): Promise<Backup[]> {
+  const store = openStore(place);
+  try {
+    return await listBackupsIn(store);
+  } finally {
+    store.close();
   }
-  return backups.sort((a, b) => b.madeAt - a.madeAt);
 }
 
-/** Returns undefined for a file that another member has just deleted. */
-async function sizeOf(path: string): Promise<number | undefined> {
-  try {
-    return (await stat(path)).size;
-  } catch (error) {
-    if (errorCode(error) === "ENOENT") return undefined;
-    throw error;
-  }
+/**
+ * Lists the backups in a store, newest first.
+ * @param clusterId in hex; undefined lists the backups of all clusters
+ */
+export async function listBackupsIn(store: BackupStore, clusterId?: string): Promise<Backup[]> {
+  const entries = await store.list("", clusterId === undefined ? "etcd-" : `etcd-${clusterId}-`);
+  return entries
+    .flatMap(({ name, bytes, isDirectory }) => (isDirectory ? [] : (backupOf(name, bytes) ?? [])))
+    .sort((a, b) => b.madeAt - a.madeAt);
 }
 
 /**
@@ -60,12 +58,28 @@ export function backupName(clusterId: string, madeAt: number): string {
   return `etcd-${clusterId}-${new Date(madeAt).toISOString().replace(/[-:]|\.\d+/g, "")}.db`;
 }
 
-/** Yields the database and then its SHA-256. Each chunk may reuse the memory of the previous one. */
-export async function* contentOf({ chunks }: DatabaseSnapshot): AsyncGenerator<Uint8Array, void> {
+/**
+ * Yields the database and then its SHA-256. Each chunk may reuse the memory of the previous one.
+ * @param isStopped is polled before each chunk
+ * @throws Error if the member is stopping, or if the snapshot ends early
+ */
+export async function* checkedContentOf(
+  { chunks, size }: DatabaseSnapshot,
+  isStopped: () => boolean,
+): AsyncGenerator<Uint8Array, void> {
   const hash = createHash("sha256");
+  let bytes = 0;
   for await (const chunk of chunks) {
+    throwIfStopped(isStopped);
     hash.update(chunk);
+    bytes += chunk.length;
     yield chunk;
   }
+  throwIfStopped(isStopped);
+  if (bytes !== size) throw new Error(`the backup ends after ${bytes} of ${size} bytes`);
   yield hash.digest();
+}
+
+export function throwIfStopped(isStopped: () => boolean): void {
+  if (isStopped()) throw new Error(STOPPING);
 }

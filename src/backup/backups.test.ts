@@ -21,7 +21,7 @@ import { snapshotStatus } from "#offline";
 import type { DatabaseSnapshot } from "#proto";
 import { until } from "#testing";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
-import { listBackups } from "./backup-files.js";
+import { backupsIn } from "./backup-files.js";
 
 let root: string;
 let lines: string[];
@@ -63,11 +63,11 @@ test("a member saves whole backups, keeps the newest, and tells their age", asyn
   const client = new Client({ endpoints: [url] });
   await client.kv.put("k", "v");
   const [first] = await expect
-    .poll(() => listBackups(root))
+    .poll(() => backupsIn(root))
     .not.toEqual([])
-    .then(() => listBackups(root));
+    .then(() => backupsIn(root));
   await expect.poll(() => existsSync(join(root, first.name))).toBe(false);
-  const [newest, ...others] = await listBackups(root);
+  const [newest, ...others] = await backupsIn(root);
   expect(others.length).toBeLessThanOrEqual(2);
   expect(snapshotStatus(join(root, newest.name))).toMatchObject({ revision: 2, totalKey: 1 });
   expect(await metric(url, "etcd_backup_last_success_timestamp_seconds")).toBeGreaterThanOrEqual(
@@ -79,8 +79,8 @@ test("a member saves whole backups, keeps the newest, and tells their age", asyn
 
 test("a backup from a clock that was ahead neither delays the next one nor takes its place", async () => {
   const url = await start(root);
-  await expect.poll(() => listBackups(root)).not.toEqual([]);
-  const [first] = await listBackups(root);
+  await expect.poll(() => backupsIn(root)).not.toEqual([]);
+  const [first] = await backupsIn(root);
   const future = first.name.replace(/\d{4}(?=\d{4}T)/, "2999");
   copyFileSync(join(root, first.name), join(root, future));
   await expect.poll(() => existsSync(join(root, first.name))).toBe(false);
@@ -95,14 +95,14 @@ test("without its folder the member goes on and says so; once the folder is ther
   expect(lines.join()).toContain("no such file or directory");
   expect(await metric(url, "etcd_backup_failures_total")).toBeGreaterThan(0);
   mkdirSync(folder);
-  await expect.poll(() => listBackups(folder)).not.toEqual([]);
+  await expect.poll(() => backupsIn(folder)).not.toEqual([]);
 });
 
 test("a member that is cut off saves no backup: the others may have gone on", async () => {
   const timing = { heartbeatIntervalMs: 20, electionTimeoutMs: 200 };
   const settings = { ...timing, backupDir: root, backupIntervalMs: 1000, logLevel: "fatal" } as const;
   await using cluster = await Etcd.cluster(2, { memory: true, settings });
-  const newest = async (): Promise<string | undefined> => (await listBackups(root))[0]?.name;
+  const newest = async (): Promise<string | undefined> => (await backupsIn(root))[0]?.name;
   await expect.poll(newest).toBeDefined();
   const failures = (): Promise<number[]> =>
     Promise.all(cluster.endpoints.map((url) => metric(url, "etcd_backup_failures_total")));

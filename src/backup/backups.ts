@@ -9,6 +9,7 @@ import { confirmed, type Metrics, type Server } from "#server";
 import { BackupBucket } from "./backup-bucket.js";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import type { Backup } from "./backup-files.js";
+import { encodingOf } from "./store/index.js";
 
 /** The longest interval between two checks for whether a backup is due. It is also the retry backoff. */
 const CHECK_INTERVAL_MS = 30_000;
@@ -65,13 +66,21 @@ export class Backups {
     if (backupDir === "" && backupUrl === "") return undefined;
     const { clusterId, localId } = server.booted;
     const times = { intervalMs: backupIntervalMs, keep: backupKeep };
+    const encoding = encodingOf(config);
     if (backupDir === "") {
       const settings = { ...times, where: { "backup-url": backupUrl }, remedy: BUCKET_REMEDY };
-      const bucket = new BackupBucket(backupUrl, clusterId.toString(16));
+      const bucket = new BackupBucket(backupUrl, clusterId.toString(16), undefined, encoding);
       return new Backups(bucket, settings, server, clock, logger);
     }
     const settings = { ...times, where: { "backup-dir": backupDir }, remedy: DIRECTORY_REMEDY };
-    const directory = new BackupDirectory(backupDir, clusterId, localId, tryToLoad, backupIntervalMs);
+    const directory = new BackupDirectory(
+      backupDir,
+      clusterId,
+      localId,
+      tryToLoad,
+      backupIntervalMs,
+      encoding,
+    );
     return new Backups(directory, settings, server, clock, logger);
   }
 

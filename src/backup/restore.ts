@@ -51,6 +51,7 @@ import {
   WalSnapshot,
 } from "#storage";
 import { withSnapshotFile } from "./fetch-backup.js";
+import type { Identities } from "./store/index.js";
 
 const TERM = 1;
 
@@ -67,6 +68,8 @@ export interface RestoreOptions {
   readonly peerUrls: readonly string[];
   /** The snapshot file, or s3://BUCKET/PREFIX/NAME. */
   readonly snapshotPath: string;
+  /** The private keys for an encrypted backup, from `loadIdentities`. */
+  readonly identities?: Identities;
   /** The data directory to write; it must be empty or missing. */
   readonly dataDir: string;
   /** The WAL directory, or "" to keep the WAL inside the data directory. */
@@ -93,9 +96,8 @@ export async function restoreSnapshot(options: RestoreOptions, logger: Logger): 
   // Download next to the data directory, whose file system must have space for a database anyway.
   const copy = `${resolve(dataDir)}.download`;
   await new NodeDisk().makeDirectory(dirname(copy));
-  await withSnapshotFile(options.snapshotPath, copy, (snapshotPath) =>
-    restoreFile({ ...options, snapshotPath }, members, logger),
-  );
+  const restore = (snapshotPath: string) => restoreFile({ ...options, snapshotPath }, members, logger);
+  await withSnapshotFile(options.snapshotPath, copy, restore, options.identities);
 }
 
 async function restoreFile(options: RestoreOptions, { members, local }: NewMembers, logger: Logger) {

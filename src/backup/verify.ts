@@ -9,6 +9,7 @@ import { type DatabaseContent, loadDatabase, membershipIn, OfflineError } from "
 import { allOrNothing, databasePaths, dataDirPaths } from "#storage";
 import { withSnapshotFile } from "./fetch-backup.js";
 import { restoreSnapshot } from "./restore.js";
+import type { Identities } from "./store/index.js";
 
 /** The snapshot is restored as the only member of a new cluster. */
 const MEMBER = {
@@ -28,9 +29,14 @@ export interface SnapshotContent extends DatabaseContent {
 /**
  * @param source a file, or s3://BUCKET/PREFIX/NAME
  * @param skipHashCheck accepts a file without a SHA-256, such as a copy of a member's database
+ * @param identities the private keys for an encrypted backup
  * @throws OfflineError or CorruptImageError if the file is corrupt
  */
-export async function verifySnapshot(source: string, skipHashCheck: boolean): Promise<SnapshotContent> {
+export async function verifySnapshot(
+  source: string,
+  skipHashCheck: boolean,
+  identities: Identities = [],
+): Promise<SnapshotContent> {
   const directory = mkdtempSync(join(tmpdir(), "etcd-verify-"));
   const dataDir = join(directory, "data");
   const verify = async (snapshotPath: string): Promise<SnapshotContent> => {
@@ -38,7 +44,7 @@ export async function verifySnapshot(source: string, skipHashCheck: boolean): Pr
     const restored = load(databasePaths(dataDirPaths(dataDir).snap).bbolt);
     return { ...restored, members: membershipIn(snapshotPath).list().length };
   };
-  const work = () => withSnapshotFile(source, join(directory, "snapshot.db"), verify);
+  const work = () => withSnapshotFile(source, join(directory, "snapshot.db"), verify, identities);
   return allOrNothing([directory], work).finally(() => rmSync(directory, { recursive: true, force: true }));
 }
 

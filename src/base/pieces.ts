@@ -7,7 +7,7 @@ import { copyInto } from "./bytes.js";
  * full. Only the last chunk may be shorter.
  */
 export async function* piecesOf(
-  chunks: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   memories: readonly Uint8Array[],
 ): AsyncGenerator<Uint8Array, void> {
   let [piece] = memories;

@@ -9,6 +9,7 @@ import { type ConfigOf, defaultsOf, type Rows } from "./row.js";
 
 export type InitialClusterState = "new" | "existing";
 export type AutoCompactionMode = "periodic" | "revision";
+export type BackupCompression = "none" | "gzip";
 export type LogFormat = "json" | "console";
 export type MetricsDetail = "basic" | "extensive";
 
@@ -170,6 +171,12 @@ const BACKUPS = {
   backupIntervalMs: ["backup-interval", "duration", HOUR, "A backup is saved when the newest one has reached this age.", { isNew: true }],
   /** How many backups of this cluster are retained. Older ones are deleted. */
   backupKeep: ["backup-keep", "uint", 24, "Number of this cluster's backups to retain. Older ones are deleted.", { isNew: true }],
+  /** With "gzip", backups are compressed, and their names end in `.gz`. */
+  backupCompression: ["backup-compression", "enum", "none" as BackupCompression, "`gzip` compresses backups, and `none` does not.", { values: ["none", "gzip"], isNew: true }],
+  /** Public keys of age (`age1...`). If there are any, backups are encrypted to all of them. */
+  backupRecipients: ["backup-recipients", "list", [], "Public keys of age (`age1...`) to encrypt backups to. The private key of any one of them decrypts a backup.", { isNew: true }],
+  /** A file with more public keys, one per line. It is read when the member starts. */
+  backupRecipientsFile: ["backup-recipients-file", "string", "", "File with public keys of age to encrypt backups to, one per line. It is read at startup.", { isNew: true }],
 } as const satisfies Rows;
 
 // biome-ignore format: a table, one setting a line

@@ -109,6 +109,7 @@ async function restoreInstructions(given: EtcdConfig): Promise<string | undefine
   const command = [
     "etcdutl snapshot restore",
     quoted(`${location.replace(/\/+$/, "")}/${backups[0].name}`),
+    ...(backups[0].name.endsWith(".age") ? ["--identity PRIVATE_KEY_FILE"] : []),
     `--name ${quoted(config.name)}`,
     `--data-dir ${quoted(dataDirOf(config))}`,
     ...(config.walDir === "" ? [] : [`--wal-dir ${quoted(config.walDir)}`]),

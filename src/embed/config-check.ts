@@ -3,7 +3,7 @@
 
 import { isIP } from "node:net";
 import { resolve } from "node:path";
-import { parseBucketUrl } from "#backup";
+import { encodingOf, parseBucketUrl } from "#backup";
 import { errorText, type LogLevel } from "#base";
 import {
   ConfigError,
@@ -58,6 +58,7 @@ export function checkConfig(given: Partial<EtcdConfig>): void {
     `--compact-hash-check-time must be >0 (set to ${compactHashCheckTimeMs}ms)`,
   );
   checkBackups(config);
+  encodingOf(config);
   for (const text of config.clientLimits)
     orConfigError(
       () => parseLimit(text),

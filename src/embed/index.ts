@@ -7,6 +7,8 @@ export {
   backupOf,
   backupsIn,
   fetchBackup,
+  type Identities,
+  loadIdentities,
   type RestoreOptions,
   restoreSnapshot,
   type SnapshotContent,

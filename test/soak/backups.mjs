@@ -13,7 +13,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { listBackups } from "../../dist/backup/backup-files.js";
+import { backupsIn } from "../../dist/backup/backup-files.js";
 import { SeededRandom } from "../../dist/base/index.js";
 import { Client } from "../../dist/client/index.js";
 import { Ports } from "../../tools/bench/endpoints.mjs";
@@ -134,7 +134,7 @@ async function killMembers(members, backups, isOver) {
 
 /** Waits for a whole backup, and then until a member is writing the next one. */
 async function writerOfBackup(members, backups, isOver) {
-  const count = (await listBackups(backups)).length;
+  const count = (await backupsIn(backups)).length;
   while (!isOver()) {
     const names = readdirSync(backups);
     const isNext = names.filter((name) => name.endsWith(".db")).length > count;
@@ -152,7 +152,7 @@ async function watchMetrics(members, backups, isOver) {
     for (const member of members) {
       const told = await member.newestBackup();
       if (told === undefined || told === 0) continue;
-      const times = (await listBackups(backups)).map(({ madeAt }) => madeAt / 1000);
+      const times = (await backupsIn(backups)).map(({ madeAt }) => madeAt / 1000);
       if (!times.includes(told))
         problems.push(`${member.name} tells of a backup of ${told}, which is not there`);
     }
@@ -160,7 +160,7 @@ async function watchMetrics(members, backups, isOver) {
 }
 
 async function judge(members, backups) {
-  const all = (await listBackups(backups)).reverse();
+  const all = (await backupsIn(backups)).reverse();
   const newest = all.at(-1)?.madeAt ?? 0;
   for (const member of members) {
     const isRight = async () => ((await member.newestBackup()) ?? 0) * 1000 >= newest;

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { splitAddresses } from "#base";
 import { size } from "#diagnosis";
 import { badArgs, type CommandBody } from "../command/command.js";
-import { type Flag, flag } from "../flags/index.js";
+import { type Flag, flag, IDENTITY } from "../flags/index.js";
 import type { Context } from "./context.js";
 
 const DEFAULT_NAME = "default";
@@ -29,6 +29,7 @@ const RESTORE_FLAGS: readonly Flag[] = [
   flag("initial-advertise-peer-urls", DEFAULT_PEER_URL, "List of this member's peer URLs to advertise to the rest of the cluster"),
   flag("name", DEFAULT_NAME, "Human-readable name for this member"),
   SKIP_HASH_CHECK,
+  IDENTITY,
   flag("initial-memory-map-size", 10_737_418_240, "Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0", { type: "uint" }),
   flag("bump-revision", 0, "How much to increase the latest revision after restore", { type: "uint" }),
   flag("mark-compacted", false, "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)"),
@@ -50,6 +51,7 @@ export const SNAPSHOT: CommandBody<Context> = {
       name: "status",
       short: "Gets backend snapshot status of a given file",
       args: "<filename>",
+      flags: [IDENTITY],
       run: status,
     },
     {
@@ -62,7 +64,7 @@ snapshot cannot be restored.
 
 The directory is created in $TMPDIR, or else in /tmp, which needs free space for the whole database.
 ${IN_A_BUCKET}`,
-      flags: [SKIP_HASH_CHECK],
+      flags: [SKIP_HASH_CHECK, IDENTITY],
       run: verify,
     },
   ],
@@ -73,9 +75,10 @@ async function status(context: Context): Promise<undefined> {
   const [path] = context.args;
   context.check(path);
   const { snapshotStatus } = await import("#offline");
-  const { withSnapshotFile } = await import("#backup");
+  const { loadIdentities, withSnapshotFile } = await import("#backup");
   const copy = join(tmpdir(), `etcd-status-${randomUUID()}.db`);
-  const found = await withSnapshotFile(path, copy, snapshotStatus);
+  const identities = await loadIdentities(context.flags.list("identity"));
+  const found = await withSnapshotFile(path, copy, snapshotStatus, identities);
   const { hash, revision, totalKey, totalSize, version } = found;
   return context.print(
     { value: hash, text: hash.toString(16), json: "hash", field: "Hash", header: "hash" },
@@ -89,10 +92,11 @@ async function status(context: Context): Promise<undefined> {
 async function verify(context: Context): Promise<undefined> {
   const path = context.file();
   context.check(path);
-  const { verifySnapshot } = await import("#backup");
+  const { loadIdentities, verifySnapshot } = await import("#backup");
   const { revision, keys, users, members } = await verifySnapshot(
     path,
     context.flags.bool("skip-hash-check"),
+    await loadIdentities(context.flags.list("identity")),
   );
   return context.print(
     { value: revision, json: "revision", field: "Revision", header: "revision" },
@@ -109,10 +113,11 @@ async function restore(context: Context): Promise<undefined> {
   if (bumpRevision > 0 !== flags.bool("mark-compacted")) {
     throw badArgs("--mark-compacted required if --revision-bump > 0");
   }
-  const { restoreSnapshot } = await import("#backup");
+  const { loadIdentities, restoreSnapshot } = await import("#backup");
   const name = flags.text("name");
   const options = {
     snapshotPath: args[0],
+    identities: await loadIdentities(flags.list("identity")),
     dataDir: flags.text("data-dir") || `${name}.etcd`,
     walDir: flags.text("wal-dir"),
     name,

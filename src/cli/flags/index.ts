@@ -5,6 +5,7 @@ export * from "./environment.js";
 export * from "./flag.js";
 export * from "./go-flag-parser.js";
 export * from "./go-values.js";
+export * from "./identity.js";
 export * from "./named-flag.js";
 export * from "./raw-text.js";
 export * from "./time.js";

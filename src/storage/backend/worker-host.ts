@@ -12,7 +12,7 @@ import { DiskError, errorCode, Panic } from "#base";
 import { CorruptImageError } from "../bbolt/format.js";
 
 /** The names of the threads' bundles, which scripts/bundle.mjs creates. */
-export type ThreadName = "commit-worker" | "hash-worker" | "load-worker";
+export type ThreadName = "commit-worker" | "encrypt-worker" | "hash-worker" | "load-worker";
 
 /** The script that starts a thread. The relative path is the same from `src` and from `dist`. */
 const LAUNCHER = new URL("../../../bin/worker.js", import.meta.url);

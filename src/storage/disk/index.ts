@@ -4,7 +4,8 @@
 export { allOrNothing } from "./all-or-nothing.js";
 export { DirectFile } from "./direct-file.js";
 export { parentOf } from "./directories.js";
-export { writeLong } from "./long-write.js";
+export { writeInChunks, writeLong } from "./long-write.js";
 export { MemoryDisk } from "./memory-disk.js";
 export { useNativeCrc32c } from "./native-crc.js";
 export { makeDirectorySync, NodeDisk } from "./node-disk.js";
+export { openUncached } from "./uncached-file.js";

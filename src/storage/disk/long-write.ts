@@ -16,6 +16,27 @@ export async function writeLong(
   passesCache: (head: Uint8Array) => boolean,
 ): Promise<number> {
   let uncached: DiskFile | undefined;
+  try {
+    return await writeInChunks(chunks, async (at, chunk) => {
+      if (chunk.length < UNSYNCED_BYTES_MAX) return file.write(at, chunk);
+      if (at === 0 && passesCache(chunk)) uncached = await openUncached(file, "w");
+      await (uncached ?? file).write(at, chunk);
+      await file.datasync();
+    });
+  } finally {
+    await uncached?.close();
+  }
+}
+
+/**
+ * Passes a stream to `write` in page-aligned chunks of UNSYNCED_BYTES_MAX, of which only the last may be
+ * shorter. The calls do not overlap.
+ * @returns the length of the stream
+ */
+export async function writeInChunks(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  write: (at: number, chunk: Uint8Array) => Promise<void>,
+): Promise<number> {
   let at = 0;
   let writing = Promise.resolve();
   try {
@@ -23,11 +44,7 @@ export async function writeLong(
     const memories = [mappedMemory(UNSYNCED_BYTES_MAX), mappedMemory(UNSYNCED_BYTES_MAX)];
     for await (const chunk of piecesOf(chunks, memories)) {
       await writing;
-      if (chunk.length < UNSYNCED_BYTES_MAX) writing = file.write(at, chunk);
-      else {
-        if (at === 0 && passesCache(chunk)) uncached = await openUncached(file, "w");
-        writing = (uncached ?? file).write(at, chunk).then(() => file.datasync());
-      }
+      writing = write(at, chunk);
       writing.catch(() => {}); // awaited later: until then a failure must not count as unhandled
       at += chunk.length;
     }
@@ -35,6 +52,5 @@ export async function writeLong(
     return at;
   } finally {
     await writing.catch(() => {}); // thrown above, or behind an earlier error
-    await uncached?.close();
   }
 }

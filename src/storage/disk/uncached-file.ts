@@ -2,7 +2,7 @@
 // accessed once, such as backups, which would otherwise evict the pages that requests need. On a virtual
 // machine that returns freed memory to its host, that eviction also stalls the disk, and with it the WAL.
 
-import { close, constants, fstatSync, open } from "node:fs";
+import { close, constants, fstat, open } from "node:fs";
 import { totalmem } from "node:os";
 import { promisify } from "node:util";
 import { copyInto, type DiskFile, EMPTY_BYTES, errorCode } from "#base";
@@ -36,7 +36,8 @@ export async function openUncached(file: DiskFile, mode: "r" | "w"): Promise<Dis
   // File systems reject O_DIRECT with many error codes. A real problem also shows in buffered I/O.
   const direct = await promisify(open)(path, O_DIRECT | (mode === "r" ? O_RDONLY : O_WRONLY)).catch(() => {});
   if (direct === undefined) return undefined;
-  const [one, other] = [descriptor, direct].map((fd) => fstatSync(fd, { bigint: true }));
+  const one = await promisify(fstat)(descriptor, { bigint: true });
+  const other = await promisify(fstat)(direct, { bigint: true });
   if (one.ino === other.ino && one.dev === other.dev)
     return new UncachedFile(path, descriptor, new NodeFile(path, direct));
   await promisify(close)(direct);

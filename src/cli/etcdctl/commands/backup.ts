@@ -3,8 +3,9 @@
 // also work while the cluster is down.
 
 import { existsSync } from "node:fs";
-import { type Backup, backupOf, backupsIn, fetchBackup } from "#backup";
+import { type Backup, backupOf, backupsIn, fetchBackup, loadIdentities, splitEncoding } from "#backup";
 import { badArgs, ExitCode, ExitError, orExit } from "../../command/command.js";
+import { IDENTITY } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import type { Host } from "../host.js";
@@ -25,6 +26,7 @@ export const BACKUP: CtlCommand = {
       args: "<name> [directory or s3://bucket/prefix]",
       short: "Downloads a backup to the current directory, and verifies its SHA-256 checksum",
       example: "  etcdctl backup get etcd-cdf818194e3a8c32-20260102T030405Z.db s3://backups/etcd",
+      flags: [IDENTITY],
       run: get,
     },
   ],
@@ -46,7 +48,7 @@ async function list({ args, host }: Context): Promise<Output> {
   };
 }
 
-async function get({ args, host, streams }: Context): Promise<undefined> {
+async function get({ args, flags, host, streams }: Context): Promise<undefined> {
   const [name, ...others] = args;
   const location = locationOf(others, host);
   if (name === undefined || location === undefined)
@@ -55,9 +57,12 @@ async function get({ args, host, streams }: Context): Promise<undefined> {
     );
   if (backupOf(name, 0) === undefined)
     throw badArgs(`${JSON.stringify(name)} is not the name of a backup: "etcdctl backup list" shows them`);
-  if (existsSync(name)) throw new ExitError(ExitCode.IO, `${name} already exists in the current directory`);
-  await orExit(ExitCode.IO, () => fetchBackup(location, name, name));
-  streams.out(`Backup saved at ${name}\n`);
+  const { plainName } = splitEncoding(name);
+  if (existsSync(plainName))
+    throw new ExitError(ExitCode.IO, `${plainName} already exists in the current directory`);
+  const identities = await orExit(ExitCode.IO, () => loadIdentities(flags.list("identity")));
+  await orExit(ExitCode.IO, () => fetchBackup(location, name, plainName, identities));
+  streams.out(`Backup saved at ${plainName}\n`);
 }
 
 /** Returns the directory or bucket from the arguments, or else from the member's environment variables. */

@@ -1,0 +1,221 @@
+// Implements BackupStore on a bucket of S3 or an S3-compatible server. A small file is uploaded with one
+// request, and a large one is streamed as a multipart upload. Either way the server verifies the checksum of
+// each request, and the object appears only when it is complete.
+
+import { createHash } from "node:crypto";
+import { type Clock, errorText, piecesOf } from "#base";
+import { NODE_CLOCK } from "#rpc";
+import { CLEANUP_MS, Deadlines, SILENCE_MS } from "./deadlines.js";
+import {
+  createClient,
+  loadLibrary,
+  parseBucketUrl,
+  type S3Client,
+  type S3Fields,
+  type S3Library,
+  statusOf,
+} from "./s3-client.js";
+import { download } from "./s3-download.js";
+import {
+  BackupFileError,
+  type BackupStore,
+  byName,
+  type Chunks,
+  directoryPrefix,
+  fileIn,
+  type StoreEntry,
+} from "./store.js";
+
+/** The size of one part of an upload. S3 allows at most 10,000 parts. */
+const PART_BYTES = 16 * 1024 * 1024;
+
+/** The deadline of an upload request assumes at least this throughput, which is 16 kB/s. */
+const UPLOAD_BYTES_PER_MS_MIN = 16;
+
+/** The server may need minutes to assemble the parts of a large object. */
+const COMPLETE_MS = 900_000;
+
+export class BucketStore implements BackupStore {
+  private readonly Bucket: string;
+  private readonly prefix: string;
+  private readonly client: S3Client;
+  private readonly deadlines: Deadlines;
+
+  /** @throws Error if the location is not an S3 URL, or if the SDK is not installed */
+  constructor(
+    readonly location: string,
+    clock: Clock = NODE_CLOCK,
+    private readonly library: S3Library = loadLibrary(),
+  ) {
+    const parsed = parseBucketUrl(location);
+    if (parsed === undefined)
+      throw new Error(`a bucket URL must have the form s3://BUCKET/PREFIX, not ${location}`);
+    ({ Bucket: this.Bucket, prefix: this.prefix } = parsed);
+    this.client = createClient(library);
+    this.deadlines = new Deadlines(location, clock);
+  }
+
+  async list(directory: string, prefix = ""): Promise<StoreEntry[]> {
+    const parent = this.prefix + directoryPrefix(directory);
+    const entries: StoreEntry[] = [];
+    const add = (key: string, bytes: number, isDirectory: boolean): void => {
+      // Some tools represent a directory by an empty object with its name.
+      if (key !== parent) entries.push({ name: key.slice(this.prefix.length), bytes, isDirectory });
+    };
+    const tokens = new Set<string>();
+    let ContinuationToken: string | undefined;
+    do {
+      const input = { Bucket: this.Bucket, Prefix: parent + prefix, Delimiter: "/", ContinuationToken };
+      const page = await this.send(new this.library.ListObjectsV2Command(input));
+      for (const { Key, Size } of (page["Contents"] ?? []) as { Key: string; Size: number }[])
+        add(Key, Size, false);
+      for (const { Prefix } of (page["CommonPrefixes"] ?? []) as { Prefix: string }[])
+        add(Prefix.slice(0, -1), 0, true);
+      ContinuationToken = nextToken(page, tokens);
+    } while (ContinuationToken !== undefined);
+    return entries.sort(byName);
+  }
+
+  async write(name: string, content: Chunks): Promise<number> {
+    let bytes = 0;
+    const chunks = (async function* (): AsyncGenerator<Uint8Array, void> {
+      for await (const chunk of content) {
+        bytes += chunk.length;
+        yield chunk;
+      }
+    })();
+    try {
+      const head: Uint8Array[] = [];
+      while (bytes < PART_BYTES) {
+        const next = await chunks.next();
+        if (next.done === true) {
+          await this.sendBody(this.library.PutObjectCommand, this.objectOf(name), Buffer.concat(head));
+          return bytes;
+        }
+        head.push(Buffer.from(next.value));
+      }
+      await this.uploadInParts(name, concatenated(head, chunks), async () => true);
+      return bytes;
+    } finally {
+      await chunks.return();
+    }
+  }
+
+  /**
+   * Uploads a file as a multipart upload.
+   * @param isStillWanted is called after the last part; false aborts the upload
+   * @returns the result of `isStillWanted`
+   */
+  async uploadInParts(
+    name: string,
+    content: Chunks,
+    isStillWanted: () => Promise<boolean>,
+  ): Promise<boolean> {
+    const { library } = this;
+    const { UploadId } = await this.send(new library.CreateMultipartUploadCommand(this.objectOf(name)));
+    const upload = { ...this.objectOf(name), UploadId };
+    let isComplete = false;
+    try {
+      const Parts: object[] = [];
+      for await (const part of piecesOf(content, [Buffer.allocUnsafe(PART_BYTES)])) {
+        const PartNumber = Parts.length + 1;
+        const { ETag } = await this.sendBody(library.UploadPartCommand, { ...upload, PartNumber }, part);
+        Parts.push({ ETag, PartNumber });
+      }
+      if (!(await isStillWanted())) return false;
+      const complete = new library.CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts } });
+      await this.send(complete, COMPLETE_MS);
+      isComplete = true;
+      return true;
+    } finally {
+      if (!isComplete) await this.abort(upload);
+    }
+  }
+
+  async *read(name: string): AsyncGenerator<Uint8Array, void> {
+    const get = (fields: S3Fields): Promise<S3Fields> =>
+      this.send(new this.library.GetObjectCommand({ ...this.objectOf(name), ...fields }));
+    try {
+      yield* download(get, this.deadlines);
+    } catch (error) {
+      const code = statusOf(error) === 404 ? "ENOENT" : undefined;
+      throw new BackupFileError(fileIn(this, name), errorText(error), error, code);
+    }
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.send(new this.library.DeleteObjectCommand(this.objectOf(name))).catch((error: unknown) => {
+      // Amazon's server reports success for a missing object, but some others do not.
+      if ((error as Error).name !== "NoSuchKey") throw error;
+    });
+  }
+
+  localPath(): undefined {
+    return undefined;
+  }
+
+  close(): void {
+    this.deadlines.close();
+    this.client.destroy();
+  }
+
+  private objectOf(name: string): S3Fields {
+    return { Bucket: this.Bucket, Key: this.prefix + name };
+  }
+
+  private send(command: object, timeoutMs = SILENCE_MS): Promise<S3Fields> {
+    return this.deadlines.within(timeoutMs, (abortSignal) => this.client.send(command, { abortSignal }));
+  }
+
+  private sendBody(
+    Command: S3Library["PutObjectCommand"],
+    fields: S3Fields,
+    Body: Uint8Array,
+  ): Promise<S3Fields> {
+    const command = new Command({ ...fields, Body, ContentMD5: md5Of(Body) });
+    return this.send(command, SILENCE_MS + Body.length / UPLOAD_BYTES_PER_MS_MIN);
+  }
+
+  /** It has its own deadline, because it must also run after the store was closed. */
+  private async abort(upload: S3Fields): Promise<void> {
+    const command = new this.library.AbortMultipartUploadCommand(upload);
+    await new Deadlines(this.location, this.deadlines.clock)
+      .within(CLEANUP_MS, (abortSignal) => this.client.send(command, { abortSignal }))
+      .catch(() => {
+        // The original error matters more, and a lifecycle rule of the bucket can remove incomplete uploads.
+      });
+  }
+}
+
+async function* concatenated(head: Uint8Array[], rest: Chunks): AsyncGenerator<Uint8Array, void> {
+  yield* head.splice(0);
+  yield* rest;
+}
+
+/**
+ * Returns the token of the page after this one, or undefined after the last page. Some servers send an empty
+ * or a stale token with the last page.
+ * @param used the tokens of this listing so far; the new one is added
+ * @throws Error when the listing is incomplete and cannot continue
+ */
+function nextToken(page: S3Fields, used: Set<string>): string | undefined {
+  const { IsTruncated, NextContinuationToken } = page;
+  const token = typeof NextContinuationToken === "string" ? NextContinuationToken : "";
+  if (IsTruncated === false || (IsTruncated === undefined && token === "")) return undefined;
+  if (token === "" || used.has(token)) {
+    throw new Error(
+      "the S3 server truncated the list of backups without a new continuation token: it must support ListObjectsV2",
+    );
+  }
+  used.add(token);
+  return token;
+}
+
+/** Buckets with Object Lock require an MD5 checksum. Returns undefined in FIPS mode, which disables MD5. */
+function md5Of(part: Uint8Array): string | undefined {
+  try {
+    return createHash("md5").update(part).digest("base64");
+  } catch {
+    return undefined;
+  }
+}
