@@ -1,7 +1,7 @@
 // Implements `etcdutl snapshot restore`, which turns a snapshot file into the data directory of a member of a
 // new cluster. The keys come from the snapshot. The members, the cluster ID and the WAL are new, as if the
-// cluster had just been started with these flags. Every member must be restored from the same file, with the
-// same member list.
+// cluster had just been started with these flags. Every member must be restored from the same state, with the
+// same member list. For a backup location or an earlier point, replay/ builds the snapshot file first.
 //
 // The files have etcd's formats, so both etcd-ts and the Go etcd start on them. Everything is written to
 // `member.tmp` and renamed at the end, so a partial restore cannot be mistaken for a member. A separate WAL
@@ -51,13 +51,14 @@ import {
   WalSnapshot,
 } from "#storage";
 import { withSnapshotFile } from "./fetch-backup.js";
-import type { Identities } from "./store/index.js";
+import { type RestoredPoint, withDatabaseAt } from "./replay/database-at.js";
+import { isLocation, type RestorePoint, type SourceOptions } from "./replay/index.js";
 
 const TERM = 1;
 
 type DatabaseEntry = NonNullable<DatabaseChanges["entries"]>[number];
 
-export interface RestoreOptions {
+export interface RestoreOptions extends SourceOptions {
   /** The name of this member in `initialCluster`. */
   readonly name: string;
   /** All members of the new cluster, as `name=url,name=url`. */
@@ -66,10 +67,10 @@ export interface RestoreOptions {
   readonly initialClusterToken: string;
   /** The peer URLs that this member advertises. */
   readonly peerUrls: readonly string[];
-  /** The snapshot file, or s3://BUCKET/PREFIX/NAME. */
+  /** A snapshot file or s3://BUCKET/PREFIX/NAME, or a backup location: a directory or s3://BUCKET/PREFIX. */
   readonly snapshotPath: string;
-  /** The private keys for an encrypted backup, from `loadIdentities`. */
-  readonly identities?: Identities;
+  /** The state to restore; by default the newest. */
+  readonly point?: RestorePoint;
   /** The data directory to write; it must be empty or missing. */
   readonly dataDir: string;
   /** The WAL directory, or "" to keep the WAL inside the data directory. */
@@ -85,6 +86,14 @@ export interface RestoreOptions {
 
 /** @throws OfflineError if the options are invalid or the snapshot fails its integrity check */
 export async function restoreSnapshot(options: RestoreOptions, logger: Logger): Promise<void> {
+  await restoreBackup(options, logger);
+}
+
+/** Like `restoreSnapshot`. It returns the state that was restored, unless that is a whole snapshot file. */
+export async function restoreBackup(
+  options: RestoreOptions,
+  logger: Logger,
+): Promise<RestoredPoint | undefined> {
   const { dataDir } = options;
   const members = newMembers(options);
   if (existsSync(dataDir) && readdirSync(dataDir).length > 0) {
@@ -93,17 +102,29 @@ export async function restoreSnapshot(options: RestoreOptions, logger: Logger): 
   if (options.walDir !== "" && existsSync(options.walDir)) {
     throw new OfflineError(`wal-dir ${JSON.stringify(options.walDir)} exists`);
   }
+  const { snapshotPath, point = "newest", history, clusterId } = options;
+  if (point !== "newest" || history || clusterId || (await isLocation(snapshotPath)))
+    return withDatabaseAt(options, logger, (database) => restoreFile(database, options, members, logger));
   // Download next to the data directory, whose file system must have space for a database anyway.
   const copy = `${resolve(dataDir)}.download`;
   await new NodeDisk().makeDirectory(dirname(copy));
-  const restore = (snapshotPath: string) => restoreFile({ ...options, snapshotPath }, members, logger);
-  await withSnapshotFile(options.snapshotPath, copy, restore, options.identities);
+  const restore = (database: string): Promise<void> => {
+    if (!options.skipHashCheck && !checkSnapshotHash(database))
+      throw new OfflineError("snapshot missing hash but --skip-hash-check=false");
+    return restoreFile(database, options, members, logger);
+  };
+  await withSnapshotFile(snapshotPath, copy, restore, options.identities);
+  return undefined;
 }
 
-async function restoreFile(options: RestoreOptions, { members, local }: NewMembers, logger: Logger) {
+/** @param database a local file, whose SHA-256 the caller has checked */
+async function restoreFile(
+  database: string,
+  options: RestoreOptions,
+  { members, local }: NewMembers,
+  logger: Logger,
+): Promise<void> {
   const { snapshotPath, dataDir } = options;
-  if (!options.skipHashCheck && !checkSnapshotHash(snapshotPath))
-    throw new OfflineError("snapshot missing hash but --skip-hash-check=false");
   const final = `${dataDir}/member`;
   const building = `${final}.tmp`;
   const walDir = options.walDir || `${final}/wal`;
@@ -122,7 +143,7 @@ async function restoreFile(options: RestoreOptions, { members, local }: NewMembe
   await allOrNothing([building, buildingWal, final], async () => {
     await disk.removeTree(buildingWal); // A power failure may have interrupted an earlier restore.
     await disk.makeDirectory(`${building}/snap`);
-    await writeDatabase(options, members, `${building}/snap`, logger);
+    await writeDatabase({ ...options, snapshotPath: database }, members, `${building}/snap`, logger);
     logMembers(members, logger);
     if (existsSync(buildingWal)) {
       const found = JSON.stringify(readdirSync(buildingWal));

@@ -1,5 +1,6 @@
 // Implements `etcdutl snapshot verify`. It proves that a snapshot can be restored by restoring it into a
-// temporary directory and loading the result as a member would.
+// temporary directory and loading the result as a member would. For a backup location, it does that with
+// every full backup, and replays every archive.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,6 +9,9 @@ import { errorText, SILENT } from "#base";
 import { type DatabaseContent, loadDatabase, membershipIn, OfflineError } from "#offline";
 import { allOrNothing, databasePaths, dataDirPaths } from "#storage";
 import { withSnapshotFile } from "./fetch-backup.js";
+import { type Period, periodsOf } from "./replay/inventory.js";
+import { BackupSource, type SourceOptions } from "./replay/source.js";
+import { archiveProblems } from "./replay/verify-archive.js";
 import { restoreSnapshot } from "./restore.js";
 import type { Identities } from "./store/index.js";
 
@@ -20,6 +24,8 @@ const MEMBER = {
   walDir: "",
   bumpRevision: 0,
 };
+
+const PROBLEMS_SHOWN = 20;
 
 export interface SnapshotContent extends DatabaseContent {
   /** The number of members in the cluster from which the snapshot was taken. */
@@ -46,6 +52,48 @@ export async function verifySnapshot(
   };
   const work = () => withSnapshotFile(source, join(directory, "snapshot.db"), verify, identities);
   return allOrNothing([directory], work).finally(() => rmSync(directory, { recursive: true, force: true }));
+}
+
+export interface LocationContent {
+  readonly backups: number;
+  readonly segments: number;
+  /** The spans and gaps, newest first. A gap here is one that the members could not avoid. */
+  readonly periods: readonly Period[];
+}
+
+/**
+ * @param location a directory, or s3://BUCKET/PREFIX
+ * @throws OfflineError that lists every file which is corrupt, missing or out of place
+ */
+export async function verifyLocation(location: string, options: SourceOptions): Promise<LocationContent> {
+  const source = await BackupSource.open(location, options, { hash: "required", isForKeys: false });
+  try {
+    const { inventory } = source;
+    if (inventory === undefined) throw new OfflineError(`${location} is not a backup directory or S3 prefix`);
+    const problems = new Set<string>();
+    for (const { name } of inventory.backups) {
+      await source.fullBackup(name).then(
+        ({ path }) =>
+          verifySnapshot(path, false).catch((error) =>
+            problems.add(`${source.pathOf(name)}: ${errorText(error)}`),
+          ),
+        (error) => problems.add(errorText(error)),
+      );
+    }
+    for (const problem of await archiveProblems(source, inventory)) problems.add(problem);
+    if (problems.size > 0) throw new OfflineError(problemList(location, [...problems]));
+    const segments = inventory.histories.reduce((sum, history) => sum + history.segments.length, 0);
+    return { backups: inventory.backups.length, segments, periods: periodsOf(inventory) };
+  } finally {
+    source.close();
+  }
+}
+
+/** A wrong key affects every file, so the list is cut short. */
+function problemList(location: string, problems: readonly string[]): string {
+  const more = problems.length - PROBLEMS_SHOWN;
+  const lines = [...problems.slice(0, PROBLEMS_SHOWN), ...(more > 0 ? [`and ${more} more`] : [])];
+  return `${location} failed verification:\n  ${lines.join("\n  ")}`;
 }
 
 function load(path: string): DatabaseContent {

@@ -61,3 +61,8 @@ export function sequenceLength(bytes: Uint8Array, at: number): number {
 function hex(code: number, digits: number): string {
   return code.toString(16).padStart(digits, "0");
 }
+
+/** Quotes a word for a POSIX shell if it needs it. */
+export function shellWord(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

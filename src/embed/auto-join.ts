@@ -2,8 +2,8 @@
 // for its cluster, and the backup location.
 
 import { createServer, type Server as HttpServer, type RequestListener } from "node:http";
-import { backupsIn } from "#backup";
-import type { Logger } from "#base";
+import { type Inventory, inventoryOf, newestArguments } from "#backup";
+import { errorText, type Logger, shellWord } from "#base";
 import { dataDirOf, type Environment, type EtcdConfig, withDefaults } from "#config";
 import { AUTO_JOIN_PATH } from "#peer";
 import { HTTP_LIMITS } from "#rpc";
@@ -100,33 +100,45 @@ export function logOutdated(error: unknown, logger: Logger): void {
   logger.warn("auto-join: this member's data is outdated, so it will join under a new ID", { cause });
 }
 
-/** Returns how to restore the newest backup at the backup location, or undefined if there is none. */
+/** Returns how to restore the newest state at the backup location, or undefined if it has no backups. */
 async function restoreInstructions(given: EtcdConfig): Promise<string | undefined> {
   const config = withDefaults(given);
   const location = config.backupDir || config.backupUrl;
-  const backups = location === "" ? [] : await backupsIn(location);
-  if (backups.length === 0) return undefined;
+  const inventory = location === "" ? undefined : await inventoryOf(location);
+  if (inventory === undefined || inventory.backups.length === 0) return undefined;
+  const { source, what } = restoreSource(inventory);
   const command = [
     "etcdutl snapshot restore",
-    quoted(`${location.replace(/\/+$/, "")}/${backups[0].name}`),
-    ...(backups[0].name.endsWith(".age") ? ["--identity PRIVATE_KEY_FILE"] : []),
-    `--name ${quoted(config.name)}`,
-    `--data-dir ${quoted(dataDirOf(config))}`,
-    ...(config.walDir === "" ? [] : [`--wal-dir ${quoted(config.walDir)}`]),
-    `--initial-cluster ${quoted(config.initialCluster)}`,
-    `--initial-cluster-token ${quoted(config.initialClusterToken)}`,
-    `--initial-advertise-peer-urls ${quoted(config.initialAdvertisePeerUrls.join(","))}`,
+    ...source.map(shellWord),
+    ...(inventory.backups[0].name.endsWith(".age") ? ["--identity PRIVATE_KEY_FILE"] : []),
+    `--name ${shellWord(config.name)}`,
+    `--data-dir ${shellWord(dataDirOf(config))}`,
+    ...(config.walDir === "" ? [] : [`--wal-dir ${shellWord(config.walDir)}`]),
+    `--initial-cluster ${shellWord(config.initialCluster)}`,
+    `--initial-cluster-token ${shellWord(config.initialClusterToken)}`,
+    `--initial-advertise-peer-urls ${shellWord(config.initialAdvertisePeerUrls.join(","))}`,
   ].join(" ");
-  const clusters = new Set(backups.map(({ clusterId }) => clusterId)).size;
-  const warning =
-    clusters > 1 ? ` (the backups there are of ${clusters} clusters, so check the ID in its name)` : "";
   return (
-    `restore the same backup on every member, then start them again. For this member and the newest backup${warning}: ` +
+    `restore the same backup on every member, then start them again. For this member and ${what}: ` +
     `\`${command}\`. To start an empty cluster instead, use a backup location without backups`
   );
 }
 
-/** Quotes a word for a POSIX shell if it needs it. */
-function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+/** Returns the arguments that name the newest state, and a description of it. */
+function restoreSource(inventory: Inventory): { source: readonly string[]; what: string } {
+  const { location, backups, histories } = inventory;
+  if (histories.length === 0) {
+    const clusters = new Set(backups.map(({ clusterId }) => clusterId)).size;
+    const warning =
+      clusters > 1 ? ` (the backups there are of ${clusters} clusters, so check the ID in its name)` : "";
+    return {
+      source: [`${location.replace(/\/+$/, "")}/${backups[0].name}`],
+      what: `the newest backup${warning}`,
+    };
+  }
+  try {
+    return { source: newestArguments(inventory), what: "the newest archived state" };
+  } catch (error) {
+    return { source: [location], what: `a state that you must choose (${errorText(error)})` };
+  }
 }

@@ -5,10 +5,22 @@
 import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { splitAddresses } from "#base";
+import type { RestoredPoint, RestorePoint } from "#backup";
+import { shellWord, splitAddresses } from "#base";
 import { size } from "#diagnosis";
 import { badArgs, type CommandBody } from "../command/command.js";
-import { type Flag, flag, IDENTITY } from "../flags/index.js";
+import {
+  CLUSTER_ID,
+  type Flag,
+  flag,
+  formatTime,
+  HISTORY,
+  IDENTITY,
+  localNow,
+  parsed,
+  parseTime,
+} from "../flags/index.js";
+import { periodLines } from "../print/periods.js";
 import type { Context } from "./context.js";
 
 const DEFAULT_NAME = "default";
@@ -30,6 +42,10 @@ const RESTORE_FLAGS: readonly Flag[] = [
   flag("name", DEFAULT_NAME, "Human-readable name for this member"),
   SKIP_HASH_CHECK,
   IDENTITY,
+  flag("at", "", 'Restore the state at this time: 2026-12-26T14:05:00Z, "2026-12-26 14:05" in local time, or "10m ago"'),
+  flag("at-revision", 0, "Restore the state at this revision", { type: "uint" }),
+  HISTORY,
+  CLUSTER_ID,
   flag("initial-memory-map-size", 10_737_418_240, "Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0", { type: "uint" }),
   flag("bump-revision", 0, "How much to increase the latest revision after restore", { type: "uint" }),
   flag("mark-compacted", false, "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)"),
@@ -43,7 +59,10 @@ export const SNAPSHOT: CommandBody<Context> = {
       name: "restore",
       short: "Restores an etcd member snapshot to an etcd directory",
       args: "<filename> --data-dir {output dir} [options]",
-      long: `Restores an etcd member snapshot to an etcd directory. ${IN_A_BUCKET}`,
+      long: `Restores an etcd member snapshot to an etcd directory. ${IN_A_BUCKET}
+Given a backup directory or s3://BUCKET/PREFIX, it restores the newest state there, or the one that --at or
+--at-revision names. It prints the arguments that give the other members the same state.
+`,
       flags: RESTORE_FLAGS,
       run: restore,
     },
@@ -62,9 +81,12 @@ export const SNAPSHOT: CommandBody<Context> = {
 directory again. It prints the revision and the number of keys, users and members. The exit code is 1 if the
 snapshot cannot be restored.
 
+Given a backup directory or s3://BUCKET/PREFIX, it does that with every full backup, reads every archive file,
+and replays every span. It prints the numbers of files, spans and gaps.
+
 The directory is created in $TMPDIR, or else in /tmp, which needs free space for the whole database.
 ${IN_A_BUCKET}`,
-      flags: [SKIP_HASH_CHECK, IDENTITY],
+      flags: [SKIP_HASH_CHECK, IDENTITY, HISTORY, CLUSTER_ID],
       run: verify,
     },
   ],
@@ -92,7 +114,8 @@ async function status(context: Context): Promise<undefined> {
 async function verify(context: Context): Promise<undefined> {
   const path = context.file();
   context.check(path);
-  const { loadIdentities, verifySnapshot } = await import("#backup");
+  const { isLocation, loadIdentities, verifySnapshot } = await import("#backup");
+  if (await isLocation(path)) return verifyAll(context, path);
   const { revision, keys, users, members } = await verifySnapshot(
     path,
     context.flags.bool("skip-hash-check"),
@@ -106,6 +129,24 @@ async function verify(context: Context): Promise<undefined> {
   );
 }
 
+async function verifyAll(context: Context, location: string): Promise<undefined> {
+  const { flags } = context;
+  const { loadIdentities, verifyLocation } = await import("#backup");
+  const { backups, segments, periods } = await verifyLocation(location, {
+    identities: await loadIdentities(flags.list("identity")),
+    history: flags.text("history"),
+    clusterId: flags.text("cluster-id"),
+  });
+  const spans = periods.filter(({ kind }) => kind === "span").length;
+  context.streams.err(periodLines(periods));
+  return context.print(
+    { value: backups, json: "backups", field: "Backups", header: "full backups" },
+    { value: segments, json: "segments", field: "Segments", header: "segments" },
+    { value: spans, json: "spans", field: "Spans", header: "spans" },
+    { value: periods.length - spans, json: "gaps", field: "Gaps", header: "gaps" },
+  );
+}
+
 async function restore(context: Context): Promise<undefined> {
   const { args, flags } = context;
   if (args.length !== 1) throw badArgs("snapshot restore requires exactly one argument");
@@ -113,11 +154,11 @@ async function restore(context: Context): Promise<undefined> {
   if (bumpRevision > 0 !== flags.bool("mark-compacted")) {
     throw badArgs("--mark-compacted required if --revision-bump > 0");
   }
-  const { loadIdentities, restoreSnapshot } = await import("#backup");
+  const point = pointOf(context);
+  const { loadIdentities, restoreBackup } = await import("#backup");
   const name = flags.text("name");
   const options = {
     snapshotPath: args[0],
-    identities: await loadIdentities(flags.list("identity")),
     dataDir: flags.text("data-dir") || `${name}.etcd`,
     walDir: flags.text("wal-dir"),
     name,
@@ -126,6 +167,38 @@ async function restore(context: Context): Promise<undefined> {
     peerUrls: splitAddresses(flags.text("initial-advertise-peer-urls")),
     skipHashCheck: flags.bool("skip-hash-check"),
     bumpRevision,
+    identities: await loadIdentities(flags.list("identity")),
+    point,
+    history: flags.text("history"),
+    clusterId: flags.text("cluster-id"),
   };
-  await restoreSnapshot(options, await context.logger());
+  const restored = await restoreBackup(options, await context.logger());
+  if (restored !== undefined) context.streams.out(summaryOf(restored, point));
+}
+
+function pointOf({ flags }: Context): RestorePoint {
+  if (flags.has("at") && flags.has("at-revision"))
+    throw badArgs("--at and --at-revision are mutually exclusive");
+  if (flags.has("at-revision")) {
+    const revision = flags.number("at-revision");
+    if (revision === 0) throw badArgs("--at-revision must be at least 1; leave it out for the newest state");
+    return { revision };
+  }
+  if (!flags.has("at")) return "newest";
+  const text = flags.text("at");
+  const rejection = (reason: string): Error => badArgs(`invalid --at ${JSON.stringify(text)}: ${reason}`);
+  return { timeMs: parsed(text, (time) => parseTime(time, localNow(), "--at-revision"), rejection) };
+}
+
+function summaryOf(
+  { revision, timeMs, history, backup, pinned }: RestoredPoint,
+  point: RestorePoint,
+): string {
+  const time = point !== "newest" && "timeMs" in point ? point.timeMs : timeMs;
+  const when = time === undefined ? "" : `, the state at ${formatTime(time)},`;
+  const archive = history === undefined ? "" : ` and the archive of history ${history}`;
+  return (
+    `Restored revision ${revision}${when} from ${backup}${archive}.\n` +
+    `Restore the other members from the same state: etcdutl snapshot restore ${pinned.map(shellWord).join(" ")} ...\n`
+  );
 }

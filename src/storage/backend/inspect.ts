@@ -14,10 +14,14 @@ import { useNativeCrc32c } from "../disk/native-crc.js";
 import { NodeFile } from "../disk/node-file.js";
 import { LmdbDatabase } from "../lmdb-migration/lmdb-database.js";
 import { isLmdb } from "../lmdb-migration/lmdb-tree.js";
-import { EXCHANGE_BUCKETS, type StoredRecord } from "./exchange.js";
+import { REVISION_BUCKET } from "./backend.js";
+import { EXCHANGE_BUCKETS, exchangeMain, type StoredRecord } from "./exchange.js";
 
 /** How many bytes of records are copied at a time. */
 const BATCH_BYTES = 1 << 18;
+
+/** Both views are valid only during the call. */
+type RecordFilter = (key: Uint8Array, value: Uint8Array) => boolean;
 
 export interface DatabaseFile {
   /** Facts about the file, by name. */
@@ -26,8 +30,13 @@ export interface DatabaseFile {
   readonly buckets: readonly string[];
   /** The size of all pages, including free ones, but not of a checksum that may follow them. */
   readonly pageBytes: number;
-  /** All records: buckets by name, keys ascending. */
-  records(): Iterable<StoredRecord>;
+  /**
+   * All records: buckets by name, keys ascending.
+   * @param keeps selects records of the revision log. It is called once for each, in order.
+   */
+  records(keeps?: RecordFilter): Iterable<StoredRecord>;
+  /** The main revision of the last record in the revision log, or 0 if there is none. */
+  lastRevision(): number;
   /** Visits the entries of one small bucket. */
   scan(bucket: BucketName, visit: EntryVisitor): void;
   close(): void;
@@ -85,7 +94,11 @@ function openBbolt(
     facts: { bytes, pageSize, pages, free, transaction, hasHash: hasTrailer(bytes) },
     buckets: reader.buckets(),
     pageBytes: pages * pageSize,
-    records: () => recordsOf(reader),
+    records: (keeps) => recordsOf(reader, keeps),
+    lastRevision: () => {
+      const key = reader.lastKey(REVISION_BUCKET);
+      return key === undefined ? 0 : exchangeMain(key);
+    },
     scan: (bucket, visit) => reader.scan(bucket, undefined, visit),
   };
 }
@@ -97,28 +110,41 @@ function openLmdb(file: DiskFile, bytes: number): Omit<DatabaseFile, "close"> {
     facts: { bytes, pageSize, ...root },
     buckets: EXCHANGE_BUCKETS,
     pageBytes: root.pages * pageSize,
-    records: () => database.records(),
+    *records(keeps): Generator<StoredRecord> {
+      for (const record of database.records())
+        if (record.bucket !== REVISION_BUCKET || (keeps?.(record.key, record.value) ?? true)) yield record;
+    },
+    lastRevision: () => {
+      let last = 0;
+      for (const { bucket, key } of database.records())
+        if (bucket === REVISION_BUCKET) last = exchangeMain(key);
+      return last;
+    },
     scan: (wanted, visit) => {
       for (const { bucket, key, value } of database.smallRecords()) if (bucket === wanted) visit(key, value);
     },
   };
 }
 
-export function* recordsOf(reader: TreeReader): Generator<StoredRecord> {
+export function* recordsOf(reader: TreeReader, keeps?: RecordFilter): Generator<StoredRecord> {
   for (const bucket of reader.buckets()) {
-    let batch: StoredRecord[] = [];
-    do {
-      const last = batch.at(-1)?.key;
-      let isLast = last !== undefined;
-      let bytes = 0;
-      batch = [];
+    const filter = bucket === REVISION_BUCKET ? keeps : undefined;
+    let last: Uint8Array | undefined;
+    for (let bytes = BATCH_BYTES; bytes >= BATCH_BYTES; ) {
+      const batch: StoredRecord[] = [];
+      // The scan starts at the last record of the previous batch.
+      let isRepeated = last !== undefined;
+      bytes = 0;
       reader.scan(bucket, last, (key, value) => {
-        if (!isLast) batch.push({ bucket, key: copyBytes(key), value: copyBytes(value) });
-        if (!isLast) bytes += key.length + value.length;
-        isLast = false;
+        if (!isRepeated && (filter?.(key, value) ?? true)) {
+          batch.push({ bucket, key: copyBytes(key), value: copyBytes(value) });
+          bytes += key.length + value.length;
+        }
+        isRepeated = false;
         return bytes < BATCH_BYTES;
       });
+      last = batch.at(-1)?.key;
       yield* batch;
-    } while (batch.length > 0);
+    }
   }
 }

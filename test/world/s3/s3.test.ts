@@ -71,10 +71,7 @@ describe.runIf(have("s3"))("backups in a bucket", () => {
     expect(readdirSync(folder).sort()).toEqual(["etcd", name, "restored", "s3"]);
     for (const [source, reason] of [
       [`${URL}/none`, `cannot read ${URL}/none: The specified key does not exist.`],
-      [
-        "s3://backups",
-        's3://backups names no backup: add a name that "etcdctl backup list s3://backups" shows',
-      ],
+      ["s3://backups", "s3://backups contains no backups"],
     ])
       expect(await snapshot("restore", source, "--data-dir", "other")).toMatchObject({
         code: 1,

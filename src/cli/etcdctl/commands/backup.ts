@@ -3,10 +3,20 @@
 // also work while the cluster is down.
 
 import { existsSync } from "node:fs";
-import { type Backup, backupOf, backupsIn, fetchBackup, loadIdentities, splitEncoding } from "#backup";
+import {
+  type Backup,
+  backupOf,
+  fetchBackup,
+  inventoryOf,
+  loadIdentities,
+  type Period,
+  periodsOf,
+  splitEncoding,
+} from "#backup";
 import { badArgs, ExitCode, ExitError, orExit } from "../../command/command.js";
-import { IDENTITY } from "../../flags/index.js";
+import { flag, formatTime, IDENTITY } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
+import { periodLines } from "../../print/periods.js";
 import type { Context, CtlCommand } from "../context.js";
 import type { Host } from "../host.js";
 
@@ -19,6 +29,13 @@ export const BACKUP: CtlCommand = {
       short:
         "Lists the backups in a directory or bucket, newest first; by default those in $ETCD_BACKUP_DIR or $ETCD_BACKUP_URL",
       example: "  etcdctl backup list /backup -w table",
+      flags: [
+        flag(
+          "spans",
+          false,
+          "list the spans that --backup-continuous can restore, and the gaps, instead of the files",
+        ),
+      ],
       run: list,
     },
     {
@@ -32,12 +49,17 @@ export const BACKUP: CtlCommand = {
   ],
 };
 
-async function list({ args, host }: Context): Promise<Output> {
+async function list({ args, flags, host, streams }: Context): Promise<Output> {
   const location = locationOf(args, host);
   if (location === undefined)
     throw badArgs("backup list expects one argument [directory or s3://bucket/prefix]");
   const failure = "cannot list the backups: ";
-  const backups = await orExit(ExitCode.IO, () => backupsIn(location), failure);
+  const inventory = await orExit(ExitCode.IO, () => inventoryOf(location), failure);
+  const { backups } = inventory;
+  const periods = periodsOf(inventory);
+  if (flags.bool("spans")) return periodsOutput(periods);
+  // Programs parse standard output as a list of files, so the spans go to standard error.
+  if (periods.length > 0 && flags.text("write-out") !== "json") streams.err(periodLines(periods));
   return {
     kind: "answer",
     table: {
@@ -45,6 +67,26 @@ async function list({ args, host }: Context): Promise<Output> {
       rows: backups.map((one) => [one.name, timeOf(one), String(one.bytes), one.clusterId]),
     },
     json: () => backups.map((one) => ({ ...one, madeAt: timeOf(one) })),
+  };
+}
+
+function periodsOutput(periods: readonly Period[]): Output {
+  const rows = periods.map(({ kind, from, to, history, clusterId }) => ({
+    kind,
+    fromTime: formatTime(from.timeMs),
+    toTime: formatTime(to.timeMs),
+    fromRevision: from.revision,
+    toRevision: to.revision,
+    history,
+    clusterId,
+  }));
+  return {
+    kind: "answer",
+    table: {
+      header: ["kind", "from time", "to time", "from revision", "to revision", "history", "cluster id"],
+      rows: rows.map((row) => Object.values(row).map(String)),
+    },
+    json: () => rows,
   };
 }
 

@@ -1,0 +1,103 @@
+// A full backup as a local, verified file, from which the database for a replay is copied.
+
+import { renameSync, rmSync } from "node:fs";
+import { errorText, readUint64BE, utf8Text } from "#base";
+import { checkSnapshotHash, OfflineError } from "#offline";
+import { NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
+import { withSnapshotFile } from "../fetch-backup.js";
+import type { Identities } from "../store/index.js";
+import type { RelevantKeys } from "./relevant-keys.js";
+import type { Scratch } from "./scratch.js";
+
+export class FullBackup {
+  /** The index of the last entry that it contains. */
+  readonly index: number;
+  readonly revision: number;
+  /** The oldest revision that its own history still holds. */
+  readonly oldestRevision: number;
+
+  /**
+   * @param source the path or URL that the user knows
+   * @param path the local file, which is a temporary copy if it differs from `source`
+   */
+  private constructor(
+    readonly source: string,
+    readonly path: string,
+  ) {
+    const file = openDatabaseFile(path);
+    try {
+      const meta = new Map<string, number>();
+      file.scan("meta", (key, value) => {
+        const name = utf8Text(key);
+        if (name === "consistent_index" || name.endsWith("CompactRev")) meta.set(name, readUint64BE(value));
+      });
+      this.index = meta.get("consistent_index") ?? 0;
+      this.oldestRevision = Math.max(
+        1,
+        meta.get("scheduledCompactRev") ?? 0,
+        meta.get("finishedCompactRev") ?? 0,
+      );
+      this.revision = Math.max(this.oldestRevision, file.lastRevision());
+    } finally {
+      file.close();
+    }
+  }
+
+  /**
+   * Downloads and decodes the file if necessary, and verifies it.
+   * @param hash whether a SHA-256 is required, checked only if there is one, or ignored
+   */
+  static async open(
+    source: string,
+    scratch: Scratch,
+    identities: Identities,
+    hash: "required" | "optional" | "ignored",
+  ): Promise<FullBackup> {
+    const copy = scratch.path();
+    const keep = (path: string): string => {
+      if (path === source) return path;
+      const kept = scratch.path();
+      renameSync(path, kept);
+      return kept;
+    };
+    const path = await withSnapshotFile(source, copy, keep, identities);
+    try {
+      if (hash !== "ignored" && !checkSnapshotHash(path) && hash === "required")
+        throw new OfflineError("it has no SHA-256 at its end, so it is truncated or is not a backup");
+      return new FullBackup(source, path);
+    } catch (error) {
+      if (path !== source) rmSync(path, { force: true });
+      const cause = errorText(error).replaceAll(path, () => source);
+      throw new OfflineError(`cannot use the backup ${source}: ${cause}`);
+    }
+  }
+
+  /**
+   * Writes a database with the backup's content.
+   * @param revision later revisions are left out
+   * @param relevant if given, the keys that it does not keep are left out
+   */
+  async copyTo(target: string, revision: number, relevant: RelevantKeys | undefined): Promise<void> {
+    const last = Math.min(revision, this.revision);
+    let hasLast = false;
+    const keeps = (key: Uint8Array, record: Uint8Array): boolean => {
+      const main = readUint64BE(key);
+      if (main > last) return false;
+      // The store takes its current revision from the last record.
+      const isKept = (relevant?.keeps(record) ?? true) || (main === last && !hasLast);
+      hasLast = main === last;
+      return isKept;
+    };
+    const file = openDatabaseFile(this.path);
+    try {
+      await rewriteDatabase(new NodeDisk(), file.records(keeps), target);
+    } finally {
+      file.close();
+    }
+  }
+
+  /** Deletes the temporary copy, if there is one. */
+  discard(): void {
+    if (this.path !== this.source) rmSync(this.path, { force: true });
+  }
+}

@@ -1,0 +1,9 @@
+// The reading side of backups: it finds a restore point, and replays the archive on a full backup up to it.
+// Start reading at source.ts.
+
+export { newestArguments, type RestoredPoint } from "./database-at.js";
+export { type Inventory, inventoryOf, type Period, periodsOf } from "./inventory.js";
+export { openBackups } from "./reader.js";
+export type { SourceOptions } from "./source.js";
+export { isLocation } from "./source.js";
+export type { BackupReader, KeyChange, KeyRange, ResolvedPoint, RestorePoint } from "./types.js";

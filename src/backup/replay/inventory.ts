@@ -1,0 +1,99 @@
+// Lists what a backup location holds, and describes it: the spans that can be restored, and the gaps. Only
+// the names of files are read, so no private key is needed.
+
+import { type Base, type History, loadCatalog, type Point, parseBase } from "../archive/index.js";
+import { type Backup, backupOf } from "../backup-files.js";
+import { type BackupStore, openStore, type StoreEntry } from "../store/index.js";
+
+export interface Inventory {
+  readonly location: string;
+  /** All full backups, newest first. */
+  readonly backups: readonly Backup[];
+  readonly histories: readonly History[];
+  /** The bases whose full backup is missing. */
+  readonly lostBases: readonly Base[];
+}
+
+/** A part of a history that can be restored, or a gap, which cannot. */
+export interface Period {
+  readonly kind: "span" | "gap";
+  readonly clusterId: string;
+  readonly history: string;
+  readonly from: Point;
+  readonly to: Point;
+}
+
+export async function loadInventory(store: BackupStore): Promise<Inventory> {
+  const files: StoreEntry[] = [];
+  const histories = await loadCatalog({
+    list: async (directory) => {
+      const entries = await store.list(directory);
+      for (const entry of entries) if (!entry.isDirectory) files.push(entry);
+      return entries;
+    },
+  });
+  const backups = files.flatMap(({ name, bytes }) => backupOf(name, bytes) ?? []);
+  const names = new Set(backups.map(({ name }) => name));
+  return {
+    location: store.location,
+    backups: backups.sort((a, b) => b.madeAt - a.madeAt),
+    histories,
+    lostBases: files.flatMap(({ name }) => parseBase(name) ?? []).filter(({ name }) => !names.has(name)),
+  };
+}
+
+/** @param location a directory, or s3://BUCKET/PREFIX */
+export async function inventoryOf(location: string): Promise<Inventory> {
+  const store = openStore(location);
+  try {
+    return await loadInventory(store);
+  } finally {
+    store.close();
+  }
+}
+
+/** Returns the spans and gaps of all histories, newest first. */
+export function periodsOf({ histories }: Pick<Inventory, "histories">): Period[] {
+  const periods: Period[] = [];
+  for (const { id: history, clusterId, cause, spans, gaps, segments } of histories) {
+    const previous = periods.findLast((one) => one.kind === "span" && one.clusterId === clusterId);
+    const own: Period[] = [
+      ...spans.map(({ from, to }) => ({ kind: "span" as const, clusterId, history, from, to })),
+      ...gaps.map(({ from, to }) => ({ kind: "gap" as const, clusterId, history, from, to })),
+    ].sort((a, b) => a.from.index - b.from.index);
+    if (cause === "gap" && previous !== undefined && spans.length > 0)
+      periods.push({ kind: "gap", clusterId, history, from: previous.to, to: spans[0].from });
+    if (spans.length === 0 && segments.length > 0) {
+      const [from, to] = [segments[0], segments[segments.length - 1]].map(({ last, revision, timeMs }) => ({
+        index: last,
+        revision,
+        timeMs,
+      }));
+      periods.push({ kind: "gap", clusterId, history, from, to });
+    }
+    periods.push(...own);
+  }
+  return periods.reverse().sort((a, b) => b.to.timeMs - a.to.timeMs);
+}
+
+/** Says which files a gap of a history lacks. @param index the last entry before the gap */
+export function missingAfter({ segments }: History, index: number): string {
+  const next = segments.find(({ last }) => last > index)!;
+  return `the segments with the entries ${index + 1} to ${next.first - 1} are missing before ${next.path}`;
+}
+
+/** Says why a history has no span. */
+export function missingBase({ lostBases }: Inventory, { id }: History): string {
+  const lost = lostBases.findLast(({ path }) => path.includes(`/${id}/`));
+  return lost === undefined
+    ? `history ${id} has no full backup yet`
+    : `the full backup ${lost.name}, which history ${id} needs, is missing`;
+}
+
+export function timeText(timeMs: number): string {
+  return new Date(timeMs).toISOString().replace(".000Z", "Z");
+}
+
+export function pointText({ revision, timeMs }: Pick<Point, "revision" | "timeMs">): string {
+  return `revision ${revision} at ${timeText(timeMs)}`;
+}

@@ -1,0 +1,60 @@
+// A private directory for downloaded and replayed databases. It is created on first use, and removed when it
+// is closed, when the process exits, and on SIGINT, SIGTERM and SIGHUP.
+
+import { accessSync, constants, mkdtempSync, rmSync, statfsSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { allOrNothing } from "#storage";
+
+const TMPFS_MAGIC = 0x01021994;
+/** By convention this directory is on a disk, even where /tmp is in memory. */
+const LARGE_TMP = "/var/tmp";
+
+export class Scratch {
+  private directory: string | undefined;
+  private count = 0;
+  private stopGuarding = (): void => {};
+
+  /** @param parent where to create the directory; by default in the system's temporary directory */
+  constructor(private readonly parent?: string) {}
+
+  /** Returns an unused path. */
+  path(): string {
+    this.directory ??= this.create();
+    return join(this.directory, `${++this.count}.db`);
+  }
+
+  readonly close = (): void => {
+    if (this.directory !== undefined) rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
+    this.directory = undefined;
+    process.removeListener("exit", this.close);
+    this.stopGuarding();
+  };
+
+  private create(): string {
+    const directory = mkdtempSync(join(this.parent ?? temporaryDirectory(), "etcd-restore-"));
+    process.on("exit", this.close);
+    const closed = new Promise<void>((resolve) => {
+      this.stopGuarding = resolve;
+    });
+    void allOrNothing([directory], () => closed);
+    return directory;
+  }
+}
+
+/** Returns $TMPDIR if it is set, and otherwise whichever of /tmp and /var/tmp has more free disk space. */
+function temporaryDirectory(): string {
+  const usual = tmpdir();
+  return !process.env["TMPDIR"] && freeDiskBytes(LARGE_TMP) > freeDiskBytes(usual) ? LARGE_TMP : usual;
+}
+
+/** Returns 0 for a file system in memory, and -1 for a directory that is missing or not writable. */
+function freeDiskBytes(directory: string): number {
+  try {
+    accessSync(directory, constants.W_OK);
+    const { type, bavail, bsize } = statfsSync(directory);
+    return type === TMPFS_MAGIC ? 0 : bavail * bsize;
+  } catch {
+    return -1;
+  }
+}

@@ -1,0 +1,248 @@
+// A backup location or a single snapshot file, as restores and readers use it: it turns a restore point into
+// a route, and a route into a temporary database. choose.ts picks the history, route.ts finds the entry, and
+// replayer.ts applies the entries up to it.
+
+import { rmSync, statSync } from "node:fs";
+import { OfflineError } from "#offline";
+import { type BackupStore, fileIn, type Identities, openStore } from "../store/index.js";
+import {
+  assertOneCluster,
+  baseFor,
+  choose,
+  type InHistory,
+  type KnownPoint,
+  loneBackups,
+  type Selection,
+  select,
+  unavailable,
+} from "./choose.js";
+import { FullBackup } from "./full-backup.js";
+import { type Inventory, inventoryOf, loadInventory } from "./inventory.js";
+import { RelevantKeys } from "./relevant-keys.js";
+import { Replayer } from "./replayer.js";
+import { findRoute, type Route, replay, SegmentReader } from "./route.js";
+import { Scratch } from "./scratch.js";
+import type { KeyRange, RestorePoint } from "./types.js";
+
+export interface SourceOptions extends Selection {
+  /** The private keys for encrypted files, from `loadIdentities`. */
+  readonly identities?: Identities;
+}
+
+/** How a source is used. */
+interface Purpose {
+  /** Where temporary files go; by default into the system's temporary directory. */
+  readonly scratchParent?: string;
+  /** How the SHA-256 of a single snapshot file is treated. That of a scheduled backup is always required. */
+  readonly hash: "required" | "optional" | "ignored";
+  /** Whether only keys are needed. A full backup's own history then also serves revisions in a gap. */
+  readonly isForKeys: boolean;
+}
+
+/** A temporary database. Closing it deletes it. */
+export interface WorkingCopy {
+  readonly path: string;
+  readonly replayer: Replayer;
+  close(): Promise<void>;
+}
+
+/** Tells a directory or S3 prefix with backups from a single snapshot file. */
+export async function isLocation(source: string): Promise<boolean> {
+  if (!source.startsWith("s3://")) return statSync(source, { throwIfNoEntry: false })?.isDirectory() === true;
+  if (/^s3:\/\/[^/]*$|\/$/.test(source)) return true;
+  if (/\.(?:db|gz|age)$/.test(source)) return false;
+  // Credentials that can read one object may be unable to list. Reading it then reports any real problem.
+  const found = await inventoryOf(source).catch(() => undefined);
+  return found !== undefined && found.backups.length + found.histories.length > 0;
+}
+
+export class BackupSource {
+  readonly segments: SegmentReader;
+  private readonly scratch: Scratch;
+  /** The full backup that was used last. Only one is kept, because each may be a large temporary file. */
+  private opened: { readonly name: string; readonly backup: FullBackup } | undefined;
+
+  /** @param inventory undefined if the source is a single snapshot file */
+  private constructor(
+    private readonly store: BackupStore,
+    readonly inventory: Inventory | undefined,
+    private readonly identities: Identities,
+    private readonly purpose: Purpose,
+    readonly name: string,
+  ) {
+    this.segments = new SegmentReader(store, identities);
+    this.scratch = new Scratch(purpose.scratchParent);
+  }
+
+  /** @param source a directory, s3://BUCKET/PREFIX, or a snapshot file */
+  static async open(source: string, options: SourceOptions, purpose: Purpose): Promise<BackupSource> {
+    const isFile = !(await isLocation(source));
+    if (isFile && !source.startsWith("s3://")) statSync(source);
+    if (isFile && (options.history || options.clusterId))
+      throw new OfflineError(
+        `--history and --cluster-id need a backup directory or S3 prefix, but ${source} is a file`,
+      );
+    const store = openStore(source);
+    try {
+      const inventory = isFile ? undefined : select(await loadInventory(store), options);
+      return new BackupSource(store, inventory, options.identities ?? [], purpose, source);
+    } catch (error) {
+      store.close();
+      throw error;
+    }
+  }
+
+  /** @throws OfflineError if the point cannot be restored, or is ambiguous */
+  async routeTo(point: RestorePoint): Promise<Route> {
+    const { inventory } = this;
+    if (inventory === undefined) return this.routeInFile(point);
+    const choice = choose(inventory, point);
+    if (choice === undefined) return this.routeOutsideSpans(inventory, point as { revision: number });
+    if ("history" in choice) return this.routeIn(choice, point, point);
+    const { name, madeAt } = choice.backup;
+    return aloneAt(name, (await this.fullBackup(name)).revision, madeAt);
+  }
+
+  /** Returns the route to `point` that starts no later than `start`, if the span allows that. */
+  routeIn(choice: InHistory, start: RestorePoint, point: RestorePoint): Promise<Route> {
+    return findRoute(this.segments, choice.history, baseFor(choice, start), point, choice.span.to.timeMs);
+  }
+
+  /** Returns the path or URL of a full backup. */
+  pathOf(name: string): string {
+    return this.inventory === undefined ? name : fileIn(this.store, name);
+  }
+
+  async fullBackup(name: string): Promise<FullBackup> {
+    if (this.opened?.name === name) return this.opened.backup;
+    this.releaseBackup();
+    const hash = this.inventory === undefined ? this.purpose.hash : "required";
+    const backup = await FullBackup.open(this.pathOf(name), this.scratch, this.identities, hash);
+    this.opened = { name, backup };
+    return backup;
+  }
+
+  /** Returns the full backup of a route, after checking that it is the one that the archive refers to. */
+  async startOf({ backup: name, base }: Pick<Route, "backup" | "base">): Promise<FullBackup> {
+    const backup = await this.fullBackup(name);
+    if (base === undefined || (backup.index === base.index && backup.revision === base.revision))
+      return backup;
+    throw new OfflineError(
+      `the backup ${backup.source} does not belong to its archive: it has index ${backup.index} and revision ${backup.revision}, ` +
+        `but ${base.path} expects ${base.index} and ${base.revision}. Put the original file back, or move this one away`,
+    );
+  }
+
+  /**
+   * Copies the full backup of a route, without replaying anything yet.
+   * @param range if given, only this range can be read from the copy
+   */
+  async copyFor(route: Route, range?: KeyRange): Promise<WorkingCopy> {
+    const backup = await this.startOf(route);
+    const relevant = range && new RelevantKeys(range);
+    if (relevant !== undefined) {
+      for await (const { entries } of this.segments.readChain(route.segments))
+        for (const entry of entries)
+          if (route.isOpenEnded || entry.index <= route.index) relevant.addEntry(entry);
+    }
+    const path = this.scratch.path();
+    await backup.copyTo(path, route.revision ?? backup.revision, relevant);
+    const replayer = await Replayer.open(path);
+    return { path, replayer, close: () => replayer.close().finally(() => rmSync(path, { force: true })) };
+  }
+
+  /** Calls `use` with the database at the end of a route. @param range see `copyFor` */
+  async withStateAt<T>(
+    route: Route,
+    range: KeyRange | undefined,
+    use: (copy: WorkingCopy) => Promise<T>,
+  ): Promise<T> {
+    const copy = await this.copyFor(route, range);
+    try {
+      await this.replayAll(route, copy);
+      return await use(copy);
+    } finally {
+      await copy.close();
+    }
+  }
+
+  async replayAll(route: Route, { replayer }: WorkingCopy): Promise<void> {
+    await replay(this.segments, route, replayer, false).next();
+  }
+
+  /** Deletes the downloaded copy of the full backup that was used last. */
+  releaseBackup(): void {
+    this.opened?.backup.discard();
+    this.opened = undefined;
+  }
+
+  close(): void {
+    this.store.close();
+    this.scratch.close();
+  }
+
+  private async routeInFile(point: RestorePoint): Promise<Route> {
+    const file = this.name;
+    if (point !== "newest" && "timeMs" in point)
+      throw new OfflineError(
+        `the snapshot file ${file} records no times: give a revision, or the backup directory`,
+      );
+    const { revision, oldestRevision } = await this.fullBackup(file);
+    const wanted = point === "newest" ? revision : point.revision;
+    if (oldestRevision <= wanted && wanted <= revision) return aloneAt(file, wanted, undefined);
+    const cause = wanted > revision ? "is a future revision" : "has been compacted";
+    throw new OfflineError(
+      `${file}: required revision ${cause}: this file has the revisions ${oldestRevision} to ${revision}, not ${wanted}`,
+    );
+  }
+
+  private async routeOutsideSpans(
+    inventory: Inventory,
+    point: { readonly revision: number },
+  ): Promise<Route> {
+    const { revision } = point;
+    // The name of a history's last segment may understate its revision.
+    const history = inventory.histories.length === 1 ? inventory.histories[0] : undefined;
+    const span = history?.spans.at(-1);
+    if (history !== undefined && span !== undefined && revision > span.to.revision) {
+      const end = await this.routeIn({ history, span }, "newest", "newest");
+      if (end.revision === undefined) return this.routeIn({ history, span }, point, point);
+    }
+    const lone = loneBackups(inventory);
+    const bases = this.purpose.isForKeys
+      ? inventory.histories.flatMap(({ spans, bases }) =>
+          bases.filter(
+            (base) => base.revision > revision && spans.some(({ from }) => from.index === base.index),
+          ),
+        )
+      : [];
+    const backups = inventory.backups.filter(
+      (one) => lone.includes(one) || bases.some(({ name }) => name === one.name),
+    );
+    assertOneCluster(inventory, point, backups);
+    const seen: KnownPoint[] = [];
+    for (const { name, madeAt } of backups) {
+      const backup = await this.fullBackup(name);
+      if (backup.oldestRevision <= revision && revision <= backup.revision)
+        return aloneAt(name, revision, revision === backup.revision ? madeAt : undefined);
+      for (const end of [backup.oldestRevision, backup.revision])
+        seen.push({ revision: end, text: `revision ${end} (${name})` });
+      if (backup.revision < revision) break;
+    }
+    throw unavailable(inventory, point, seen);
+  }
+}
+
+/** Returns the route to a revision that a full backup holds itself. */
+function aloneAt(backup: string, revision: number, timeMs: number | undefined): Route {
+  return {
+    backup,
+    history: undefined,
+    base: undefined,
+    segments: [],
+    index: 0,
+    revision,
+    isOpenEnded: false,
+    timeMs,
+  };
+}

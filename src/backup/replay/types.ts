@@ -1,0 +1,53 @@
+// The interface through which `etcdctl history`, `undo`, `export` and `diff` read backups without a server.
+
+import type { KeyValue } from "#proto";
+
+/** A state of the cluster: the last one with a revision, the last one known at a time, or the newest. */
+export type RestorePoint = { readonly revision: number } | { readonly timeMs: number } | "newest";
+
+/** A key or a range of keys, as in a Range request. */
+export interface KeyRange {
+  readonly key: Uint8Array;
+  /** Empty for a single key, and "\0" for all keys from `key` on. */
+  readonly rangeEnd: Uint8Array;
+}
+
+/** The state that a `RestorePoint` was understood to mean. */
+export interface ResolvedPoint {
+  readonly revision: number;
+  /** When the cluster had this revision, in Unix milliseconds. A snapshot file does not record that. */
+  readonly timeMs: number | undefined;
+  /** The ID of the archived history, or undefined if the state comes from a full backup alone. */
+  readonly history: string | undefined;
+  /** The full backup from which the state is built. */
+  readonly backup: string;
+}
+
+export interface KeyChange {
+  readonly revision: number;
+  /** The first time at which the archive shows the change. Undefined for a change in a full backup. */
+  readonly timeMs: number | undefined;
+  /** Undefined if authentication was disabled, or if the change comes from a full backup. */
+  readonly user: string | undefined;
+  /** A full backup knows only "put" and "delete". */
+  readonly cause: "put" | "delete" | "txn" | "lease-revoke";
+  readonly key: Uint8Array;
+  /** Undefined if the key was deleted. */
+  readonly after: KeyValue | undefined;
+  /** Undefined if the key did not exist. */
+  readonly before: KeyValue | undefined;
+}
+
+/** All methods throw an OfflineError if a point cannot be restored, or if a file is corrupt. */
+export interface BackupReader {
+  resolve(point: RestorePoint): Promise<ResolvedPoint>;
+  /** Yields the keys of a range as they were at a point, in ascending order. */
+  keysAt(range: KeyRange, point: RestorePoint): AsyncIterable<KeyValue>;
+  /**
+   * Yields the changes after `from`, up to and including `to`, oldest first. By default, `to` is the newest
+   * state, and `from` is the oldest state from which no gap separates it.
+   */
+  changes(range: KeyRange, from?: RestorePoint, to?: RestorePoint): AsyncIterable<KeyChange>;
+  /** Deletes the temporary files. */
+  close(): Promise<void>;
+}
