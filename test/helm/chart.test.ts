@@ -41,10 +41,33 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     ["tls.peer.source=secret", "must be set together"],
     ["backup.claimName=a,backup.url=s3://b", "only one of"],
     ["backup.restore=a.db", "backup.restore needs"],
+    ["backup.recipients={AGE-SECRET-KEY-1}", "recipients"],
   ])("rejects %s", async (values, message) => {
     await expect(helm("template", values)).rejects.toMatchObject({
       stderr: expect.stringContaining(message),
     });
+  });
+
+  test("members get the public keys, and only the restore step gets the private key", async () => {
+    const backup =
+      "claimName=a compression=gzip recipients={age1a,age1b} identitySecretName=key restore=a.db.age";
+    const objects = await render(`auditLog=true,backup.${backup.replaceAll(" ", ",backup.")}`);
+    const { containers, initContainers, volumes } = objects["StatefulSet/db-etcd"].spec.template.spec;
+    expect(containers[0].args).toEqual(
+      expect.arrayContaining([
+        "--backup-compression=gzip",
+        "--backup-recipients=age1a,age1b",
+        "--audit-log=stdout",
+      ]),
+    );
+    expect(JSON.stringify(containers)).not.toContain("identity");
+    expect(initContainers[0].args).toContain("--identity=/etc/etcd/identity/identity");
+    expect(initContainers[0].volumeMounts).toContainEqual({
+      name: "identity",
+      mountPath: "/etc/etcd/identity",
+      readOnly: true,
+    });
+    expect(volumes).toContainEqual({ name: "identity", secret: { secretName: "key" } });
   });
 
   test("cert-manager signs peers with a CA of their own, also if clients have another issuer", async () => {

@@ -55,8 +55,16 @@ backup:
   credentialsSecretName: ""
   interval: 1h
   keep: 24
+  # none or gzip, and the public keys of age (age1...) to encrypt to.
+  compression: none
+  recipients: []
+  # A Secret whose entry `identity` is the private key. Only the restore step mounts it.
+  identitySecretName: ""
   # The name of a backup there, from which a new release starts. Clear it after the install.
   restore: ""
+
+# Writes the audit log to stdout. The other log lines go to stderr.
+auditLog: false
 
 monitoring:
   # A ServiceMonitor and a PrometheusRule, which need the Prometheus Operator.

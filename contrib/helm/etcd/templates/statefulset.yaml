@@ -39,6 +39,9 @@ spec:
         - name: restore
           {{- include "etcd-ts.container" $ | nindent 10 }}
           {{- include "etcd-ts.member" $ | nindent 10 }}
+          {{- if $.Values.backup.identitySecretName }}
+            - {name: identity, mountPath: /etc/etcd/identity, readOnly: true}
+          {{- end }}
           command: [etcdutl, snapshot, restore]
           args:
             - {{ printf "%s/%s" ($.Values.backup.url | trimSuffix "/" | default "/backup") . | quote }}
@@ -50,6 +53,9 @@ spec:
             # Revisions must not go backwards for clients that have seen later ones.
             - --bump-revision=1000000000
             - --mark-compacted
+            {{- if $.Values.backup.identitySecretName }}
+            - --identity=/etc/etcd/identity/identity
+            {{- end }}
       {{- end }}
       containers:
         - name: etcd
@@ -91,7 +97,16 @@ spec:
             - {{ empty .url | ternary "--backup-dir=/backup" (print "--backup-url=" .url) | quote }}
             - --backup-interval={{ .interval }}
             - --backup-keep={{ int .keep }}
+            {{- if eq (toString .compression) "gzip" }}
+            - --backup-compression=gzip
             {{- end }}
+            {{- with .recipients }}
+            - --backup-recipients={{ join "," . }}
+            {{- end }}
+            {{- end }}
+            {{- end }}
+            {{- if .Values.auditLog }}
+            - --audit-log=stdout
             {{- end }}
           ports:
             - {name: client, containerPort: 2379}
@@ -119,6 +134,10 @@ spec:
         {{- with .Values.backup.claimName }}
         - name: backup
           persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
+        {{- if and .Values.backup.restore .Values.backup.identitySecretName }}
+        - name: identity
+          secret: {secretName: {{ quote .Values.backup.identitySecretName }}}
         {{- end }}
         {{- range $volume, $secret := include "etcd-ts.memberSecrets" . | fromYaml }}
         - name: {{ $volume }}
