@@ -22,6 +22,7 @@ const HEAVY = [
   "test/e2e/operating.test.ts",
   "test/e2e/pages.test.ts",
   "test/e2e/secrets.test.ts",
+  "test/interop/backup-encodings.test.ts",
   "test/interop/bbolt-engine.test.ts",
   "test/interop/certificate-path.test.ts",
   "test/interop/v2-keys.test.ts",

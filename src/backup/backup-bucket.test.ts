@@ -1,98 +1,13 @@
 // Tests backups in a bucket with a fake S3 client. test/world/s3 tests them against a server.
 
 import { createHash } from "node:crypto";
-import { once } from "node:events";
-import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { trustOptions } from "#rpc";
 import { BackupBucket } from "./backup-bucket.js";
 import { BucketStore } from "./store/bucket-store.js";
-import { parseBucketUrl, type S3Library } from "./store/s3-client.js";
-
-type Input = Readonly<Record<string, unknown>>;
-
-/** A bucket in memory that lists two objects at a time. */
-class PlayedBucket {
-  readonly objects = new Map<string, Buffer>();
-  /** Parts of the uploads that are neither complete nor aborted. */
-  readonly uploads = new Map<string, Buffer[]>();
-  config: object = {};
-  /** Answers nothing any more. */
-  isSilent = false;
-  /** Replaces fields of the last page of a listing. */
-  lastPage: Input = {};
-  pagesListed = 0;
-
-  get library(): S3Library {
-    const { objects, uploads } = this;
-    const answered = (signal: AbortSignal): Promise<unknown> | undefined =>
-      this.isSilent ? once(signal, "abort").then(() => Promise.reject(signal.reason)) : undefined;
-    const command = (run: (input: Input) => Input) =>
-      class {
-        readonly answer: () => Input;
-        constructor(input: Input) {
-          this.answer = () => run(input);
-        }
-      };
-    const keep = (config: object): void => {
-      this.config = config;
-    };
-    return {
-      S3Client: class {
-        constructor(config: object) {
-          keep(config);
-        }
-        async send(command: object, { abortSignal }: { abortSignal: AbortSignal }): Promise<Input> {
-          await answered(abortSignal);
-          return (command as { answer: () => Input }).answer();
-        }
-        destroy(): void {}
-      },
-      CreateMultipartUploadCommand: command(({ Key }) => {
-        uploads.set(String(Key), []);
-        return { UploadId: Key };
-      }),
-      UploadPartCommand: command(({ UploadId, Body, ContentMD5 }) => {
-        // As a bucket with Object Lock does.
-        const sum = createHash("md5").update(Body as Uint8Array);
-        if (ContentMD5 !== sum.digest("base64")) throw new Error("Content-MD5 is required");
-        uploads.get(String(UploadId))!.push(Buffer.from(Body as Uint8Array));
-        return { ETag: "tag" };
-      }),
-      CompleteMultipartUploadCommand: command(({ UploadId }) => {
-        objects.set(String(UploadId), Buffer.concat(uploads.get(String(UploadId))!));
-        uploads.delete(String(UploadId));
-        return {};
-      }),
-      AbortMultipartUploadCommand: command(({ UploadId }) => {
-        uploads.delete(String(UploadId));
-        return {};
-      }),
-      PutObjectCommand: command(({ Key, Body }) => {
-        objects.set(String(Key), Buffer.from(Body as Uint8Array));
-        return {};
-      }),
-      DeleteObjectCommand: command(({ Key }) => {
-        objects.delete(String(Key));
-        return {};
-      }),
-      GetObjectCommand: command(({ Key }) => {
-        const object = objects.get(String(Key));
-        if (object === undefined) throw new Error("The specified key does not exist.");
-        return { Body: Readable.from([object.subarray(0, 9), object.subarray(9)]) };
-      }),
-      ListObjectsV2Command: command(({ Prefix, ContinuationToken = "0" }) => {
-        const keys = [...objects.keys()].filter((key) => key.startsWith(String(Prefix)));
-        const end = Number(ContinuationToken) + 2;
-        const Contents = keys.slice(end - 2, end).map((Key) => ({ Key, Size: objects.get(Key)!.length }));
-        if (++this.pagesListed > 100) throw new Error("the listing is endless");
-        if (end >= keys.length) return { Contents, ...this.lastPage };
-        return { Contents, IsTruncated: true, NextContinuationToken: String(end) };
-      }),
-    };
-  }
-}
+import { parseBucketUrl, type S3Fields } from "./store/s3-client.js";
+import { FakeBucket } from "./store/testkit.js";
 
 const BYTES = Buffer.alloc(20_000_000, "database ");
 
@@ -101,7 +16,7 @@ async function* chunks(): AsyncGenerator<Uint8Array, void> {
 }
 
 test("backups have their sum behind them, and the oldest of this cluster are deleted", async () => {
-  const played = new PlayedBucket();
+  const played = new FakeBucket();
   played.objects.set("a/b/etcd-d-20010909T014640Z.db", Buffer.alloc(1));
   played.objects.set("a/b/etcd-notes.txt", Buffer.alloc(1));
   const bucket = new BackupBucket("s3://store/a/b/", "c", played.library);
@@ -123,7 +38,7 @@ test("backups have their sum behind them, and the oldest of this cluster are del
 });
 
 test("of two members that write at the same time only the first to finish leaves a backup", async () => {
-  const played = new PlayedBucket();
+  const played = new FakeBucket();
   const [one, two] = [1, 2].map(() => new BackupBucket("s3://store", "c", played.library));
   let first: Promise<string | undefined> | undefined;
   const meanwhile = async function* () {
@@ -138,7 +53,7 @@ test("of two members that write at the same time only the first to finish leaves
 });
 
 test("what breaks off leaves nothing", async () => {
-  const played = new PlayedBucket();
+  const played = new FakeBucket();
   const bucket = new BackupBucket("s3://store", "c", played.library);
   const written = bucket.write({ size: BYTES.length, chunks: chunks() }, 0, () => played.uploads.size > 0);
   await expect(written).rejects.toThrow("the member is stopping");
@@ -146,7 +61,7 @@ test("what breaks off leaves nothing", async () => {
 });
 
 test("a server that does not answer any more holds up no end", async () => {
-  const played = new PlayedBucket();
+  const played = new FakeBucket();
   const bucket = new BackupBucket("s3://store", "c", played.library);
   const isStopped = (): boolean => {
     played.isSilent = true;
@@ -157,8 +72,8 @@ test("a server that does not answer any more holds up no end", async () => {
   await expect(written).rejects.toThrow("the access to s3://store was canceled");
 });
 
-function bucketOfTwoPages(lastPage: Input): { played: PlayedBucket; bucket: BackupBucket } {
-  const played = new PlayedBucket();
+function bucketOfTwoPages(lastPage: S3Fields): { played: FakeBucket; bucket: BackupBucket } {
+  const played = new FakeBucket();
   played.lastPage = lastPage;
   for (const second of [1, 2, 3]) played.objects.set(`etcd-c-20010909T01464${second}Z.db`, Buffer.alloc(1));
   return { played, bucket: new BackupBucket("s3://store", "c", played.library) };
@@ -183,7 +98,7 @@ test.each([{ IsTruncated: true }, { IsTruncated: true, NextContinuationToken: "2
 );
 
 test("a server is trusted by the system's authorities", () => {
-  const played = new PlayedBucket();
+  const played = new FakeBucket();
   new BackupBucket("s3://store", "c", played.library).close();
   expect(played.config).toMatchObject({ requestHandler: { httpsAgent: trustOptions(undefined) } });
 });

@@ -9,8 +9,13 @@ const HIDDEN = "***";
  *   ETCD_ROOT_PASSWORD
  */
 export function withoutPassword(name: string, value: string): string {
-  if (/password/i.test(name)) return HIDDEN;
+  if (/password/i.test(name) || hasPrivateKey(value)) return HIDDEN;
   return /discovery[-_]user$/i.test(name) ? value.replace(/:.*/s, `:${HIDDEN}`) : value;
+}
+
+/** Whether a string contains a private key, as it does if one was mistaken for a public key or a path. */
+export function hasPrivateKey(text: string): boolean {
+  return /AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY-----/i.test(text);
 }
 
 /** Redacts a command line. A flag's value either follows `=` or is the next argument. */
@@ -20,6 +25,6 @@ export function withoutPasswords(args: readonly string[]): string[] {
     if (arg.startsWith("-") && at > 0)
       return `${arg.slice(0, at)}=${withoutPassword(arg.slice(0, at), arg.slice(at + 1))}`;
     const before = args[i - 1] ?? "";
-    return before.startsWith("-") && !before.includes("=") ? withoutPassword(before, arg) : arg;
+    return withoutPassword(before.startsWith("-") && !before.includes("=") ? before : "", arg);
   });
 }

@@ -26,6 +26,7 @@ export type NeedName =
   | "python"
   | "pythonGateway"
   | "bash"
+  | "age"
   | "openssl"
   | "patchelf"
   | "helm"
@@ -68,6 +69,12 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
     get: "apt install openssl",
     projects: ["main"],
     isThere: () => runs("openssl", ["version"]),
+  },
+  age: {
+    what: "age and gzip",
+    get: "apt install age gzip",
+    projects: ["main"],
+    isThere: () => runs("age", ["--version"]) && runs("gzip", ["--version"]),
   },
   patchelf: {
     what: "patchelf",

@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { errorText, Secret, utf16Text } from "#base";
-import { ConfigError } from "#config";
+import { ConfigError, hasPrivateKey } from "#config";
 
 /** The private keys that may decrypt a backup. */
 export type Identities = readonly Secret[];
@@ -14,7 +14,6 @@ export type Identities = readonly Secret[];
 /** An X25519 key, or a hybrid post-quantum key. Both are in Bech32. */
 const RECIPIENT = /^(?:age1[02-9ac-hj-np-z]{58}|age1pq1[02-9ac-hj-np-z]{1952})$/;
 const IDENTITY = /^AGE-SECRET-KEY-(?:PQ-)?1[02-9AC-HJ-NP-Z]{58}$/;
-const ANY_PRIVATE_KEY = /AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY-----/i;
 
 const PRIVATE_AS_RECIPIENT =
   'a private key, which must not be on the members: give its public key, which "age-keygen -y FILE" prints';
@@ -37,8 +36,7 @@ export function loadRecipients(keys: readonly string[], file: string): string[] 
 }
 
 function readRecipientsFile(file: string): string {
-  if (ANY_PRIVATE_KEY.test(file))
-    throw new ConfigError(`--backup-recipients-file is ${PRIVATE_AS_RECIPIENT}`);
+  if (hasPrivateKey(file)) throw new ConfigError(`--backup-recipients-file is ${PRIVATE_AS_RECIPIENT}`);
   try {
     return textOf(readFileSync(file));
   } catch (error) {
@@ -48,7 +46,7 @@ function readRecipientsFile(file: string): string {
 }
 
 function recipientsIn(text: string, where: string, placeOf: (line: number) => string): string[] {
-  if (ANY_PRIVATE_KEY.test(text)) throw new ConfigError(`${where} contains ${PRIVATE_AS_RECIPIENT}`);
+  if (hasPrivateKey(text)) throw new ConfigError(`${where} contains ${PRIVATE_AS_RECIPIENT}`);
   const words = wordsOf(text);
   // Without this check, an empty file would silently disable encryption.
   if (words.length === 0) throw new ConfigError(`${where} contains no public key (age1...)`);
@@ -74,7 +72,7 @@ function recipientProblem(key: string): string {
 export async function loadIdentities(paths: readonly string[]): Promise<Identities> {
   const identities: Secret[] = [];
   for (const path of paths) {
-    if (ANY_PRIVATE_KEY.test(path))
+    if (hasPrivateKey(path))
       throw new Error(
         "--identity takes the path of a file that contains the private key, not the key itself",
       );

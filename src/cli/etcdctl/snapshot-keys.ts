@@ -2,12 +2,15 @@
 // replays the stored history up to that revision, so that `etcdctl diff` can compare a backup without
 // restoring it.
 
-import { createHash } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { loadIdentities, withSnapshotFile } from "#backup";
 import { errorCode, errorText, readUint64BE } from "#base";
 import { checkSnapshotHash } from "#offline";
 import { decodeKeyValue, ErrCompacted, ErrFutureRev, isTombstoneKey } from "#proto";
 import { type DatabaseFile, openDatabaseFile } from "#storage";
-import { ExitCode, ExitError } from "../command/command.js";
+import { ExitCode, ExitError, orExit } from "../command/command.js";
 
 /** A key without its prefix, and the SHA-256 of its value, which keeps large values out of memory. */
 export interface KeySum {
@@ -21,10 +24,24 @@ export function sumOf(value: Uint8Array): Uint8Array {
 
 /**
  * Returns the keys under `prefix`, sorted.
+ * @param source a file or an S3 URL, which may be compressed and encrypted
  * @param revision 0 for the latest one
  * @throws ExitError if the file is corrupt, or the revision is compacted or in the future
  */
-export function keysInSnapshot(path: string, prefix: Uint8Array, revision: number): KeySum[] {
+export function keysInSnapshot(
+  source: string,
+  prefix: Uint8Array,
+  revision: number,
+  identityFiles: readonly string[],
+): Promise<KeySum[]> {
+  const copy = join(tmpdir(), `etcd-diff-${randomUUID()}.db`);
+  const read = (path: string): KeySum[] => keysInFile(path, prefix, revision);
+  return orExit(ExitCode.IO, async () =>
+    withSnapshotFile(source, copy, read, await loadIdentities(identityFiles)),
+  );
+}
+
+function keysInFile(path: string, prefix: Uint8Array, revision: number): KeySum[] {
   const file = opened(path);
   try {
     if (revision > 0 && revision < compactedIn(file)) throw refused(path, ErrCompacted.message);

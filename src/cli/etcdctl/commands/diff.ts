@@ -5,7 +5,7 @@
 import { compareBytes } from "#base";
 import { type Client, pagesOf } from "#client";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
-import { bytesOf, flag, parseEndpoints } from "../../flags/index.js";
+import { bytesOf, flag, IDENTITY, parseEndpoints } from "../../flags/index.js";
 import { quoteBytes } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
@@ -38,6 +38,7 @@ The exit code is 0 if the sets are equal, 1 if they differ, and higher if they c
     flag("other-endpoints", [], "endpoints of the other set's cluster", { parse: parseEndpoints }),
     flag("snapshot", "", "snapshot file with the first set"),
     flag("other-snapshot", "", "snapshot file with the other set"),
+    IDENTITY,
   ],
   run: (context) => exitOnFailure(ExitCode.BadConnection, diff(context)),
 };
@@ -74,13 +75,18 @@ async function setsOf(context: Context): Promise<[Keys, Keys]> {
   // Both sides share one revision. Otherwise a write between their first pages would appear as a difference.
   const isShared = client !== undefined && other === client && files[0] === files[1];
   const now = isShared ? await revisionNow(client, bytesOf(args[0])) : 0;
-  const keysOf = (file: string, from: Client | undefined, prefix: string, revision: number): Keys =>
+  const keysOf = async (
+    file: string,
+    from: Client | undefined,
+    prefix: string,
+    revision: number,
+  ): Promise<Keys> =>
     from === undefined || file !== ""
-      ? keysInSnapshot(file, bytesOf(prefix), revision).values()
+      ? (await keysInSnapshot(file, bytesOf(prefix), revision, flags.list("identity"))).values()
       : keysOfCluster(from, bytesOf(prefix), revision || now);
   return [
-    keysOf(files[0], client, args[0], flags.number("rev")),
-    keysOf(files[1], other, args[1] ?? args[0], flags.number("other-rev")),
+    await keysOf(files[0], client, args[0], flags.number("rev")),
+    await keysOf(files[1], other, args[1] ?? args[0], flags.number("other-rev")),
   ];
 }
 

@@ -1,0 +1,104 @@
+// Tests downloads over connections that break, end early or fall silent, at seeded positions.
+
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { expect, test } from "vitest";
+import { type Random, SeededRandom } from "#base";
+import { ManualClock, seeds, turns } from "#testing";
+import { BucketStore } from "./bucket-store.js";
+import { SILENCE_MS } from "./deadlines.js";
+import { FakeBucket, httpError } from "./testkit.js";
+
+function randomBytes(random: Random, length: number): Buffer {
+  return Buffer.from(Array.from({ length }, () => random.below(256)));
+}
+
+/** Downloads the object "file", and advances the clock whenever the download waits. */
+async function download(bucket: FakeBucket): Promise<Buffer | string> {
+  const clock = new ManualClock();
+  let result: Buffer | string | undefined;
+  void buffer(new BucketStore("s3://bucket", clock, bucket.library).read("file"))
+    .catch((error: Error) => error.message)
+    .then((found) => {
+      result = found;
+    });
+  for (await turns(2); result === undefined; await turns(2)) clock.advance(SILENCE_MS);
+  return result;
+}
+
+/** Returns a body that delivers `bytes`, and then ends in the given way. */
+function cut(bytes: Buffer, end: "reset" | "early end" | "silence"): Readable {
+  const chunks = [bytes.subarray(0, bytes.length >> 1), bytes.subarray(bytes.length >> 1)];
+  return new Readable({
+    objectMode: true,
+    highWaterMark: 0,
+    read(): void {
+      if (chunks.length > 0) this.push(chunks.shift());
+      else if (end === "reset") this.destroy(new Error("socket hang up"));
+      else if (end === "early end") this.push(null);
+    },
+  });
+}
+
+/** Makes the next `faults` requests fail or deliver only a part, and calls `onFault` at each. */
+function injectFaults(bucket: FakeBucket, random: Random, faults: number, onFault = (): void => {}): void {
+  let requests = 0;
+  bucket.deliver = (bytes) => {
+    if (++requests > faults) return Readable.from([bytes]);
+    onFault();
+    if (requests > 1 && random.below(4) === 0) throw httpError(503, "Slow Down");
+    const end = (["reset", "early end", "silence"] as const)[random.below(3)];
+    return cut(bytes.subarray(0, random.below(bytes.length)), end);
+  };
+}
+
+test("an interrupted download yields the exact object, with or without range requests", async () => {
+  for (const seed of seeds(1, 60)) {
+    const [random, bucket] = [new SeededRandom(seed), new FakeBucket()];
+    const object = randomBytes(random, 1 + random.below(500));
+    bucket.objects.set("file", object);
+    bucket.hasRanges = random.below(3) > 0;
+    injectFaults(bucket, random, 1 + random.below(8));
+    expect(await download(bucket), `seed ${seed}`).toEqual(object);
+  }
+});
+
+test("two versions of an object are never spliced, even if the server ignores If-Match", async () => {
+  for (const seed of seeds(1, 30)) {
+    const [random, bucket] = [new SeededRandom(seed), new FakeBucket()];
+    const replace = (): void => void bucket.objects.set("file", randomBytes(random, 100));
+    replace();
+    bucket.hasRanges = random.below(2) === 0;
+    bucket.hasConditions = random.below(2) === 0;
+    injectFaults(bucket, random, 1, replace);
+    expect(await download(bucket), `seed ${seed}`).toMatch(
+      /^cannot read s3:\/\/bucket\/file: it was replaced/,
+    );
+  }
+});
+
+test("a download continues as long as it makes progress, without fetching a byte twice", async () => {
+  const bucket = new FakeBucket();
+  const object = randomBytes(new SeededRandom(1), 100);
+  bucket.objects.set("file", object);
+  let requests = 0;
+  bucket.deliver = (bytes) => {
+    requests++;
+    return cut(bytes.subarray(0, 4), "early end");
+  };
+  expect([await download(bucket), requests]).toEqual([object, 25]);
+});
+
+test.each([
+  [503, 9, "the download failed after 10 bytes: no"],
+  [403, 2, "no"],
+])("a download whose continuations get status %d ends after %d requests", async (status, count, reason) => {
+  const bucket = new FakeBucket();
+  bucket.objects.set("file", Buffer.alloc(100));
+  let requests = 0;
+  bucket.deliver = (bytes) => {
+    if (++requests > 1) throw httpError(status, "no");
+    return cut(bytes.subarray(0, 10), "early end");
+  };
+  expect([await download(bucket), requests]).toEqual([`cannot read s3://bucket/file: ${reason}`, count]);
+});
