@@ -404,6 +404,16 @@ groups:
           remedy: save a snapshot now, then fix the error that the members log as 'failed to save a backup'
           command: etcdctl --endpoints={{ with query `up{job="etcd"} == 1` }}{{ . | first | label "instance" }}{{ end }} snapshot save backup.db
           guide: docs/backup-and-recovery.md#backups
+      - alert: EtcdArchiveBehind
+        expr: max by (job) (etcd_backup_archive_lag_seconds{job="etcd"}) > 60
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: the continuous backup is {{ $value | humanizeDuration }} behind
+          risk: if the cluster is lost, these writes cannot be restored. Once the WAL no longer has them, the archive has a gap
+          remedy: fix the error that the members log as 'failed to archive writes'
+          guide: docs/backup-and-recovery.md#continuous-backup
       - alert: EtcdVersionsDiffer
         expr: |-
           count by (job) (count by (job, server_version) (etcd_server_version{job="etcd"})) > 1

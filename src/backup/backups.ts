@@ -1,15 +1,21 @@
 // Schedules backups, as configured by --backup-dir or --backup-url, --backup-interval and --backup-keep. A
 // backup is due when the newest one at the destination is older than the interval, regardless of which member
 // wrote it. A failed backup is logged as a warning and retried; it never stops the member.
+//
+// With --backup-continuous it also runs the archiver (archive/). Each backup then becomes a base of the
+// archive's history, and a history without a base makes a backup due at once.
 
+import { randomInt } from "node:crypto";
 import { type Clock, errorText, type Logger, systemErrorText, type Timer } from "#base";
 import { type EtcdConfig, withDefaults } from "#config";
 import { ErrNoLeader, type MemberId } from "#proto";
 import { confirmed, type Metrics, type Server } from "#server";
+import { Archiver } from "./archive/archiver.js";
+import { memberLogOf } from "./archive/member-log.js";
 import { BackupBucket } from "./backup-bucket.js";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import type { Backup } from "./backup-files.js";
-import { encodingOf } from "./store/index.js";
+import { type Encoding, encodingOf, openStore } from "./store/index.js";
 
 /** The longest interval between two checks for whether a backup is due. It is also the retry backoff. */
 const CHECK_INTERVAL_MS = 30_000;
@@ -17,12 +23,22 @@ const CHECK_INTERVAL_MS = 30_000;
 /** The longest offset between the first checks of two members. */
 const STAGGER_MS = 60_000;
 
+/** How soon a backup that the archive needs is tried again, if another member was writing one. */
+const BASE_RETRY_MS = 1000;
+
+/** How long the first backup waits for the archiver to find its history, so that it can become a base. */
+const HISTORY_WAIT_MS = 15_000;
+
 interface BackupSettings {
   readonly intervalMs: number;
   readonly keep: number;
   /** Log fields: the flag that names the destination, with its value. */
   readonly where: Readonly<Record<string, string>>;
   readonly remedy: string;
+  /** Undefined without --backup-continuous. */
+  readonly archive:
+    | { readonly location: string; readonly encoding: Encoding; readonly startsAnew: boolean }
+    | undefined;
 }
 
 const DIRECTORY_REMEDY =
@@ -49,13 +65,30 @@ export function registerBackups(metrics: Metrics, backups: Backups | undefined):
     ],
     counters: [["etcd_backup_failures_total", "Backups that this member could not save.", read("failures")]],
   });
+  const archiver = backups?.archiver;
+  // biome-ignore format: a table, one metric a line
+  metrics.add({
+    gauges: [
+      ["etcd_backup_archive_lag_seconds", "Age of the oldest write that this member has not seen in the archive of --backup-continuous.", () => (archiver?.lagMs ?? 0) / 1000],
+      ["etcd_backup_archive_complete_timestamp_seconds", "The time up to which the archive is complete, or 0 if there is none.", () => (archiver?.completeMs ?? 0) / 1000],
+    ],
+    counters: [
+      ["etcd_backup_archive_failures_total", "Attempts of this member to list or extend the archive that failed.", () => archiver?.counts.failures ?? 0],
+      ["etcd_backup_archive_gaps_total", "Gaps in the archive after which this member began a new history.", () => archiver?.counts.gaps ?? 0],
+    ],
+  });
 }
 
 export class Backups {
   private timer: Timer | undefined;
   private running: Promise<void> | undefined;
   private isClosed = false;
+  private startedAtMs = 0;
+  /** Whether the next check should come soon, because the archive is waiting for a backup. */
+  private isBaseWanted = false;
   readonly figures = { ...NONE };
+  /** Undefined without --backup-continuous. */
+  readonly archiver: Archiver | undefined;
 
   /**
    * @returns undefined if backups are not configured
@@ -67,12 +100,14 @@ export class Backups {
     const { clusterId, localId } = server.booted;
     const times = { intervalMs: backupIntervalMs, keep: backupKeep };
     const encoding = encodingOf(config);
+    const { backupContinuous, forceNewCluster: startsAnew } = withDefaults(config);
+    const archive = backupContinuous ? { location: backupDir || backupUrl, encoding, startsAnew } : undefined;
     if (backupDir === "") {
-      const settings = { ...times, where: { "backup-url": backupUrl }, remedy: BUCKET_REMEDY };
+      const settings = { ...times, archive, where: { "backup-url": backupUrl }, remedy: BUCKET_REMEDY };
       const bucket = new BackupBucket(backupUrl, clusterId.toString(16), undefined, encoding);
       return new Backups(bucket, settings, server, clock, logger);
     }
-    const settings = { ...times, where: { "backup-dir": backupDir }, remedy: DIRECTORY_REMEDY };
+    const settings = { ...times, archive, where: { "backup-dir": backupDir }, remedy: DIRECTORY_REMEDY };
     const directory = new BackupDirectory(
       backupDir,
       clusterId,
@@ -92,6 +127,18 @@ export class Backups {
     private readonly logger: Logger,
   ) {
     this.figures.intervalMs = settings.intervalMs;
+    const { archive } = settings;
+    if (archive === undefined) return;
+    this.archiver = new Archiver({
+      log: memberLogOf(server, clock),
+      store: openStore(archive.location),
+      encoding: archive.encoding,
+      startsAnew: archive.startsAnew,
+      clock,
+      logger,
+      random: () => randomInt(2 ** 32),
+      onBegun: () => this.checkNow(),
+    });
   }
 
   /**
@@ -100,35 +147,57 @@ export class Backups {
    * @param members all members of the cluster
    */
   start(members: readonly { readonly id: MemberId }[]): void {
+    this.startedAtMs = this.clock.now();
+    this.archiver?.start();
     const before = members.filter(({ id }) => id < this.server.booted.localId).length;
     this.scheduleCheck(before * Math.min(STAGGER_MS, this.settings.intervalMs / members.length));
   }
 
   private scheduleCheck(delayMs: number): void {
     this.timer = this.clock.setTimer(delayMs, () => {
+      this.isBaseWanted = false;
       this.running = this.backUpIfDue().finally(() => {
-        if (!this.isClosed) this.scheduleCheck(Math.min(CHECK_INTERVAL_MS, this.settings.intervalMs));
+        this.running = undefined;
+        const longestMs = this.isBaseWanted ? BASE_RETRY_MS : CHECK_INTERVAL_MS;
+        if (!this.isClosed) this.scheduleCheck(Math.min(longestMs, this.settings.intervalMs));
       });
     });
   }
 
-  /** Stops the schedule, and aborts a backup in progress. */
+  private checkNow(): void {
+    this.isBaseWanted = true;
+    if (this.running !== undefined || this.isClosed) return;
+    this.clock.clearTimer(this.timer);
+    this.scheduleCheck(0);
+  }
+
+  /** Stops the schedule, and aborts a backup in progress. The archiver runs until it is closed itself. */
   async close(): Promise<void> {
     this.isClosed = true;
     if (this.timer !== undefined) this.clock.clearTimer(this.timer);
     this.destination.close?.();
+    // A backup may be waiting for the archiver's store, which is still open.
+    if (this.archiver === undefined) await this.running;
+  }
+
+  /** Archives the last writes. Call it after `close`, once clients can no longer write. */
+  async finish(): Promise<void> {
+    await this.archiver?.close();
     await this.running;
   }
 
   private async backUpIfDue(): Promise<void> {
-    const { intervalMs, keep, where, remedy } = this.settings;
+    const { keep, where, remedy } = this.settings;
     try {
-      await this.listAndUpdateMetrics();
-      if (this.clock.wallTime() - this.figures.newestAt < intervalMs) return;
+      if (!(await this.isDue())) return;
       const name = await this.write();
-      if (name === undefined) return;
+      if (name === undefined) {
+        this.isBaseWanted = this.archiver !== undefined;
+        return;
+      }
       const old = (await this.listAndUpdateMetrics()).slice(keep);
       for (const { name: gone } of old) await this.destination.delete(gone);
+      await this.archiver?.prune();
       this.logger.info("saved a backup", {
         ...where,
         name,
@@ -146,15 +215,43 @@ export class Backups {
     }
   }
 
+  private async isDue(): Promise<boolean> {
+    const { archiver, clock } = this;
+    const backups = await this.listAndUpdateMetrics();
+    if (
+      archiver !== undefined &&
+      archiver.history === undefined &&
+      clock.now() - this.startedAtMs < HISTORY_WAIT_MS
+    ) {
+      this.isBaseWanted = true;
+      return false;
+    }
+    if (clock.wallTime() - this.figures.newestAt >= this.settings.intervalMs) return true;
+    return archiver !== undefined && (await archiver.lacksBase(backups));
+  }
+
+  /** @returns the name of the backup, or undefined if another member is writing or has just written one */
   private async write(): Promise<string | undefined> {
+    const { archiver, server } = this;
     const madeAt = this.clock.wallTime();
     await this.confirmState();
-    const view = await this.server.booted.origin.backend.openView();
+    // The view has exactly the state of this mark, because nothing is awaited between them.
+    const [history, mark] = [archiver?.history, server.tasks.timeline.mark()];
+    if (mark === undefined) throw new Error("the member is installing a snapshot");
+    const view = await server.booted.origin.backend.openView();
     try {
-      return await this.destination.write(await view.exportSnapshot(), madeAt, () => this.isClosed);
+      if (archiver !== undefined && (await this.isNameTaken(madeAt))) return undefined;
+      const name = await this.destination.write(await view.exportSnapshot(), madeAt, () => this.isClosed);
+      if (name !== undefined && history !== undefined) await archiver?.addBase(history, { ...mark, name });
+      return name;
     } finally {
       await view.close();
     }
+  }
+
+  /** Names have a resolution of one second, and a backup that a base refers to must not be replaced. */
+  private async isNameTaken(madeAt: number): Promise<boolean> {
+    return (await this.destination.list()).some((backup) => backup.madeAt === madeAt - (madeAt % 1000));
   }
 
   /**

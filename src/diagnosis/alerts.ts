@@ -328,6 +328,9 @@ export const ALERTS: readonly Alert[] = [
     > 3 * (max by (job) (etcd_backup_interval_seconds${ETCD}) > 0)`,
     { age: TIME, endpoint: ANY_ENDPOINT },
   ),
+  alert("EtcdArchiveBehind", "", "1m", `max by (job) (etcd_backup_archive_lag_seconds${ETCD}) > 60`, {
+    age: TIME,
+  }),
   alert(
     "EtcdVersionsDiffer",
     "",

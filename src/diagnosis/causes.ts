@@ -52,6 +52,7 @@ const SECTION = {
   certificates: "docs/security.md#expiring-and-expired-certificates",
   clocks: "docs/troubleshooting.md#clock-skew",
   compaction: "docs/tuning.md#compaction-and-defragmentation",
+  continuousBackup: "docs/backup-and-recovery.md#continuous-backup",
   corruption: "docs/troubleshooting.md#data-corruption",
   downgrades: "docs/migrating-from-etcd.md#downgrading-to-the-go-etcd",
   fullDisk: "docs/troubleshooting.md#disk-full",
@@ -300,6 +301,11 @@ export const CAUSES = {
     risk: "if the cluster is lost, writes since that backup cannot be restored",
     remedy: FIX_BACKUPS,
     command: `etcdctl --endpoints=${endpoint} snapshot save backup.db`,
+  })),
+  EtcdArchiveBehind: cause<"age">("backup", "critical", SECTION.continuousBackup, ({ age }) => ({
+    cause: `the continuous backup is ${age} behind`,
+    risk: "if the cluster is lost, these writes cannot be restored. Once the WAL no longer has them, the archive has a gap",
+    remedy: "fix the error that the members log as 'failed to archive writes'",
   })),
   EtcdVersionsDiffer: cause<"versions">("versions", "warning", SECTION.upgrades, ({ versions }) => ({
     cause: `a rolling upgrade is unfinished: ${versions}`,

@@ -97,7 +97,8 @@ function checkAutoJoin(config: EtcdConfig): void {
   );
 }
 
-function checkBackups({ backupDir, backupIntervalMs, backupKeep, backupUrl }: Required<EtcdConfig>): void {
+function checkBackups(config: Required<EtcdConfig>): void {
+  const { backupContinuous, backupDir, backupIntervalMs, backupKeep, backupUrl } = config;
   demand(backupUrl === "" || backupDir === "", "--backup-dir and --backup-url exclude each other");
   demand(
     backupUrl === "" || parseBucketUrl(backupUrl) !== undefined,
@@ -105,6 +106,10 @@ function checkBackups({ backupDir, backupIntervalMs, backupKeep, backupUrl }: Re
   );
   demand(backupIntervalMs > 0, "--backup-interval must be longer than 0");
   demand(backupKeep >= 1, "--backup-keep must be at least 1");
+  demand(
+    !backupContinuous || backupDir !== "" || backupUrl !== "",
+    "--backup-continuous needs a backup location: set --backup-dir or --backup-url",
+  );
 }
 
 /** The messages are etcd's, including the typo. */

@@ -234,6 +234,7 @@ export class Etcd {
     this.clients.closeAll();
     await Promise.all([this.rpc.stop(DRAIN_MS), listeners.drainHttp(DRAIN_MS)]);
     listeners.endConnections();
+    await this.backups?.finish();
     // A snapshot that is being received must be aborted before the files are closed.
     this.peers.close();
     try {

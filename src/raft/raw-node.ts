@@ -300,6 +300,12 @@ export class RawNode {
     return this.raft.term;
   }
 
+  /** Returns the committed entries in [lo, hi) that fit `bytesMax`: at least one, or none if `lo` is compacted. */
+  committedEntries(lo: number, hi: number, bytesMax: number): readonly Entry[] {
+    const { log } = this.raft;
+    return log.slice(lo, Math.min(hi, log.committed + 1), bytesMax) ?? [];
+  }
+
   /** Highest committed index that this member knows of. */
   get commitIndex(): number {
     return this.raft.log.committed;

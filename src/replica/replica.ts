@@ -19,7 +19,7 @@ import {
   type RaftMessage,
   Snapshot,
 } from "#proto";
-import type { LogPosition, RawNode } from "#raft";
+import type { LogPosition, MemoryLogStorage, RawNode } from "#raft";
 import type { SnapshotInstaller } from "./append-queue.js";
 import { completeConfState, readConfState, writeConfState } from "./applied.js";
 import { type AppliedLog, ApplyLoop } from "./apply-loop.js";
@@ -69,6 +69,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   private readonly succession: Succession;
   private readonly leaderLog: LeaderLog;
   private readonly ticks: Ticks;
+  private readonly storage: MemoryLogStorage;
 
   observer = NO_OBSERVER;
   confState = new ConfState();
@@ -98,6 +99,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.quota = new Quota(config.quotaBackendBytes, backend);
     this.committer = new Committer(backend, this, this.quota, statistics.backendCommit, environment);
     const storage = loadLog(origin, this.committer.appliedIndex, this.confState, state);
+    this.storage = storage;
     const spilled = new SpilledLog(storage, origin.disk, origin.snapshotter.spillPath, logger);
     this.node = createNode(origin, spilled, this.committer.appliedIndex, environment);
     this.reads = new LinearizableReads(clock, requestTimeoutMs(config), environment.random);
@@ -337,6 +339,11 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
 
   get isLeader(): boolean {
     return !this.isStopped && this.node.isLeader;
+  }
+
+  /** The index of the oldest entry in memory. The WAL has durably committed the ones before it. */
+  get firstIndexInMemory(): number {
+    return this.storage.firstIndex();
   }
 
   /** The index of the last applied entry. */

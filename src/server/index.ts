@@ -23,7 +23,7 @@ export { RECOMMENDED_QUOTA_BYTES_MAX, RECOMMENDED_REQUEST_BYTES_MAX } from "./li
 export { LostDataError } from "./lost-data.js";
 export { type MetricRows, Metrics } from "./metrics/registry.js";
 export { registerMetrics } from "./metrics/table.js";
-export { confirmed } from "./own-requests.js";
+export { confirmed, proposeOwn } from "./own-requests.js";
 export type { OtherMembers, PeerLinks, Questions } from "./peers.js";
 export { openServer, type Server, type ServerEnvironment } from "./server.js";
 export { sha1 } from "./sha1.js";

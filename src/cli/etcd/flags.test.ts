@@ -18,6 +18,7 @@ const OWN = [
     "backup-url",
     "backup-interval",
     "backup-keep",
+    "backup-continuous",
     "backup-compression",
     "backup-recipients",
     "backup-recipients-file",

@@ -9,6 +9,7 @@ import { perMember, type Rules } from "./rule.js";
 const CLOCK_SKEW_MS = 3000;
 /** The newest backup is too old when this many intervals have passed since. */
 const BACKUP_INTERVALS_MAX = 3;
+const ARCHIVE_LAG_SECONDS_MAX = 60;
 const BACKUP_INTERVAL = "etcd_backup_interval_seconds";
 const LAST_BACKUP = "etcd_backup_last_success_timestamp_seconds";
 
@@ -28,6 +29,11 @@ export const MAINTENANCE_RULES = {
     const age = situation.facts.nowMs / 1000 - newest;
     if (interval === 0 || newest === 0 || age <= BACKUP_INTERVALS_MAX * interval) return [];
     return [{ params: { age: duration(age), endpoint: situation.firstEndpoint } }];
+  },
+
+  EtcdArchiveBehind(situation) {
+    const lag = situation.largest("etcd_backup_archive_lag_seconds");
+    return lag > ARCHIVE_LAG_SECONDS_MAX ? [{ params: { age: duration(lag) } }] : [];
   },
 
   EtcdOwnClock(situation) {

@@ -1,6 +1,7 @@
 // The exports of the write-ahead log (WAL), which stores Raft's entries, term and vote in etcd's file format.
 // Start reading at wal.ts.
 
+export { CommittedReader } from "./committed-reader.js";
 export * from "./record.js";
 export { validSnapshots, verifyWal } from "./scan.js";
 export { Wal } from "./wal.js";

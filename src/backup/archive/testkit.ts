@@ -1,0 +1,160 @@
+// Test helpers: members that share a Raft log in an array, and archive it to a store in memory on a manual
+// clock. The log has one revision for each entry that is not empty.
+
+import { SILENT, utf8 } from "#base";
+import { Entry, EntryType, Operation } from "#proto";
+import { Timeline } from "#server";
+import { ManualClock } from "#testing";
+import { MemoryStore, PLAIN } from "../store/index.js";
+import { Archiver } from "./archiver.js";
+import { chainFrom, type History } from "./catalog.js";
+import { loadCatalog } from "./listing.js";
+import type { MemberLog } from "./member-log.js";
+import { checkContinues, decodeSegment, type Segment } from "./segment.js";
+
+export const STEP_MS = 100;
+const EPOCH_MS = 1_800_000_000_000;
+
+export class FakeCluster {
+  readonly entries: Entry[] = [];
+  /** For each entry: when it was committed, and the revision after it. */
+  readonly commits: { timeMs: number; revision: number }[] = [];
+  readonly members: FakeMember[];
+  isAvailable = true;
+
+  /** @param name makes this cluster's entries differ from those of another with the same ID */
+  constructor(
+    size: number,
+    readonly files: Map<string, Uint8Array> = new Map(),
+    readonly clock: ManualClock = new ManualClock(),
+    private readonly name: string = "a",
+  ) {
+    this.commit();
+    this.members = Array.from({ length: size }, (_, rank) => new FakeMember(this, rank, size));
+  }
+
+  get timeMs(): number {
+    return EPOCH_MS + this.clock.now();
+  }
+
+  commit(isEmpty = false): void {
+    const index = this.entries.length + 1;
+    const data = isEmpty ? new Uint8Array(0) : Operation.Put.encode({ key: utf8(`${this.name}${index}`) });
+    this.entries.push(new Entry(1, index, EntryType.Normal, data));
+    this.commits.push({
+      timeMs: this.timeMs,
+      revision: (this.commits.at(-1)?.revision ?? 0) + Number(!isEmpty),
+    });
+  }
+
+  /** @param each is called at the start of every step */
+  async run(ms: number, each: () => void = () => {}): Promise<void> {
+    for (let passed = 0; passed < ms; passed += STEP_MS) {
+      each();
+      for (const member of this.members) member.tick();
+      this.clock.advance(STEP_MS);
+      await new Promise(setImmediate);
+    }
+  }
+
+  catalog(): Promise<History[]> {
+    return loadCatalog(new MemoryStore(this.files));
+  }
+
+  /** Reads and verifies the segments after `index`. */
+  segmentsOf(history: History, index: number): Segment[] {
+    return chainFrom(history, index).map((file, i, chain) => {
+      const segment = decodeSegment(this.files.get(file.path)!, file);
+      if (i > 0) checkContinues(segment, chain[i - 1]);
+      return segment;
+    });
+  }
+}
+
+export class FakeMember {
+  archiver!: Archiver;
+  store!: MemoryStore;
+  /** The number of histories that this member has begun. */
+  begun = 0;
+  /** The log starts at this index. */
+  first = 1;
+  applied = 0;
+  isPartitioned = false;
+  isHung = false;
+  /** How far this member's wall clock is ahead. */
+  skewMs = 0;
+  private life = { isStopped: false };
+  private timeline!: Timeline;
+
+  constructor(
+    private readonly cluster: FakeCluster,
+    private readonly rank: number,
+    private readonly size: number,
+  ) {
+    this.restart();
+  }
+
+  get isUp(): boolean {
+    return !this.life.isStopped;
+  }
+
+  kill(): void {
+    this.life.isStopped = true;
+    this.store?.close();
+  }
+
+  restart({ files = this.cluster.files, startsAnew = false } = {}): void {
+    this.kill();
+    const { cluster } = this;
+    const { clock } = cluster;
+    this.life = { isStopped: false };
+    this.timeline = new Timeline(
+      () => ({ index: this.applied, revision: cluster.commits[this.applied - 1]?.revision ?? 0 }),
+      { now: () => clock.now(), wallTime: () => cluster.timeMs + this.skewMs },
+    );
+    this.store = new MemoryStore(files);
+    this.store.faultOf = () => (this.isHung ? "hang" : cluster.isAvailable ? undefined : "fail");
+    this.archiver = new Archiver({
+      log: this.log(),
+      store: this.store,
+      encoding: PLAIN,
+      clock,
+      logger: SILENT,
+      random: () => this.rank,
+      startsAnew,
+      onBegun: () => this.begun++,
+    });
+    this.archiver.start();
+  }
+
+  tick(): void {
+    if (!this.isUp) return;
+    if (!this.isPartitioned) this.applied = this.cluster.entries.length;
+    if (!this.isHung) this.store.timeOut();
+    this.timeline.onTick();
+  }
+
+  /** Saves a stand-in for a full backup of the applied state, as a base of the member's history. */
+  async backUp(name: string): Promise<void> {
+    this.cluster.files.set(name, new Uint8Array(0));
+    await this.archiver.addBase(this.archiver.history!, { ...this.timeline.mark()!, name });
+  }
+
+  private log(): MemberLog {
+    const { cluster, life, rank } = this;
+    return {
+      clusterId: "c",
+      memberId: String(rank + 1),
+      timeline: this.timeline,
+      isStopped: () => life.isStopped,
+      place: () => ({ rank, isOnlyMember: this.size === 1 }),
+      read: async (from, to) =>
+        from < this.first ? [] : cluster.entries.slice(from - 1, Math.min(to, from + 50)),
+      confirm: async () => {
+        this.tick();
+        return !this.isPartitioned;
+      },
+      proposeNothing: () => cluster.commit(),
+    };
+  }
+}
