@@ -3,7 +3,7 @@
 // effect even if its client has left by then.
 
 import { type Auth, Identity } from "#auth";
-import { BytePages, copyInto, EMPTY_BYTES, WireError } from "#base";
+import { BytePages, copyInto, EMPTY_BYTES, utf8, WireError } from "#base";
 import { isTxnReadOnly, type WriteTrace } from "#mvcc";
 import {
   decodeRangeRequest,
@@ -44,13 +44,14 @@ export interface AuditContext {
 
 /** Returns undefined without --audit-log. */
 export function auditOf({ audit }: Caller): AuditedCall | undefined {
-  return audit instanceof AuditedCall ? audit : undefined;
+  return audit as AuditedCall | undefined;
 }
 
 /** The calls in flight share pages for what they keep of their requests. */
 const pages = new BytePages();
 const FIELDS_PAGE_BYTES = 64 * 1024;
 let fieldsPage = new LineWriter();
+const methodFields = new Map<string, Uint8Array>();
 
 export class AuditedCall implements CallAudit {
   private created: readonly [field: string, id: bigint] | undefined = undefined;
@@ -157,7 +158,7 @@ export class AuditedCall implements CallAudit {
     const line = rule.kind === "login" ? this.beginLogin() : this.begin(nowMs);
     if (line === undefined) return;
     if (this.created !== undefined) line.id(this.created[0], this.created[1]);
-    if (rule.kind === "keys") line.rawRange(this.fields, this.fieldsStart, this.fieldsEnd);
+    if (rule.kind === "keys") line.copy(this.fields, this.fieldsStart, this.fieldsEnd);
     else describe(line, rule, this.request);
     this.context.log.end(line, outcome, error, rule.kind === "keys" ? trace?.changes : undefined);
   }
@@ -195,15 +196,19 @@ export class AuditedCall implements CallAudit {
       ignoreMalformed(thrown);
     }
     const { fields, userBytes } = this.caller;
-    line.rawRange(fields, userBytes, fields.length);
+    line.copy(fields, userBytes, fields.length);
     this.writeMethod(line);
     return line;
   }
 
   private writeMethod(line: LineWriter): void {
-    line.literal(',"method":"');
-    line.literal(this.method.name);
-    line.literal('"');
+    const { name } = this.method;
+    let field = methodFields.get(name);
+    if (field === undefined) {
+      field = utf8(`,"method":"${name}"`);
+      methodFields.set(name, field);
+    }
+    line.encoded(field);
   }
 
   /**

@@ -50,11 +50,11 @@ export class Auditor implements AuditContext {
     if (cached !== undefined && cached.token === token && cached.epoch === epoch) return cached;
     const identity = this.authorizer.identify(call);
     const user = identity?.user ?? "";
-    scratch.reset();
+    scratch.length = 0;
     if (user !== "") scratch.name("user", user);
     const userBytes = scratch.length;
     describeConnection(scratch, call);
-    const caller = { user, fields: new Uint8Array(scratch.view()), userBytes, token, epoch };
+    const caller = { user, fields: scratch.finish(), userBytes, token, epoch };
     if (identity !== undefined) this.callers.set(slot, caller);
     return caller;
   }

@@ -36,7 +36,7 @@ export class LineHead {
     out.literal(`{"time":"${new Date(second).toISOString()}"`);
     this.millisAt = out.length - '000Z"'.length;
     out.name("member", this.member);
-    this.bytes = new Uint8Array(out.view());
+    this.bytes = out.finish();
     this.second = second;
   }
 }

@@ -6,14 +6,18 @@
 // could end a line or change how a terminal displays it.
 
 import { createHash } from "node:crypto";
-import { sequenceLength, utf8, WireWriter } from "#base";
+import { sequenceLength, utf8 } from "#base";
 import { AUDIT_KEY_BYTES_MAX, AUDIT_NAME_BYTES_MAX } from "../limits.js";
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
+const KEY_FIELD = new Uint8Array(utf8(',"key":'));
 const HEX = utf8("0123456789abcdef");
 /** The size of an escaped byte in JSON, in which its backslash is doubled. */
 const ESCAPE_BYTES = 5;
+/** Up to this size, a loop copies faster than creating a view. */
+const LOOP_BYTES_MAX = 64;
+const INT32_MAX = 0x7fffffff;
 
 /** The ranges of control characters, line separators, bidirectional controls and zero-width characters. */
 // biome-ignore format: a table
@@ -22,8 +26,40 @@ const INVISIBLE = [
   [0x2060, 0x206f], [0xfeff, 0xfeff], [0xfff9, 0xffff], [0xe0000, 0xe0fff],
 ];
 
-/** The methods that take a field name append a comma and that field to an open JSON object. */
-export class LineWriter extends WireWriter {
+/**
+ * The methods that take a field name append a comma and that field to an open JSON object. This class does
+ * not extend WireWriter, because a second shape would slow down that class on every hot path.
+ */
+export class LineWriter {
+  buf: Uint8Array;
+  length = 0;
+
+  constructor(capacity = 256) {
+    this.buf = new Uint8Array(capacity);
+  }
+
+  /** Returns a copy of what has been written. */
+  finish(): Uint8Array {
+    return this.buf.slice(0, this.length);
+  }
+
+  /** Appends `bytes[start, end)`, which are already encoded. */
+  copy(bytes: Uint8Array, start: number, end: number): void {
+    if (end - start > LOOP_BYTES_MAX) return this.encoded(bytes.subarray(start, end));
+    this.reserve(end - start);
+    const { buf } = this;
+    let at = this.length;
+    for (let i = start; i < end; i++) buf[at++] = bytes[i];
+    this.length = at;
+  }
+
+  /** Closes the object and the line. */
+  endLine(): void {
+    this.reserve(2);
+    this.buf[this.length++] = 0x7d;
+    this.buf[this.length++] = 0x0a;
+  }
+
   /** Appends ASCII text that is not from a client, without escaping it. */
   literal(text: string): void {
     this.reserve(text.length);
@@ -33,7 +69,7 @@ export class LineWriter extends WireWriter {
     this.length = at;
   }
 
-  /** Appends encoded text. For more than a few bytes, this is faster than `literal` and `raw`. */
+  /** Appends encoded text. For more than a few bytes, this is faster than `literal`. */
   encoded(bytes: Uint8Array): void {
     this.reserve(bytes.length);
     this.buf.set(bytes, this.length);
@@ -51,11 +87,12 @@ export class LineWriter extends WireWriter {
 
   /** Appends the digits of a non-negative safe integer, without creating a string. */
   digits(value: number): void {
+    if (value > INT32_MAX) return this.literal(String(value));
     let count = 1;
     for (let bound = 10; bound <= value; bound *= 10) count++;
     this.reserve(count);
-    for (let at = this.length + count - 1, rest = value; at >= this.length; at--) {
-      const tens = Math.floor(rest / 10);
+    for (let at = this.length + count - 1, rest = value | 0; at >= this.length; at--) {
+      const tens = (rest / 10) | 0;
       this.buf[at] = 0x30 + (rest - tens * 10);
       rest = tens;
     }
@@ -75,12 +112,22 @@ export class LineWriter extends WireWriter {
   /** Like `range`, for the single key `message[start, end)`. */
   key(message: Uint8Array, start: number, end: number): void {
     if (end - start > AUDIT_KEY_BYTES_MAX) return this.range(message.subarray(start, end));
-    this.literal(',"key":');
+    this.copy(KEY_FIELD, 0, KEY_FIELD.length);
     this.quoted(message, start, end);
   }
 
   name(field: string, text: string): void {
     this.data(field, utf8(text), AUDIT_NAME_BYTES_MAX);
+  }
+
+  private reserve(count: number): void {
+    if (this.length + count > this.buf.length) this.grow(count);
+  }
+
+  private grow(count: number): void {
+    const grown = new Uint8Array(2 * (this.length + count));
+    grown.set(this.buf);
+    this.buf = grown;
   }
 
   /** Data beyond `bytesMax` is truncated. Its length and hash then still identify it. */

@@ -32,7 +32,7 @@ function setUp() {
     for (const end = offered + count; offered < end; offered++) {
       const line = queue.begin();
       line?.value("n", offered);
-      line?.raw(PADDING);
+      line?.encoded(PADDING);
       if (line !== undefined) queue.end();
     }
     return offered;

@@ -83,7 +83,7 @@ export class AuditQueue {
 
   end(): void {
     const { last } = this;
-    last.out.literal("}\n");
+    last.out.endLine();
     last.lines++;
     if (this.writing === undefined) this.timer ??= this.clock.setTimer(AUDIT_FLUSH_MS, this.flush);
   }
@@ -160,7 +160,7 @@ export class AuditQueue {
 
   private recycleFirst(): void {
     const [chunk] = this.chunks;
-    chunk.out.reset();
+    chunk.out.length = 0;
     chunk.start = 0;
     if (this.chunks.length > 1) this.spare = this.chunks.shift();
   }
