@@ -186,6 +186,34 @@ test("names the caller on every way in, and logs logins, denials and audited rea
   expect(JSON.stringify(lines)).not.toContain(root);
 });
 
+test("logs the arguments of administrative calls", async () => {
+  await start();
+  await post("auth/role/add", { name: "r" });
+  await post("auth/role/grant", {
+    name: "r",
+    perm: { permType: "WRITE", key: base64("a"), range_end: base64("b") },
+  });
+  await post("auth/role/revoke", { role: "r", key: base64("a"), range_end: base64("b") });
+  await post("auth/user/changepw", { name: "u", password: SECRET });
+  await post("kv/compaction", { revision: 1 });
+  await post("maintenance/alarm", { action: "GET" });
+  await post("maintenance/alarm", { action: "DEACTIVATE", alarm: "NOSPACE", memberID: 26 });
+  await post("maintenance/defragment", {});
+  await post("maintenance/transfer-leadership", { targetID: 26 });
+  await post("cluster/member/remove", { ID: 26 });
+  expect(await finish()).toMatchObject([
+    { method: "RoleAdd", role: "r", outcome: "ok" },
+    { method: "RoleGrantPermission", role: "r", permission: "WRITE", key: "a", range_end: "b" },
+    { method: "RoleRevokePermission", role: "r", key: "a", range_end: "b" },
+    { method: "UserChangePassword", target_user: "u", outcome: "failed" },
+    { method: "Compact", at_revision: 1, outcome: "ok" },
+    { method: "Alarm", action: "DEACTIVATE", alarm: "NOSPACE", target_member: "1a" },
+    { method: "Defragment", outcome: "ok" },
+    { method: "MoveLeader", target_member: "1a", outcome: "failed" },
+    { method: "MemberRemove", target_member: "1a", error: "etcdserver: member not found" },
+  ]);
+});
+
 test("logs the expiry of a lease", async () => {
   const { lease } = (await start({ heartbeatIntervalMs: 10, electionTimeoutMs: 100 })).client();
   const { id } = await lease.grant(1);

@@ -1,8 +1,9 @@
 // Opens a member's audit log, and writes its last lines if the process exits without stopping the member.
 
+import { resolve } from "node:path";
 import type { Logger } from "#base";
-import type { EtcdConfig } from "#config";
-import { openAuditOutput, parseRotation } from "#observability";
+import { dataDirOf, type EtcdConfig, walDirOf } from "#config";
+import { DataReserve, openAuditOutput, parseRotation } from "#observability";
 import { NODE_CLOCK } from "#rpc";
 import { AuditQueue } from "#server";
 
@@ -23,10 +24,20 @@ function flushAll(): void {
  * @returns undefined without --audit-log
  * @throws ConfigError if the file cannot be opened
  */
-export async function openAuditLog(config: EtcdConfig, logger: Logger): Promise<OpenAuditLog | undefined> {
+export async function openAuditLog(
+  config: EtcdConfig,
+  isInMemory: boolean,
+  logger: Logger,
+): Promise<OpenAuditLog | undefined> {
   const { auditLog: path = "", enableLogRotation, logRotation, name } = config;
   if (path === "") return undefined;
-  const output = await openAuditOutput(path, enableLogRotation ? parseRotation(logRotation) : undefined);
+  const directories = [dataDirOf(config), walDirOf(config)].map((directory) => resolve(directory));
+  const reserve = isInMemory ? undefined : new DataReserve(resolve(path), directories);
+  const output = await openAuditOutput(
+    path,
+    enableLogRotation ? parseRotation(logRotation) : undefined,
+    reserve,
+  );
   const queue = new AuditQueue(output, name, NODE_CLOCK, logger);
   if (queues.size === 0) process.prependListener("exit", flushAll);
   queues.add(queue);

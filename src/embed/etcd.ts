@@ -93,7 +93,7 @@ export class Etcd {
     logStart(config, logger);
     let auditLog: OpenAuditLog | undefined;
     try {
-      auditLog = await openAuditLog(config, logger);
+      auditLog = await openAuditLog(config, options.memory === true, logger);
       const etcd = await Etcd.attempt(config, settings, options, logger, auditLog);
       etcd.closeLog = closeLog;
       return etcd;
@@ -192,16 +192,7 @@ export class Etcd {
 
   private async startServing(autoJoin: AutoJoin | undefined): Promise<void> {
     const { config, logger, server, peers, certificates, listeners, rpc, backups } = this;
-    const { http, pollers } = createHttp(
-      config,
-      server,
-      peers,
-      rpc,
-      certificates,
-      backups,
-      logger,
-      this.auditLog?.queue,
-    );
+    const { http, pollers } = createHttp(config, server, peers, rpc, certificates, backups, logger);
     if (this.spans !== undefined) traceCalls(rpc, config.tracing.samplesPerMillion, this.spans);
     listeners.serve("peers", undefined, peers.serve(server.peerHost));
     server.start(rpc.group);

@@ -19,15 +19,7 @@ import {
 import type { Peers } from "#peer";
 import { JsonGateway } from "#proxy";
 import type { RpcServer } from "#rpc";
-import {
-  type AuditQueue,
-  auditMetrics,
-  HealthChecks,
-  HttpApi,
-  Metrics,
-  registerMetrics,
-  type Server,
-} from "#server";
+import { auditMetrics, HealthChecks, HttpApi, Metrics, registerMetrics, type Server } from "#server";
 import { NodeDisk } from "#storage";
 
 /** A background task that feeds the HTTP endpoints. It runs for as long as the server serves clients. */
@@ -44,7 +36,6 @@ export function createHttp(
   certificates: ServerCertificates,
   backups: Backups | undefined,
   logger: ZapShapedLogger,
-  auditQueue: AuditQueue | undefined,
 ): { readonly http: HttpApi; readonly pollers: readonly Poller[] } {
   const { replica, state } = server;
   const checks = new HealthChecks(replica, state.alarms);
@@ -57,7 +48,7 @@ export function createHttp(
   );
   metrics.add(inodes.rows);
   registerBackups(metrics, backups);
-  metrics.add(auditMetrics(auditQueue));
+  metrics.add(auditMetrics(server.auditLog?.queue));
   registerExpiry(metrics, certificates);
   registerSharedCa(metrics, certificates);
   const samples =
@@ -73,7 +64,14 @@ export function createHttp(
     hostWhitelist: config.hostWhitelist,
     versions: () => server.peerHost.versions(),
     gateway: config.enableGrpcGateway
-      ? lazyGateway(() => new JsonGateway(rpc, () => config.clientTls.clientCertAuth && state.auth.enabled))
+      ? lazyGateway(
+          () =>
+            new JsonGateway(
+              rpc,
+              () => config.clientTls.clientCertAuth && state.auth.enabled,
+              server.auditLog?.recordGatewayDenial,
+            ),
+        )
       : undefined,
     more: [
       ...debugRoutes(replica, logger, config.enablePprof || config.logLevel === "debug"),

@@ -42,11 +42,12 @@ export class Server {
   readonly services: Services;
   /** Keeps the membership in line with --initial-cluster. Undefined without --auto-join. */
   readonly reconciler: Reconciler | undefined;
+  /** Undefined without --audit-log. */
+  readonly auditLog: AuditLog | undefined;
   /** Serves the requests of other members. */
   readonly peerHost: PeerHost;
   /** Flushes the responses that were written in the current event-loop iteration. */
   private output = { flush(): void {} };
-  private readonly auditLog: AuditLog | undefined;
   private announcedTerm = 0;
   private isAbandoned = false;
 

@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { utf8 } from "#base";
 import { openAuditOutput } from "./audit-output.js";
+import { DataReserve } from "./data-reserve.js";
 import { parseRotation } from "./log-file.js";
 
 let directory: string;
@@ -44,6 +45,20 @@ test("ends a torn line, makes the file private, and reopens it", async () => {
   await output.write(utf8("b\n"));
   await output.close();
   expect([readFileSync(`${path}.1`, "utf8"), readFileSync(path, "utf8")]).toEqual(["torn\na\n", "b\n"]);
+});
+
+test("leaves the last tenth of a shared file system to the member's data", async () => {
+  const space = { blocks: 1000, bavail: 101, bsize: 1 };
+  const output = await openAuditOutput(
+    path,
+    undefined,
+    new DataReserve(path, [directory], async () => space),
+  );
+  expect(String((await output.write(utf8("a\n"))).error)).toContain("same file system as the member's data");
+  space.bavail++;
+  expect(await output.write(utf8("b\n"))).toEqual({ bytes: 2 });
+  await output.close();
+  expect(readFileSync(path, "utf8")).toBe("b\n");
 });
 
 test.runIf(existsSync("/dev/full"))("reports a full disk", async () => {

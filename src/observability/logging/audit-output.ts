@@ -9,6 +9,7 @@ import { errorCode, errorText, sleep } from "#base";
 import { ConfigError } from "#config";
 import { BACKGROUND_CLOCK } from "#rpc";
 import type { AuditOutput } from "#server";
+import type { DataReserve } from "./data-reserve.js";
 import { RotatedFiles, type Rotation } from "./log-file.js";
 import { RETRY_MS, writeToStream } from "./standard-output.js";
 
@@ -24,9 +25,13 @@ export interface ReopenableOutput extends AuditOutput {
 }
 
 /** @throws ConfigError if the file cannot be opened */
-export async function openAuditOutput(path: string, rotation?: Rotation): Promise<ReopenableOutput> {
+export async function openAuditOutput(
+  path: string,
+  rotation?: Rotation,
+  reserve?: DataReserve,
+): Promise<ReopenableOutput> {
   if (path === "stdout" || path === "stderr") return streamOutput(path === "stdout" ? 1 : 2);
-  const file = new AuditFile(resolve(path), rotation);
+  const file = new AuditFile(resolve(path), rotation, reserve);
   try {
     await file.open();
   } catch (error) {
@@ -62,6 +67,7 @@ class AuditFile implements ReopenableOutput {
   constructor(
     private readonly path: string,
     private readonly rotation: Rotation | undefined,
+    private readonly reserve: DataReserve | undefined,
   ) {
     const warn = (error: unknown): void => process.emitWarning(`audit log ${path}: ${errorText(error)}`);
     this.rotated = rotation && new RotatedFiles(path, rotation, warn, 0o600);
@@ -95,6 +101,7 @@ class AuditFile implements ReopenableOutput {
     let at = 0;
     try {
       const handle = await this.handleFor(lines.length);
+      await this.reserve?.check(lines.length);
       if (this.isTorn) this.size += await writeSome(handle, Uint8Array.of(NEWLINE), 0);
       this.isTorn = false;
       while (at < lines.length) at += await writeSome(handle, lines, at);

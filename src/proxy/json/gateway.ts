@@ -19,6 +19,7 @@ import {
   NODE_CLOCK,
   parseTimeout,
   type RpcServer,
+  remoteName,
 } from "#rpc";
 import { errorJson, failure, httpStatusOf, statusOf } from "./errors.js";
 import { jsonObjects } from "./json-body.js";
@@ -58,18 +59,23 @@ export class JsonGateway {
   /**
    * @param certificatesNameUsers returns true if client certificates currently identify users. The gateway
    * cannot forward that identity, so it rejects such requests.
+   * @param onDenied reports such a request to the audit log; undefined if there is none
    */
   constructor(
     private readonly rpc: RpcServer,
     private readonly certificatesNameUsers: () => boolean,
+    private readonly onDenied?: (method: string, remote: string, commonName: string) => void,
   ) {}
 
   /** Serves one request. `path` is the part after /v3/. */
   async serve(request: IncomingMessage, response: ServerResponse, path: string): Promise<void> {
     try {
-      if (this.certificatesNameUsers() && commonNameOf(request.socket) !== "")
-        return void response.writeHead(400, PLAIN_TEXT).end(`${IGNORED_NAME}\n`);
       const method = GATEWAY_ROUTES.get(path);
+      const commonName = this.certificatesNameUsers() ? commonNameOf(request.socket) : "";
+      if (commonName !== "") {
+        if (method !== undefined) this.onDenied?.(method.name, remoteName(request.socket), commonName);
+        return void response.writeHead(400, PLAIN_TEXT).end(`${IGNORED_NAME}\n`);
+      }
       if (method === undefined) throw failure(StatusCode.NotFound, "Not Found");
       if (request.method !== "POST") throw failure(StatusCode.Unimplemented, "Method Not Allowed");
       if (method.methodKind === "unary") await this.unary(method, request, response);
@@ -130,7 +136,8 @@ export class JsonGateway {
     const known = this.connections.get(socket);
     if (known?.usable === true) return known;
     const { remoteAddress, remotePort } = socket;
-    const origin = { via: "gateway", commonName: commonNameOf(socket) };
+    // Parsing the certificate is only worth its cost for the audit log.
+    const origin = { via: "gateway", commonName: this.onDenied === undefined ? "" : commonNameOf(socket) };
     const connection = await dial({
       address: { path: "gateway" },
       openSocket: () => connectInProcess(this.rpc, { remoteAddress, remotePort, origin }),

@@ -39,6 +39,17 @@ export class AuditLog {
     this.end(line, outcomeOf(error), error);
   }
 
+  /** Logs a request that the JSON gateway has denied, because it cannot log in with a certificate. */
+  readonly recordGatewayDenial = (method: string, remote: string, commonName: string): void => {
+    const line = this.queue.begin();
+    if (line === undefined) return;
+    line.name("certificate", commonName);
+    line.name("address", remote);
+    line.word("via", "gateway");
+    line.word("method", method);
+    this.end(line, "denied", undefined);
+  };
+
   /**
    * Completes a line that `queue.begin` has opened.
    * @param keys the number of keys that a successful request has changed, if it can change any
