@@ -58,9 +58,15 @@ test("it enables authentication, can be run again, and never replaces a password
 
 test("it works if the user and the role root exist, even without a password", async () => {
   const { etcdctl, enable } = await startMember();
-  for (const command of ["user add root --no-password", "role add root"])
+  for (const command of [
+    "user add root --no-password",
+    "role add root",
+    "role add app",
+    "user grant-role root app",
+  ])
     expect((await etcdctl(command)).code).toBe(0);
   expect(await enable("sesame")).toMatchObject(ENABLED);
   expect((await etcdctl("put k v --user=root:earlier")).stderr).toContain("authentication failed");
+  expect((await etcdctl("user get root --user=root:sesame")).stdout).toContain("Roles: app root");
   expect((await etcdctl("put k v --user=root:sesame")).code).toBe(0);
 });

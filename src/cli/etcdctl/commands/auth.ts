@@ -87,15 +87,20 @@ async function isEnabledWith(context: Context, client: Client, password: string)
   }
 }
 
-/** An existing user is replaced, because one that was created with --no-password cannot get a password. */
+/**
+ * An existing user is replaced by one with the same roles, because a user that was created with --no-password
+ * cannot get a password.
+ */
 async function setRootPassword(context: Context, client: Client, password: string): Promise<void> {
   const user = { name: ROOT, password, options: { noPassword: false } };
   try {
     await context.call(client, METHOD.userAdd, user);
   } catch (error) {
     if (!(error instanceof EtcdError) || error.row !== ErrUserAlreadyExist) throw error;
+    const { roles } = await context.call(client, METHOD.userGet, { name: ROOT });
     await context.call(client, METHOD.userDelete, { name: ROOT });
     await context.call(client, METHOD.userAdd, user);
+    for (const role of roles) await context.call(client, METHOD.userGrantRole, { user: ROOT, role });
   }
 }
 
