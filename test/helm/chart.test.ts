@@ -40,7 +40,9 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     ["tls.client.requireCertificate=false", "every pod could read and change all keys"],
     ["tls.peer.source=secret", "must be set together"],
     ["backup.claimName=a,backup.url=s3://b", "only one of"],
+    ["backup.continuous=true", "backup.continuous needs"],
     ["backup.restore=a.db", "backup.restore needs"],
+    ["backup.claimName=a,backup.restore=000001-new-1@now", "restore"],
     ["backup.recipients={AGE-SECRET-KEY-1}", "recipients"],
   ])("rejects %s", async (values, message) => {
     await expect(helm("template", values)).rejects.toMatchObject({
@@ -61,6 +63,7 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
       ]),
     );
     expect(JSON.stringify(containers)).not.toContain("identity");
+    expect(initContainers[0].args[0]).toBe("/backup/a.db.age");
     expect(initContainers[0].args).toContain("--identity=/etc/etcd/identity/identity");
     expect(initContainers[0].volumeMounts).toContainEqual({
       name: "identity",

@@ -103,7 +103,7 @@ async function loseVolume(release: Release, pod: string): Promise<void> {
   });
 }
 
-/** A root password and backups. Then all volumes are lost, and the restored release brings its own Secrets. */
+/** A root password and continuous backups. All volumes are lost, and the restored release brings its own Secrets. */
 export async function recovery(cluster: Cluster): Promise<void> {
   const release = new Release(cluster, "recovery", "etcd");
   await release.createNamespace();
@@ -113,28 +113,25 @@ export async function recovery(cluster: Cluster): Promise<void> {
   });
   const install = `helm install etcd contrib/helm/etcd --set image=${IMAGE},backup.claimName=backups`;
   await release.stage("install with backups, and add a root password", 3, async () => {
-    await release.run(`${install} --set backup.interval=10s,monitoring.dashboard=true --wait`);
+    await release.run(
+      `${install} --set backup.interval=10s,backup.continuous=true,monitoring.dashboard=true --wait`,
+    );
     await release.run(release.steps("Install", 2)[1]);
     release.connectWithCertificate();
     await release.run(release.steps("A root password", 1)[0], { PASSWORD: "sesame" });
     assert.match(await release.etcdctl("etcd-0", "auth status --user root:sesame"), /Status: true/);
   });
 
-  const safe = new Map(release.writer.acknowledged);
-  const backups = `ls ${join(cluster.directory, "volumes")}/recovery-backups-*/ | grep '^etcd-.*[.]db$'`;
-  const earlier = (await release.run(`${backups} || true`)).split("\n");
-  // The first new backup may have begun before the last of those writes.
-  const backup = await eventually("two more backups", async () => {
-    const later = (await release.run(backups)).split("\n").filter((name) => !earlier.includes(name));
-    return later[1] || assert.fail();
-  });
+  // The members archive their last writes as they stop, so the restore must have all of them.
   await release.writer.stop();
 
   const [remove, restore] = release.steps("Restore", 2);
   await release.run(remove);
   await release.run(`${install} --set backup.interval=10s`);
-  await eventually("a refusal to start", () =>
-    assert.match(release.logOf("etcd-0"), /etcdutl snapshot restore/),
+  const command = /etcdutl snapshot restore \/backup --history (\S+) --at-revision (\d+)/;
+  const [, history, revision] = await eventually(
+    "a refusal to start",
+    () => command.exec(release.logOf("etcd-0")) ?? assert.fail(),
   );
   await release.run(remove);
   cluster.events.length = 0;
@@ -148,11 +145,10 @@ export async function recovery(cluster: Cluster): Promise<void> {
         peer: { source: "secret", secretName: "etcd-peer" },
       },
     };
-    await release.run(`echo '${JSON.stringify(values)}' > saved.yaml\n${restore}`, { BACKUP: backup });
+    const variables = { BACKUP: `${history}@${revision}` };
+    await release.run(`echo '${JSON.stringify(values)}' > saved.yaml\n${restore}`, variables);
     const restored = await release.read("etcd-0");
-    assert.deepEqual(lostWrites(safe, restored), [], "the backup lacks earlier writes");
-    for (const key of lostWrites(release.writer.acknowledged, restored))
-      release.writer.acknowledged.delete(key);
+    assert.deepEqual(lostWrites(release.writer.acknowledged, restored), [], "the archive lacks writes");
     release.connectWithCertificate();
   });
   await uninstall(release, "etcd");

@@ -55,12 +55,15 @@ backup:
   credentialsSecretName: ""
   interval: 1h
   keep: 24
+  # Also archives every write between those backups.
+  continuous: false
   # none or gzip, and the public keys of age (age1...) to encrypt to.
   compression: none
   recipients: []
   # A Secret whose entry `identity` is the private key. Only the restore step mounts it.
   identitySecretName: ""
-  # The name of a backup there, from which a new release starts. Clear it after the install.
+  # What a new release starts from: the name of a backup there, or HISTORY@REVISION of a continuous backup.
+  # Clear it after the install.
   restore: ""
 
 # Writes the audit log to stdout. The other log lines go to stderr.

@@ -25,6 +25,9 @@
   {{- if and .claimName .url }}
     {{- fail "set only one of backup.claimName and backup.url" }}
   {{- end }}
+  {{- if and .continuous (not (or .claimName .url)) }}
+    {{- fail "backup.continuous needs backup.claimName or backup.url" }}
+  {{- end }}
   {{- if and .restore (not (or .claimName .url)) }}
     {{- fail "backup.restore needs backup.claimName or backup.url" }}
   {{- end }}

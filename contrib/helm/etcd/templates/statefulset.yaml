@@ -44,7 +44,14 @@ spec:
           {{- end }}
           command: [etcdutl, snapshot, restore]
           args:
-            - {{ printf "%s/%s" ($.Values.backup.url | trimSuffix "/" | default "/backup") . | quote }}
+            {{- $location := $.Values.backup.url | trimSuffix "/" | default "/backup" }}
+            {{- if contains "@" . }}
+            - {{ print $location "/" | quote }}
+            - --history={{ splitList "@" . | first }}
+            - --at-revision={{ splitList "@" . | last }}
+            {{- else }}
+            - {{ print $location "/" . | quote }}
+            {{- end }}
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/etcd/data
             - --initial-advertise-peer-urls={{ include "etcd-ts.peerUrl" $ }}
@@ -97,6 +104,9 @@ spec:
             - {{ empty .url | ternary "--backup-dir=/backup" (print "--backup-url=" .url) | quote }}
             - --backup-interval={{ .interval }}
             - --backup-keep={{ int .keep }}
+            {{- if .continuous }}
+            - --backup-continuous
+            {{- end }}
             {{- if eq (toString .compression) "gzip" }}
             - --backup-compression=gzip
             {{- end }}
