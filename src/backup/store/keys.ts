@@ -1,5 +1,5 @@
-// Reads the keys of the age format (https://age-encryption.org/v1): recipients, which are the public keys that
-// backups are encrypted to, and identities, which are the private keys that decrypt them. The keys are
+// Reads the keys of the age format (https://age-encryption.org/v1): recipients, which are the public keys
+// that backups are encrypted to, and identities, which are the private keys that decrypt them. The keys are
 // validated here rather than by the library, whose error messages quote them. No message of this file
 // contains a key or a line of a key file, because that may be a private key in the wrong place.
 
@@ -106,7 +106,7 @@ function textOf(content: Uint8Array): string {
   return utf16Text(content) ?? new TextDecoder().decode(content);
 }
 
-/** Splits a key file into words, without comments, quotes, and the lines that age-keygen prints beside a key. */
+/** Splits a key file into words, without comments, quotes, and the messages of age-keygen. */
 function wordsOf(text: string): { word: string; line: number }[] {
   return text.split(/\r\n|\r|\n/).flatMap((content, i) =>
     content
