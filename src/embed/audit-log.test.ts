@@ -233,7 +233,10 @@ test("a write that cannot be committed has an unknown outcome, even if its clien
   await post("cluster/member/add", { peerURLs: ["unix://absent:1"] });
   const left = new AbortController();
   const put = client.kv.put("k", SECRET, { signal: left.signal }).catch(() => "aborted");
-  await expect.poll(() => etcd?.member.pendingProposals, { timeout: 60_000 }).toBeGreaterThan(0);
+  const metrics = async () => (await fetch(`http://127.0.0.1:${etcd?.clientPort()}/metrics`)).text();
+  await expect.poll(metrics, { timeout: 60_000 }).toMatch(/msg_received_total\{grpc_method="Put".* 1\n/);
+  // The calls of a connection are dispatched in order, so the put has been proposed after this.
+  await client.kv.get("k", { serializable: true });
   left.abort();
   await put;
   const puts = (await finish()).filter(({ method }) => method === "Put");

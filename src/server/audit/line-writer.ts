@@ -1,5 +1,5 @@
-// Encodes the JSON lines of the audit log as bytes into a reused buffer. This runs once per write, and building
-// an object for JSON.stringify would cost several times as much.
+// Encodes the JSON lines of the audit log as bytes into a reused buffer. This runs once per write, and
+// building an object for JSON.stringify would cost several times as much.
 //
 // Keys and names are chosen by clients, so they are escaped. A backslash, a byte that is not valid UTF-8, and
 // each byte of a control or invisible character become \xNN. That is reversible, and it leaves nothing that

@@ -1,6 +1,6 @@
-// The audit decision for each gRPC method: when a call is logged, and which fields of its request appear. Fields
-// are picked by name, so a value or password never reaches a line. Every row of api/methods.ts needs a rule
-// here, which rules.test.ts checks.
+// The audit decision for each gRPC method: when a call is logged, and which fields of its request appear.
+// Fields are picked by name, so a value or password never reaches a line. Every row of api/methods.ts needs a
+// rule here, which rules.test.ts checks.
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import { WireReader } from "#base";
