@@ -2,7 +2,7 @@
 // response messages and the final status to an observer. The observer's `onEnd` is called exactly once,
 // however the call ends.
 
-import { copyBytes } from "#base";
+import { copyBytes, isAlone } from "#base";
 import { StatusCode } from "#proto";
 import { BUDGETS } from "./budgets.js";
 import { CallStatus, RpcStatusError, statusOfReset } from "./call-status.js";
@@ -188,7 +188,10 @@ export class UnaryObserver implements ClientObserver {
 
   onMessage(message: Uint8Array): void {
     this.count++;
-    this.message = copyBytes(message);
+    // A large message was assembled in a buffer of its own, so it needs no copy. It is returned as a plain
+    // Uint8Array like the others, not as a Buffer.
+    const { buffer, byteOffset, length } = message;
+    this.message = isAlone(message) ? new Uint8Array(buffer, byteOffset, length) : copyBytes(message);
   }
 
   onEnd(status: CallStatus): void {

@@ -2,12 +2,12 @@
 // within one chunk is passed on as offsets into that chunk, without a copy. Only a frame that spans chunks is
 // copied, into the carry buffer.
 //
-// A payload stays valid until the whole chunk has been processed. The reader validates only the length of a
-// frame.
+// A payload stays valid until the whole chunk has been processed, except that DATA on the client side is
+// valid only until its handler returns. The reader validates only the length of a frame.
 
 import { readUint32 } from "#base";
 import { BUDGETS } from "./budgets.js";
-import { FRAME_HEADER_BYTES, PREFACE } from "./protocol.js";
+import { FRAME_HEADER_BYTES, FrameType, PREFACE } from "./protocol.js";
 
 export interface FrameHandler {
   /** Receives a complete frame, whose payload is `buf[start, end)`. */
@@ -31,9 +31,9 @@ export class FrameReader {
 
   constructor(
     private readonly handler: FrameHandler,
-    expectPreface: boolean,
+    private readonly isServer: boolean,
   ) {
-    this.prefaceLeft = expectPreface ? PREFACE.length : 0;
+    this.prefaceLeft = isServer ? PREFACE.length : 0;
   }
 
   /** True while a frame or the preface is incomplete. */
@@ -81,8 +81,9 @@ export class FrameReader {
     pos = this.fillCarry(chunk, pos, need);
     if (this.carried < need) return -1;
     const frame = this.carry;
-    // The buffer is not reused, because a handler may hold a view of the frame until the end of the chunk.
-    this.carry = NO_CARRY;
+    // A handler may hold a view of the frame until the end of the chunk, but a client's does not for DATA.
+    // Over TLS, every frame of a long response spans two chunks.
+    if (this.isServer || frame[3] !== FrameType.Data) this.carry = NO_CARRY;
     this.carried = 0;
     this.handler.onFrame(
       frame[3],

@@ -37,9 +37,9 @@ export class IncomingFrames {
 
   constructor(
     private readonly connection: Http2Connection,
-    private readonly expectPreface: boolean,
+    private readonly isServer: boolean,
   ) {
-    this.reader = new FrameReader(this, expectPreface);
+    this.reader = new FrameReader(this, isServer);
     this.headers = connection.headers;
   }
 
@@ -51,8 +51,7 @@ export class IncomingFrames {
     this.connection.frames++;
     if (!this.connection.hasSettings && (type !== FrameType.Settings || (flags & Flag.Ack) !== 0)) {
       // This is how a server rejects a connection (refusal.ts).
-      if (type === FrameType.Goaway && !this.expectPreface)
-        return this.onGoawayFrame(streamId, buf, start, end);
+      if (type === FrameType.Goaway && !this.isServer) return this.onGoawayFrame(streamId, buf, start, end);
       return this.connectionError(ErrorCode.ProtocolError, "the first frame is not SETTINGS");
     }
     if (
