@@ -2,6 +2,7 @@
 // the clock, randomness and logging. Tests that simulate a cluster pass virtual implementations of them.
 
 import type { Clock, Failure, Logger, Random } from "#base";
+import type { MemoryPlan } from "./memory-plan.js";
 import type { EtcdConfig } from "./settings.js";
 
 export interface Environment {
@@ -15,9 +16,12 @@ export interface Environment {
 }
 
 /**
- * Limits that the simulation lowers so that it can reach them. An omitted field keeps the production value.
+ * Limits that are lowered, either to fit a memory limit or so that the simulation can reach them. An omitted
+ * field keeps the default.
  */
 export interface Bounds {
+  /** The shares of the memory limit, if there is one. */
+  readonly memory?: MemoryPlan | undefined;
   /** The size of a WAL segment. */
   readonly walSegmentBytes?: number;
   /** How many bytes a member may hold in memory while its disk lags. */

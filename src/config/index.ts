@@ -4,6 +4,7 @@
 export * from "./environment.js";
 export * from "./features.js";
 export * from "./initial-cluster.js";
+export * from "./memory-plan.js";
 export * from "./passwords.js";
 export { type Extras, isRow, type Kind, type Row, type Rows } from "./row.js";
 export * from "./settings.js";

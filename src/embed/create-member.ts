@@ -6,7 +6,7 @@
 import { resolve } from "node:path";
 import { DiskError, errorText, Failure, Panic, SeededRandom } from "#base";
 import { dialOptionsOf, type ServerCertificates } from "#certificates";
-import { dataDirOf, type EtcdConfig } from "#config";
+import { dataDirOf, type EtcdConfig, type MemoryPlan } from "#config";
 import type { ZapShapedLogger } from "#observability";
 import { Ask, PeerHttpClient, Peers } from "#peer";
 import { ETCD_VERSION } from "#proto";
@@ -46,6 +46,7 @@ export async function createMember(
   logger: ZapShapedLogger,
   autoJoin: AutoJoin | undefined,
   auditQueue: AuditQueue | undefined,
+  memory: MemoryPlan | undefined,
 ): Promise<MemberParts> {
   if (options.memory === true) checkMemoryOption(config, logger);
   useNativeCrc32c();
@@ -61,7 +62,7 @@ export async function createMember(
     logger,
     failure,
     auditQueue,
-    bounds: options.memory === true ? { walSegmentBytes: MEMORY_SEGMENT_BYTES } : undefined,
+    bounds: options.memory === true ? { memory, walSegmentBytes: MEMORY_SEGMENT_BYTES } : { memory },
   };
   const bootOptions: AutoJoinOptions = {
     ...environment,
@@ -75,6 +76,7 @@ export async function createMember(
       return openMemberDatabase(directory, {
         unsafeNoFsync: config.unsafeNoFsync,
         lockPages: config.memoryMlock,
+        cacheBytes: memory?.recordCacheBytes,
         logger,
       });
     },

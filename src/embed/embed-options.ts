@@ -4,6 +4,7 @@
 import { ConfigError } from "#config";
 import type { ZapShapedLogger } from "#observability";
 import type { MemoryDisk } from "#storage";
+import type { MemoryLimit } from "./memory-guard.js";
 
 /** The names of all options of `T`. The compiler rejects an object that lacks one. */
 export type Names<T> = { readonly [Name in keyof Required<T>]: true };
@@ -38,6 +39,11 @@ export interface EmbedOptions {
    * signal's reason.
    */
   readonly signal?: AbortSignal;
+  /**
+   * Makes the server fit into this much memory. The `etcd` command passes the limit of its cgroup. It is only
+   * for a process that runs one server and little else.
+   */
+  readonly memoryLimit?: MemoryLimit | undefined;
 }
 
 /** The options with which a test cluster starts its members. */
@@ -52,4 +58,5 @@ export const EMBED_OPTIONS: Names<EmbedOptions> = {
   logger: true,
   onFatal: true,
   signal: true,
+  memoryLimit: true,
 };

@@ -9,11 +9,11 @@
 import { Backups } from "#backup";
 import { closeCertificates, loadCertificates, type ServerCertificates } from "#certificates";
 import type { Client, ClientConfig } from "#client";
-import { dataDirOf, type EtcdConfig } from "#config";
+import { dataDirOf, type EtcdConfig, type MemoryPlan, planMemory } from "#config";
 import { createLogger, SpanExporter, traceCalls, type ZapShapedLogger } from "#observability";
 import type { Peers } from "#peer";
 import { inProcessConnector } from "#proxy";
-import { NODE_CLOCK, RpcServer } from "#rpc";
+import { BACKGROUND_CLOCK, NODE_CLOCK, RpcServer } from "#rpc";
 import { type Identity, registerMethods, type Server } from "#server";
 import { GRPC_OVERHEAD_BYTES } from "#state";
 import { type OpenAuditLog, openAuditLog } from "./audit-log.js";
@@ -26,6 +26,7 @@ import { checkNames, EMBED_OPTIONS, type EmbedOptions, type StartOptions } from 
 import { createHttp, type Poller } from "./http.js";
 import { Listeners } from "./listeners.js";
 import { type Member, memberOf } from "./member.js";
+import { MemoryGuard, type MemoryLimit } from "./memory-guard.js";
 import { OpenClients } from "./open-clients.js";
 import { Recipes } from "./recipes.js";
 import { logMonitoring, logServing, logStart } from "./start-log.js";
@@ -44,6 +45,7 @@ export class Etcd {
   private readonly clients = new OpenClients();
   private readonly backups: Backups | undefined;
   private pollers: readonly Poller[] = [];
+  private memoryGuard: MemoryGuard | undefined;
   private stopping: Promise<void> | undefined;
   /** Closes the logger, unless the application supplied it. */
   private closeLog = (): void => {};
@@ -117,17 +119,22 @@ export class Etcd {
     let certificates: ServerCertificates | undefined;
     let listeners: Listeners | undefined;
     let parts: MemberParts | undefined;
+    let guard: MemoryGuard | undefined;
+    const { memoryLimit } = options;
+    const plan = memoryLimit && planMemory(memoryLimit.bytes, config.maxRequestBytes + GRPC_OVERHEAD_BYTES);
     try {
       certificates = await loadCertificates(config, logger);
-      listeners = await Listeners.bind(config, certificates, logger);
+      listeners = await Listeners.bind(config, certificates, logger, plan?.connections);
       options.onBound?.(listeners.port("peers", 0), listeners.port("clients", 0));
       if (settings.advertiseClientUrls === undefined) config.advertiseClientUrls = listeners.urls("clients");
       if (config.autoJoin) autoJoin = new AutoJoin(listeners, options.signal, outdated);
-      parts = await createMember(config, options, certificates, logger, autoJoin, auditLog?.queue);
+      parts = await createMember(config, options, certificates, logger, autoJoin, auditLog?.queue, plan);
       const etcd = new Etcd(config, logger, parts, listeners, auditLog);
+      if (memoryLimit !== undefined && plan !== undefined) guard = etcd.guardMemory(memoryLimit, plan);
       await unlessAborted(etcd.startServing(autoJoin), options.signal);
       return etcd;
     } catch (error) {
+      guard?.stop();
       await listeners?.close();
       parts?.peers.close();
       await parts?.server.stop().catch((again: unknown) => {
@@ -190,6 +197,15 @@ export class Etcd {
     return this.stop();
   }
 
+  private guardMemory(limit: MemoryLimit, plan: MemoryPlan): MemoryGuard {
+    const connections = this.rpc.group;
+    connections.requestBytesMax = plan.requestBytes;
+    const member = { store: this.server.state.store, connections };
+    this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
+    this.memoryGuard.start();
+    return this.memoryGuard;
+  }
+
   private async startServing(autoJoin: AutoJoin | undefined): Promise<void> {
     const { config, logger, server, peers, certificates, listeners, rpc, backups } = this;
     const { http, pollers } = createHttp(config, server, peers, rpc, certificates, backups, logger);
@@ -232,6 +248,7 @@ export class Etcd {
       await server.stop();
     } finally {
       // This must also run if the disk has failed, or background tasks would keep the process alive.
+      this.memoryGuard?.stop();
       await this.auditLog?.close();
       await this.spans?.close();
       closeCertificates(this.certificates);

@@ -17,7 +17,7 @@
 // cluster rejects writes meanwhile is decided in server/tasks/full-disk.ts.
 
 import { type DiskError, type Histogram, isFullDisk, panic } from "#base";
-import type { Environment } from "#config";
+import { type Environment, lowered } from "#config";
 import type { StorageBackend } from "#storage";
 import { readApplied, writeAppliedIndex, writeAppliedTerm } from "./applied.js";
 import {
@@ -44,6 +44,7 @@ export class Committer {
   readonly intervalMs: number;
   /** Pending operations at which a commit begins. */
   private readonly writesMax: number;
+  private readonly backlogBytesMax: number;
   /** Why the last commit failed, if the disk was full. */
   spaceProblem: DiskError | undefined;
   private stopped = false;
@@ -73,10 +74,11 @@ export class Committer {
     private readonly log: CommitterLog,
     private readonly quota: Pick<Quota, "isHalfUsedWith">,
     private readonly durations: Histogram,
-    private readonly environment: Pick<Environment, "clock" | "config" | "failure">,
+    private readonly environment: Pick<Environment, "bounds" | "clock" | "config" | "failure">,
   ) {
     this.intervalMs = environment.config.backendBatchIntervalMs || COMMIT_INTERVAL_MS;
     // At least 1, because otherwise every empty commit would trigger the next one.
+    this.backlogBytesMax = lowered(BACKEND_BACKLOG_BYTES_MAX, environment.bounds?.memory?.commitBacklogBytes);
     this.writesMax = Math.max(1, Math.min(environment.config.backendBatchLimit, BACKEND_BACKLOG_MAX / 2));
     const { index, term } = readApplied(backend);
     this.savedIndex = index;
@@ -105,7 +107,7 @@ export class Committer {
   /** Whether what was applied reaches the disk about as fast as it comes. */
   get keepsUp(): boolean {
     const { pendingWrites, pendingBytes } = this.backend;
-    return pendingWrites <= BACKEND_BACKLOG_MAX && pendingBytes <= 2 * BACKEND_BACKLOG_BYTES_MAX;
+    return pendingWrites <= BACKEND_BACKLOG_MAX && pendingBytes <= 2 * this.backlogBytesMax;
   }
 
   /**
@@ -113,7 +115,7 @@ export class Committer {
    * false.
    */
   get isCongested(): boolean {
-    return this.backend.pendingBytes > BACKEND_BACKLOG_BYTES_MAX && this.pendingMs < DATABASE_STALL_MS;
+    return this.backend.pendingBytes > this.backlogBytesMax && this.pendingMs < DATABASE_STALL_MS;
   }
 
   /** The memory taken by applied changes that are not durable in the database yet. */
@@ -144,7 +146,7 @@ export class Committer {
     // A leader accepts no more proposals once the backlog is full, so a commit begins at half of that,
     // however long the interval is.
     const { pendingWrites, pendingBytes } = this.backend;
-    const isMuch = pendingWrites >= this.writesMax || pendingBytes >= BACKEND_BACKLOG_BYTES_MAX / 2;
+    const isMuch = pendingWrites >= this.writesMax || pendingBytes >= this.backlogBytesMax / 2;
     if (isMuch) this.commitInBackground();
   }
 

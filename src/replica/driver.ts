@@ -13,7 +13,7 @@
 // A failed write or a broken invariant stops the member, and nothing is acknowledged after it.
 
 import { LimitedLog, readUint64BE, uint64Bytes } from "#base";
-import type { Environment } from "#config";
+import { type Environment, lowered } from "#config";
 import { type Entry, MESSAGE_TYPE_NAMES, MessageType, NO_MEMBER, type RaftMessage } from "#proto";
 import { type MemoryLogStorage, type RawNode, type Ready, STEP_RESULT_TEXTS, StepResult } from "#raft";
 import { type AppendListener, AppendQueue, type LogWriter, type SnapshotInstaller } from "./append-queue.js";
@@ -73,7 +73,8 @@ export class RaftDriver implements AppendListener {
     private readonly environment: Pick<Environment, "bounds" | "clock" | "config" | "failure" | "logger">,
   ) {
     const { bounds, clock, logger } = environment;
-    const backlogMax = bounds?.diskBacklogBytes ?? DISK_BACKLOG_BYTES_MAX;
+    const backlogMax =
+      bounds?.diskBacklogBytes ?? lowered(DISK_BACKLOG_BYTES_MAX, bounds?.memory?.diskBacklogBytes);
     this.localId = node.basicStatus().id;
     this.rejections = new LimitedLog(logger, clock);
     this.commitUpdates = new CommitUpdates(node, host.links, clock);

@@ -12,7 +12,7 @@
 // installs the snapshots that arrive from the leader, and purges old files.
 
 import { errorText, isFullDisk, type Timer } from "#base";
-import type { Environment } from "#config";
+import { type Environment, lowered, type MemoryPlan } from "#config";
 import type { ConfState, Entry, HardState, MemberId, Snapshot } from "#proto";
 import { type MemoryLogStorage, ProgressState, type RawNode, type Status } from "#raft";
 import { WalSnapshot } from "#storage";
@@ -90,7 +90,7 @@ export class LogSnapshots {
     const due =
       this.isRequested ||
       index - this.lastIndex > this.environment.config.snapshotCount ||
-      this.bytesSince >= SNAPSHOT_LOG_BYTES;
+      this.bytesSince >= lowered(SNAPSHOT_LOG_BYTES, this.environment.bounds?.memory?.snapshotLogBytes);
     if (!due || this.work !== undefined || this.stopped) return;
     this.work = this.createSnapshot(index).then(
       () => {
@@ -171,7 +171,7 @@ export class LogSnapshots {
     const { log, origin, spilled } = this;
     const { bounds, config } = this.environment;
     const cutFor = (needed: number): number =>
-      cutIndex(spilled.memory, index, config.snapshotCatchupEntries, needed);
+      cutIndex(spilled.memory, index, config.snapshotCatchupEntries, needed, bounds?.memory);
     await this.dropping;
     const usual = cutFor(Number.POSITIVE_INFINITY);
     const databaseBytes = origin.backend.sizeInUse();
@@ -236,10 +236,13 @@ export function cutIndex(
   index: number,
   catchupEntries: number,
   needed: number,
+  memory?: MemoryPlan,
 ): number {
-  const usual = storage.firstWithin(index, catchupEntries, CATCHUP_LOG_BYTES) - 1;
+  const catchUpBytes = lowered(CATCHUP_LOG_BYTES, memory?.catchUpLogBytes);
+  const usual = storage.firstWithin(index, catchupEntries, catchUpBytes) - 1;
   if (needed >= usual) return usual;
-  const least = storage.firstWithin(index, LAGGING_ENTRIES_MAX, LAGGING_LOG_BYTES) - 1;
+  const laggingBytes = lowered(LAGGING_LOG_BYTES, memory?.laggingLogBytes);
+  const least = storage.firstWithin(index, LAGGING_ENTRIES_MAX, laggingBytes) - 1;
   return Math.min(usual, Math.max(least, needed));
 }
 

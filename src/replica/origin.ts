@@ -2,7 +2,7 @@
 // node and its in-memory log from them.
 
 import type { Disk } from "#base";
-import type { Environment } from "#config";
+import { type Environment, lowered } from "#config";
 import { type ConfState, HardState, type MemberId, type Snapshot } from "#proto";
 import { type BootstrapPeer, type LogStorage, MemoryLogStorage, RawNode } from "#raft";
 import type { KeptHeads, Snapshotter, StorageBackend, Wal, WalContents } from "#storage";
@@ -47,7 +47,7 @@ export function createNode(
     checkQuorum: true,
     asyncStorageWrites: true,
     runAheadOfStorage: true,
-    inflightBytesMax: INFLIGHT_BYTES_MAX,
+    inflightBytesMax: lowered(INFLIGHT_BYTES_MAX, bounds?.memory?.inflightBytes),
     ...bounds?.raft,
   });
   if (origin.peers.length > 0) node.bootstrap(origin.peers);

@@ -79,6 +79,8 @@ export const BUDGETS = {
   /** A connection with less than this in flight may always dispatch another call, whatever the totals are. */
   callsReserved: 8,
   callBytesReserved: 16 * KIB,
+  /** The approximate memory of a call, without its messages. It counts only under a memory limit. */
+  callOverheadBytes: KIB,
   /** How many urgent calls of one connection may overtake its queue, and the maximum size of each. */
   urgentCalls: 16,
   urgentCallBytes: KIB,

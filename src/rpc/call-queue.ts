@@ -50,6 +50,23 @@ export class CallQueue {
     );
   }
 
+  /**
+   * Whether the call may be queued. While the server is short of memory for requests, that is true only for
+   * urgent calls, and for small ones on a connection that has few others.
+   */
+  accepts(call: QueuedCall): boolean {
+    if (!this.group.isCrowded || (call.method.isUrgent && this.mayOvertake(call))) return true;
+    return (
+      this.calls.length + this.callsInFlight < BUDGETS.callsReserved &&
+      this.bytes + this.bytesInFlight + call.messageBytes <= BUDGETS.callBytesReserved
+    );
+  }
+
+  /** Drops the queued calls of a closed connection. */
+  clear(): void {
+    while (this.calls.length > 0) this.shift();
+  }
+
   push(call: QueuedCall): void {
     if (call.method.isUrgent && this.mayOvertake(call)) this.urgent.push(call);
     else this.append(call);
@@ -65,6 +82,7 @@ export class CallQueue {
   append(call: QueuedCall): void {
     this.calls.push(call);
     this.bytes += call.messageBytes;
+    this.group.queuedCallBytes += call.messageBytes + BUDGETS.callOverheadBytes;
     this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
   }
 
@@ -75,6 +93,7 @@ export class CallQueue {
       if (call === undefined) return undefined;
       if (this.owned > 0) this.owned--;
       this.bytes -= call.messageBytes;
+      this.group.queuedCallBytes -= call.messageBytes + BUDGETS.callOverheadBytes;
       this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
       if (call.pending !== undefined && !call.ended) return call;
     }

@@ -28,6 +28,7 @@ export class TransportCounters {
 export interface GroupedConnection {
   readonly sender: Sender;
   readonly unread: boolean;
+  readonly heldBytes: number;
   flush(): void;
   sweep(second: number): void;
   cut(reason: CutReason, detail: string): void;
@@ -48,6 +49,10 @@ export class ConnectionGroup {
   /** Totals over all connections: the calls in flight, and the size of their messages. */
   callsInFlight = 0;
   callBytesInFlight = 0;
+  /** The memory of the calls that wait for dispatch, on all connections. */
+  queuedCallBytes = 0;
+  /** Under a memory limit, the most that partial messages, queued calls and calls in flight may use. */
+  requestBytesMax = Number.POSITIVE_INFINITY;
   readonly dispatcher: Dispatcher;
   readonly members = new Set<GroupedConnection>();
   /**
@@ -97,6 +102,27 @@ export class ConnectionGroup {
     dirty.length = 0;
     this.flushing = dirty;
   };
+
+  /** True while requests use more than `requestBytesMax`. Only small ones of light clients are accepted. */
+  get isCrowded(): boolean {
+    const inFlight = this.callBytesInFlight + this.callsInFlight * BUDGETS.callOverheadBytes;
+    return this.assemblyBytes + this.queuedCallBytes + inFlight > this.requestBytesMax;
+  }
+
+  /**
+   * Frees about `bytes` of memory by closing the connections that hold the most, and returns their number. A
+   * connection that holds less than one stream may queue is never closed.
+   */
+  shed(bytes: number): number {
+    const heavy = [...this.members].filter(({ heldBytes }) => heldBytes >= BUDGETS.streamQueueHighBytes);
+    heavy.sort((a, b) => b.heldBytes - a.heldBytes);
+    let closed = 0;
+    for (let freed = 0; freed < bytes && closed < heavy.length; closed++) {
+      freed += heavy[closed].heldBytes;
+      heavy[closed].cut("queued-bytes", "the server is close to its memory limit");
+    }
+    return closed;
+  }
 
   /** Counts and logs a connection that was closed for misbehavior. */
   noteCut(remote: string, reason: CutReason, detail: string): void {

@@ -159,6 +159,12 @@ export abstract class Http2Connection {
     return this.streams.size;
   }
 
+  /** The approximate memory that closing the connection would free. */
+  get heldBytes(): number {
+    const output = this.sender.queuedBytes + this.socket.writableLength;
+    return output + this.streams.size * BUDGETS.callOverheadBytes;
+  }
+
   /** Sends the initial SETTINGS, one of which depends on the role, and enlarges the connection's window. */
   protected introduce(setting: number, value: number): void {
     writeSettings(this.out, [
@@ -305,6 +311,16 @@ export abstract class Http2Connection {
 
   /** Called when reading resumes after `pauseReading`. */
   protected onReadingAgain(): void {}
+
+  /**
+   * Whether there is memory to receive a message of this size. A few small ones are always allowed, and the
+   * partial messages of one connection leave half of the memory to the others.
+   */
+  mayAssemble(bytes: number): boolean {
+    const { assemblyBytes, group } = this;
+    if (assemblyBytes + bytes <= BUDGETS.callBytesReserved) return true;
+    return !group.isCrowded && assemblyBytes <= group.requestBytesMax / 2;
+  }
 
   /** Accounts for the memory of partial messages. Returns false if it exceeds the limits. */
   countAssembly(bytes: number): boolean {

@@ -80,6 +80,10 @@ export abstract class GrpcStream extends Http2Stream {
 
   /** Appends bytes to the partial message, and returns the offset after those that it used. */
   private continuePartial(buf: Buffer, start: number, end: number, partial: PartialMessage): number {
+    if (partial.outgrows(end - start) && !this.mayAssemble(partial.need)) {
+      this.onCrowded();
+      return end;
+    }
     let pos = partial.append(buf, start, end);
     if (!partial.bodyExpected && partial.length === MESSAGE_PREFIX_BYTES) {
       const length = readUint32(partial.bytes, 1);
@@ -101,6 +105,11 @@ export abstract class GrpcStream extends Http2Stream {
     if (this.connection.countAssembly(grown)) return pos;
     this.onCrowded();
     return end;
+  }
+
+  /** Whether the buffer of a partial message of this size may grow. */
+  protected mayAssemble(_bytes: number): boolean {
+    return true;
   }
 
   /** Called when the peer's partial messages exceed the memory limit. */
@@ -214,6 +223,11 @@ export class PartialMessage {
   expectBody(bytes: number): void {
     this.bodyExpected = true;
     this.need = MESSAGE_PREFIX_BYTES + bytes;
+  }
+
+  /** Whether appending this many bytes would allocate a larger buffer. */
+  outgrows(count: number): boolean {
+    return Math.min(this.need, this.length + count) > this.bytes.length;
   }
 
   /** Appends bytes until `need` is reached, and returns the offset after those that it used. */

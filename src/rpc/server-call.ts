@@ -8,7 +8,7 @@
 // call first, it is marked as `cancelled`, and anything that the handler does with it afterwards has no
 // effect.
 
-import { assert, EMPTY_BYTES, errorStack, errorText, Panic, WireError } from "#base";
+import { assert, EMPTY_BYTES, errorStack, errorText, isAlone, Panic, WireError } from "#base";
 import { messageTooLarge, type RpcError, StatusCode } from "#proto";
 import { BUDGETS } from "./budgets.js";
 import type { CallAudit, CallMeter, CallOrigin, ConnectionSlot } from "./call-meter.js";
@@ -449,7 +449,9 @@ export class ServerCall extends GrpcStream implements InboxCall {
     if (this.dispatched || this.pending !== undefined) return;
     this.pending = message;
     this.messageBytes = message.length;
-    this.owner.queue.push(this);
+    // A message with a buffer of its own was accepted when that buffer was allocated.
+    if (isAlone(message) || this.owner.queue.accepts(this)) this.owner.queue.push(this);
+    else this.onCrowded();
   }
 
   override receiveEnd(): void {
@@ -495,9 +497,14 @@ export class ServerCall extends GrpcStream implements InboxCall {
     else this.owner.resetStream(this, ErrorCode.NoError);
   }
 
+  /** A stream that has begun could not be retried, so its messages are always received. */
+  protected override mayAssemble(bytes: number): boolean {
+    return this.dispatched || this.owner.mayAssemble(bytes);
+  }
+
   /**
-   * The client may have interleaved many large messages. REFUSED_STREAM lets it retry a call that has not
-   * begun.
+   * The client may have interleaved many large messages, or the server may be short of memory. REFUSED_STREAM
+   * lets the client retry a call that has not begun.
    */
   protected override onCrowded(): void {
     if (this.dispatched) return super.onCrowded();

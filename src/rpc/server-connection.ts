@@ -387,6 +387,7 @@ export class ServerConnection extends Http2Connection {
   }
 
   protected override onClosed(): void {
+    this.queue.clear();
     this.attachment?.onClosed();
     this.server.forget(this);
   }

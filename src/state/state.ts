@@ -84,6 +84,7 @@ export class State {
       fragmentBytes: bounds?.watchFragmentBytes ?? maxRequestBytes + GRPC_OVERHEAD_BYTES,
       progressIntervalMs: watchProgressNotifyIntervalMs,
       queueResponsesMax: bounds?.watchQueueResponses,
+      queueBytesMax: bounds?.memory?.watchQueueBytes,
     });
     this.store.publishTo(this.watch);
     this.auth = new Auth(backend, tokens, (id) => this.leases.lookup(id)?.keys() ?? []);

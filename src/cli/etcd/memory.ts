@@ -1,8 +1,11 @@
-// Returns memory to the system once a load is over. V8 keeps the young generation as large as the load needed
-// it until the next full collection, and an idle member creates too little garbage to cause
-// one.
+// Manages the memory of the `etcd` process: it finds the process's memory limit, and returns memory to the
+// system once a load is over.
 
-import type { Collect } from "./node-internals.js";
+import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
+import type { Logger } from "#base";
+import type { EmbedOptions } from "#embed";
+import { type Collect, findCollector } from "./node-internals.js";
 
 const CHECK_MS = 1000;
 /** V8 sizes the young generation by what was allocated in the last 5 s. */
@@ -10,6 +13,30 @@ const IDLE_CHECKS = 6;
 /** An idle member uses less than this share of a CPU. */
 const BUSY_SHARE = 0.05;
 
+/** Returns the memory limit of the process's cgroup (v1 or v2), or undefined if it has none. */
+export function findMemoryLimit(logger: Logger): EmbedOptions["memoryLimit"] {
+  const bytes = process.constrainedMemory();
+  // Without a limit, Node reports undefined, 0 or a huge number, depending on its version and the cgroup's.
+  if (!(bytes > 0 && bytes < totalmem())) return undefined;
+  const collect = findCollector(logger);
+  return {
+    bytes,
+    used: () => {
+      const heap = getHeapStatistics();
+      return heap.total_physical_size + heap.external_memory;
+    },
+    collect: () => {
+      collect?.();
+      // V8 frees buffers in the background. The next collection waits for that, and a minor one is cheap.
+      collect?.({ type: "minor" });
+    },
+  };
+}
+
+/**
+ * V8 keeps the young generation as large as a load needed it until the next full collection, and an idle
+ * member creates too little garbage to cause one.
+ */
 export function collectWhenIdle(collect: Collect): void {
   let before = process.cpuUsage();
   let idleChecks = 0;

@@ -7,7 +7,7 @@ import { errorStack } from "#base";
 import { Etcd, type EtcdConfig, RemovedError } from "#embed";
 import { logFiles, ZapShapedLogger } from "#observability";
 import { SIGPIPE_CODE } from "../command/process.js";
-import { collectWhenIdle } from "./memory.js";
+import { collectWhenIdle, findMemoryLimit } from "./memory.js";
 import { findCollector } from "./node-internals.js";
 import { notifyReady } from "./notify.js";
 
@@ -79,6 +79,7 @@ async function startOrExit(config: EtcdConfig, logger: ZapShapedLogger, signal: 
     return await Etcd.start(config, {
       logger,
       signal,
+      memoryLimit: findMemoryLimit(logger),
       // The member no longer acknowledges writes, and everything that it has acknowledged is on disk, so
       // there is nothing to clean up. A removed member exits with 0, so that its supervisor does not restart
       // it.

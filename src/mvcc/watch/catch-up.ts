@@ -14,7 +14,7 @@ import { slotsOf } from "#base";
 import { keyOfRecord } from "../record.js";
 import { SharedEvent } from "./events.js";
 import type { History } from "./history.js";
-import { CATCH_UP_BYTES, CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
+import { CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
 import { canceledResponse, eventResponse, type Response } from "./response.js";
 import { type BaseStream, VARIANTS, type Watcher, type WatcherGroup } from "./watcher.js";
 import type { WatcherIndex } from "./watcher-index.js";
@@ -43,6 +43,8 @@ export class CatchUp {
     private readonly history: History,
     /** All lagging watchers, indexed by the keys that they watch. */
     private readonly index: WatcherIndex,
+    /** The bytes of events that one slice copies from history. */
+    private readonly sliceBytes: number,
   ) {}
 
   get size(): number {
@@ -128,7 +130,7 @@ export class CatchUp {
     this.events.length = 0;
     this.atRevision = 0;
     this.recordsLeft = records;
-    this.bytesLeft = CATCH_UP_BYTES;
+    this.bytesLeft = this.sliceBytes;
     this.revisionsLeft = CATCH_UP_REVISIONS;
     this.through = this.revision;
     this.history.readEventsFrom(this.from, this.visitRecord);

@@ -25,9 +25,11 @@ import { FanOut } from "./fan-out.js";
 import { WatchHeader } from "./header.js";
 import type { History } from "./history.js";
 import {
+  CATCH_UP_BYTES,
   CATCH_UP_RECORDS,
   GATHERED_BYTES_MAX,
   PROGRESS_INTERVAL_MS_MIN,
+  QUEUE_BYTES_MAX,
   QUEUE_RESPONSES_MAX,
   RESPONSE_BYTES_MAX,
 } from "./limits.js";
@@ -41,6 +43,8 @@ export interface WatchHubOptions {
   readonly fragmentBytes: number;
   readonly progressIntervalMs: number;
   readonly queueResponsesMax?: number;
+  /** Lowers QUEUE_BYTES_MAX. */
+  readonly queueBytesMax?: number;
   readonly responseBytesMax?: number;
 }
 
@@ -48,6 +52,7 @@ export class WatchHub implements EventSink {
   readonly header = new WatchHeader();
   readonly fragmentBytes: number;
   readonly queueResponsesMax: number;
+  readonly queueBytesMax: number;
   /** The latest revision that the hub has seen, through `onEvents` or an installed snapshot. */
   revision: number;
 
@@ -74,9 +79,14 @@ export class WatchHub implements EventSink {
     this.revision = history.currentRevision;
     this.fragmentBytes = options.fragmentBytes;
     this.queueResponsesMax = options.queueResponsesMax ?? QUEUE_RESPONSES_MAX;
+    this.queueBytesMax = Math.min(options.queueBytesMax ?? QUEUE_BYTES_MAX, QUEUE_BYTES_MAX);
     this.progressIntervalMs = Math.max(PROGRESS_INTERVAL_MS_MIN, options.progressIntervalMs);
     this.random = options.random;
-    this.catchUp = new CatchUp(history, new WatcherIndex(options.random));
+    this.catchUp = new CatchUp(
+      history,
+      new WatcherIndex(options.random),
+      Math.min(CATCH_UP_BYTES, this.queueBytesMax / 2),
+    );
     const synced = new WatcherIndex(options.random);
     this.fanOut = new FanOut(history, this.catchUp, synced, options.responseBytesMax ?? RESPONSE_BYTES_MAX);
   }

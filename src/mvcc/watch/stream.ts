@@ -38,7 +38,7 @@ export class WatchStream extends BaseStream {
     onReady: () => void,
     nowMs: number,
   ) {
-    super(onReady, nowMs, hub.progressPeriodMs(), hub.queueResponsesMax);
+    super(onReady, nowMs, hub.progressPeriodMs(), hub.queueResponsesMax, hub.queueBytesMax);
     hub.streams.add(this);
   }
 

@@ -8,7 +8,7 @@ import { BaseStream, intervalOf, Watcher, type WatcherGroup } from "./watcher.js
 import { WatcherIndex } from "./watcher-index.js";
 
 const random = new SeededRandom(3);
-const stream = new BaseStream(() => {}, 0, 1000, 1);
+const stream = new BaseStream(() => {}, 0, 1000, 1, 1);
 
 function watcherOf(id: number, key: Uint8Array, rangeEnd: Uint8Array): Watcher {
   const flags = { noPut: false, noDelete: false, prevKv: false, progressNotify: false, fragment: false };

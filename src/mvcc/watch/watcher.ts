@@ -9,7 +9,6 @@
 
 import { compareBytes, copyBytes, EMPTY_BYTES, panic, printable } from "#base";
 import type { SharedEvent } from "./events.js";
-import { QUEUE_BYTES_MAX } from "./limits.js";
 import { Receiver, ResponseQueue, type WatchId } from "./queue.js";
 import { progressResponse, type Response } from "./response.js";
 
@@ -199,6 +198,7 @@ export class BaseStream {
     nowMs: number,
     readonly progressPeriodMs: number,
     private readonly queueResponsesMax: number,
+    private readonly queueBytesMax: number,
   ) {
     this.nextProgressMs = nowMs + progressPeriodMs;
   }
@@ -206,13 +206,13 @@ export class BaseStream {
   /** True if events may be queued. Control responses may always be queued. */
   get hasRoom(): boolean {
     const { queue, queueResponsesMax } = this;
-    return queue.length === 0 || (queue.length < queueResponsesMax && queue.bytes < QUEUE_BYTES_MAX);
+    return queue.length === 0 || (queue.length < queueResponsesMax && queue.bytes < this.queueBytesMax);
   }
 
   /** Whether the queue has drained far enough for catch-up to continue. */
   get isDrained(): boolean {
     const { queue, queueResponsesMax } = this;
-    return queue.length * 2 <= queueResponsesMax && queue.bytes * 2 <= QUEUE_BYTES_MAX;
+    return queue.length * 2 <= queueResponsesMax && queue.bytes * 2 <= this.queueBytesMax;
   }
 
   /**

@@ -6,7 +6,7 @@
 // confirmed.
 
 import { copyBytes, EMPTY_BYTES } from "#base";
-import type { Environment } from "#config";
+import { type Environment, lowered } from "#config";
 import {
   checkDelete,
   checkPut,
@@ -43,7 +43,7 @@ import {
 import { OutcomeCallbacks, ReadCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
-import { RANGE_COST, READ_COST } from "../limits.js";
+import { RANGE_COST, READ_COST, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
 import { replyToRange } from "./range/message-reply.js";
@@ -68,9 +68,10 @@ export class KvService {
     private readonly store: Store,
     private readonly responder: Responder,
     private readonly tasks: Pick<BackgroundTasks, "compact" | "noSpace">,
-    private readonly environment: Pick<Environment, "clock" | "config">,
+    private readonly environment: Pick<Environment, "bounds" | "clock" | "config">,
   ) {
-    this.ranges = new Ranges(store, responder, environment.clock);
+    const wholeBytes = lowered(WHOLE_REPLY_BYTES, environment.bounds?.memory?.wholeResponseBytes);
+    this.ranges = new Ranges(store, responder, environment.clock, wholeBytes);
     this.budget = new WriteBudget(environment.clock, WRITE_KEYS_MAX);
   }
 

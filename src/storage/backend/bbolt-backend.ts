@@ -48,6 +48,8 @@ export interface BboltBackendOptions extends TreeOptions {
    * By default, this thread commits while the database is small.
    */
   readonly inProcess?: boolean;
+  /** A power of two that lowers the size of the record cache. */
+  readonly cacheBytes?: number | undefined;
 }
 
 export class BboltBackend implements StorageBackend {
@@ -118,7 +120,7 @@ export class BboltBackend implements StorageBackend {
     if (cached !== undefined) return cached;
     const found = this.tree.reader.get(REVISION_BUCKET, scratch);
     if (found === undefined) return undefined;
-    this.cache = RecordCache.after(this.cache);
+    this.cache = RecordCache.after(this.cache, this.options.cacheBytes);
     this.cache.add(main, sub, found);
     return found;
   }

@@ -6,7 +6,8 @@ import { NodeDisk } from "../disk/node-disk.js";
 import { takeOverLmdb } from "../lmdb-migration/take-over.js";
 import { BboltBackend, type BboltBackendOptions } from "./bbolt-backend.js";
 
-export interface MemberDatabaseOptions extends Pick<BboltBackendOptions, "unsafeNoFsync" | "lockPages"> {
+export interface MemberDatabaseOptions
+  extends Pick<BboltBackendOptions, "unsafeNoFsync" | "lockPages" | "cacheBytes"> {
   readonly logger?: Logger;
 }
 

@@ -85,5 +85,23 @@ test("a small one that is filled gives way to a large one", () => {
   }
   expect(cache).not.toBe(first);
   expect(RecordCache.after(cache)).toBe(cache);
-  expect(cache.get(1000, 0)).toBeDefined();
+  expect(cache.get(1999, 0)).toBeDefined();
+});
+
+test.each([
+  [undefined, 2048],
+  [1 << 20, 64],
+])("with a maximum of %s bytes, it grows until it holds %d records of 16 KiB", (bytesMax, kept) => {
+  const bytes = new Uint8Array(16 * 1024);
+  let cache: RecordCache | undefined;
+  for (let main = 1; main <= 4000; main++) {
+    cache = RecordCache.after(cache, bytesMax);
+    cache.add(main, 0, bytes);
+    cache.add(main, 0, bytes);
+  }
+  const mains = Array.from({ length: 4000 }, (_, i) => i + 1);
+  const count = mains.filter((main) => cache?.get(main, 0) !== undefined).length;
+  // Some are lost to collisions in the table.
+  expect(count).toBeGreaterThan(kept / 2);
+  expect(count).toBeLessThanOrEqual(kept);
 });

@@ -7,9 +7,11 @@
 // bytes have been overwritten. (Benchmark: the `get --prefix` rows of `npm run bench`.)
 
 /**
- * Most members read little, so the ring starts small. It is replaced by a large one once it has filled up.
+ * Most members read little, so the ring starts small, and is replaced by a larger one whenever it has filled
+ * up. It grows in steps because a large allocation makes V8 run a full garbage collection during the request.
  */
 const SMALL_RING_BYTES = 1 << 18;
+const GROWTH = 4;
 const RING_BYTES = 1 << 25;
 /** The table has one slot per this many bytes of the ring. */
 const RECORD_BYTES = 256;
@@ -46,11 +48,13 @@ export class RecordCache {
 
   /**
    * Returns the cache to add the next record to: `cache`, or a new one if there is none or it is outgrown.
+   * @param bytesMax a power of two that lowers the size of the largest ring
    */
-  static after(cache: RecordCache | undefined): RecordCache {
+  static after(cache: RecordCache | undefined, bytesMax = RING_BYTES): RecordCache {
     if (cache === undefined) return new RecordCache(SMALL_RING_BYTES);
-    const isOutgrown = cache.ringBytes < RING_BYTES && cache.next >= 2 * cache.ringBytes;
-    return isOutgrown ? new RecordCache() : cache;
+    const ringBytes = Math.min(bytesMax, RING_BYTES);
+    const isOutgrown = cache.ringBytes < ringBytes && cache.next >= 2 * cache.ringBytes;
+    return isOutgrown ? new RecordCache(Math.min(cache.ringBytes * GROWTH, ringBytes)) : cache;
   }
 
   /** Returns the record as a view that the next `add` may overwrite, or undefined. */

@@ -21,6 +21,9 @@ const NO_BUFFER = new WireWriter(0);
 /** Shorter responses are copied, which is cheaper than lending their buffer to the transport. */
 const LENT_BYTES_MIN = 64 * 1024;
 
+/** The first size of the buffer of a response that needs more than one slice. */
+const MEDIUM_BYTES = 1024 * 1024;
+
 /** Serves an authorized Range, synchronously if it fits into one slice. */
 export function replyToRange(ranges: Ranges, call: UnaryCall, request: RangeRequest): void {
   const reply = new MessageReply(ranges, call, request);
@@ -57,16 +60,26 @@ class MessageReply extends RangeReply {
 
   protected write(isLast: boolean): boolean {
     const { headerBytes, out } = this;
-    if (this.measured === 0 && out.length <= WHOLE_REPLY_BYTES) {
+    const { wholeBytes } = this.ranges;
+    if (this.measured === 0 && out.length <= wholeBytes) {
       if (isLast) this.reply();
-      // Reserve the maximum at once: untouched memory costs nothing, whereas each doubling copies everything.
-      else if (out.length >= RANGE_SLICE_BYTES) out.reserve(WHOLE_REPLY_BYTES - out.length);
+      else if (out.length >= RANGE_SLICE_BYTES) this.reserve(wholeBytes);
       return true;
     }
     this.measured += out.length - headerBytes;
     out.length = headerBytes;
     if (isLast) this.sendInChunks();
     return true;
+  }
+
+  /**
+   * Grows the buffer in two steps. Doubling it would copy everything each time, and the largest size makes V8
+   * run a full garbage collection sooner, even if most of the buffer is never touched.
+   */
+  private reserve(wholeBytes: number): void {
+    const { out } = this;
+    const fitsMedium = out.length + RANGE_SLICE_BYTES <= MEDIUM_BYTES;
+    out.reserve(Math.min(fitsMedium ? MEDIUM_BYTES : wholeBytes, wholeBytes) - out.length);
   }
 
   override giveUp(): void {

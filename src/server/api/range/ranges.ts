@@ -15,10 +15,12 @@ export class Ranges {
   /** Responses whose clients can accept more. Each connection has at most `callsInFlight` of them. */
   readonly sending: Lane;
 
+  /** @param wholeBytes the size up to which a response is built in memory */
   constructor(
     readonly store: Store,
     readonly responder: Pick<Responder, "authorizer" | "begin">,
     readonly clock: Clock,
+    readonly wholeBytes: number,
   ) {
     this.buffers = new ReplyBuffers(clock);
     this.building = new Lane(clock, { tasks: RANGES_AT_ONCE, budget: RANGE_SLICE_KEYS });

@@ -1,0 +1,41 @@
+import { expect, test } from "vitest";
+import { lowered, MEMORY_LIMIT_MIN, type MemoryPlan, memoryNeeded, planMemory } from "./memory-plan.js";
+
+const MIB = 1024 * 1024;
+const REQUEST_BYTES = 2 * MIB;
+const LIMITS = [256, 300, 512, 1024, 4096, 65_536].map((mib) => mib * MIB);
+
+test.each(LIMITS)("the queues of a leader fit below the point of shedding at a limit of %d", (limit) => {
+  const plan = planMemory(limit, REQUEST_BYTES);
+  const log = plan.snapshotLogBytes + plan.laggingLogBytes + 2 * plan.inflightBytes;
+  const queues = plan.requestBytes + plan.recordCacheBytes + plan.diskBacklogBytes / 2;
+  expect(log + queues).toBeLessThan(plan.shedAtBytes);
+  expect(plan.shedAtBytes).toBeLessThan(plan.collectAtBytes);
+  expect(plan.collectAtBytes).toBeLessThan(limit);
+  // The same relations as between the constants in replica/limits.ts.
+  expect(4 * plan.commitBacklogBytes).toBeLessThan(plan.diskBacklogBytes);
+  expect(plan.catchUpLogBytes).toBeLessThan(plan.snapshotLogBytes);
+  expect(Number.isInteger(Math.log2(plan.recordCacheBytes))).toBe(true);
+});
+
+test("a higher limit never gives a smaller share, and a very low one gives those of the minimum", () => {
+  const plans = LIMITS.map((limit) => planMemory(limit, REQUEST_BYTES));
+  for (const name of Object.keys(plans[0]) as (keyof MemoryPlan)[]) {
+    const shares = plans.map((plan) => plan[name]);
+    expect(shares).toEqual([...shares].sort((a, b) => a - b));
+  }
+  expect(planMemory(MIB, REQUEST_BYTES)).toEqual(planMemory(MEMORY_LIMIT_MIN, REQUEST_BYTES));
+});
+
+test("the largest request always fits", () => {
+  expect(planMemory(MEMORY_LIMIT_MIN, 50 * MIB).requestBytes).toBeGreaterThan(50 * MIB);
+});
+
+test("the need grows with the number of keys", () => {
+  expect(memoryNeeded(0)).toBe(MEMORY_LIMIT_MIN);
+  expect(memoryNeeded(10_000_000)).toBeGreaterThan(1024 * MIB);
+});
+
+test("a plan only lowers a constant", () => {
+  expect([lowered(8, undefined), lowered(8, 4), lowered(8, 16)]).toEqual([8, 4, 8]);
+});

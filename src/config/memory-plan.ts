@@ -1,0 +1,75 @@
+// Divides a memory limit, such as that of a container, between a member's caches and queues. Each result is
+// an upper bound: the part that it applies to uses the lower of it and its own constant. With a few GiB,
+// those constants are therefore in force again.
+//
+// The shares add up to less than the memory that is available, because a queue's garbage stays in memory
+// until it is collected. embed/memory-guard.ts covers what no single queue bounds.
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/** What a member needs outside the main thread's heap and buffers: Node's code, other threads, the kernel. */
+const RUNTIME_BYTES = 96 * MIB;
+/** Below this limit, a member may be killed under load. Its queues are not made any smaller. */
+export const MEMORY_LIMIT_MIN = 256 * MIB;
+/** The memory of the key index per key, for keys of about 40 bytes. */
+const INDEX_BYTES_PER_KEY = 80;
+
+export interface MemoryPlan {
+  /** What the main thread's heap and buffers may grow to before their garbage is collected. */
+  readonly collectAtBytes: number;
+  /** What they may hold after a collection before the connections with the most unread output are closed. */
+  readonly shedAtBytes: number;
+  /** The requests of all clients that are being received, queued or served. */
+  readonly requestBytes: number;
+  /** The number of connections on each client port. */
+  readonly connections: number;
+  /** The largest range response that is built in memory, instead of being sent while it is read. */
+  readonly wholeResponseBytes: number;
+  /** The events that are queued for one watch stream. */
+  readonly watchQueueBytes: number;
+  /** The cache of recently read records. It is a power of two. */
+  readonly recordCacheBytes: number;
+  /** The log entries since the last Raft snapshot. */
+  readonly snapshotLogBytes: number;
+  /** The older entries that are kept for slow followers, and for followers that receive a snapshot. */
+  readonly catchUpLogBytes: number;
+  readonly laggingLogBytes: number;
+  /** The entries in flight to one follower. */
+  readonly inflightBytes: number;
+  /** The writes that wait for a database commit before the leader delays further ones. */
+  readonly commitBacklogBytes: number;
+  /** The writes that wait for a slow disk. */
+  readonly diskBacklogBytes: number;
+}
+
+/** @param requestBytesMax the size of the largest request, which must always fit */
+export function planMemory(limitBytes: number, requestBytesMax: number): MemoryPlan {
+  const available = Math.max(limitBytes, MEMORY_LIMIT_MIN) - RUNTIME_BYTES;
+  const share = (divisor: number): number => Math.floor(available / divisor);
+  return {
+    collectAtBytes: Math.floor(available * 0.7),
+    shedAtBytes: Math.floor(available * 0.6),
+    requestBytes: Math.max(share(12), 2 * requestBytesMax),
+    connections: share(128 * KIB),
+    wholeResponseBytes: share(160),
+    watchQueueBytes: share(160),
+    recordCacheBytes: 2 ** Math.floor(Math.log2(share(32))),
+    snapshotLogBytes: share(16),
+    catchUpLogBytes: share(32),
+    laggingLogBytes: share(8),
+    inflightBytes: share(32),
+    commitBacklogBytes: share(64),
+    diskBacklogBytes: share(6),
+  };
+}
+
+/** Returns the lowest limit at which a key index of this size leaves three quarters of the plan to load. */
+export function memoryNeeded(keys: number): number {
+  return Math.max(MEMORY_LIMIT_MIN, RUNTIME_BYTES + 4 * keys * INDEX_BYTES_PER_KEY);
+}
+
+/** Returns a part's own limit, or its share of a memory plan if there is one and that is lower. */
+export function lowered(own: number, planned: number | undefined): number {
+  return planned === undefined ? own : Math.min(own, planned);
+}

@@ -1,0 +1,82 @@
+import { expect, test } from "vitest";
+import { SILENT } from "#base";
+import { planMemory } from "#config";
+import { ManualClock } from "#testing";
+import { MemoryGuard } from "./memory-guard.js";
+
+const MIB = 1024 * 1024;
+
+/** Starts a guard over a model of a process. Closing connections frees `output`, but not `fixed`. */
+function guarded(limitMib = 256) {
+  const heap = { fixed: 20 * MIB, output: 0, garbage: 0, collections: 0 };
+  const store = { keyCount: 0 };
+  const warnings: string[] = [];
+  const clock = new ManualClock();
+  const plan = planMemory(limitMib * MIB, 2 * MIB);
+  const limit = {
+    bytes: limitMib * MIB,
+    used: () => heap.fixed + heap.output + heap.garbage,
+    collect: () => {
+      heap.collections++;
+      heap.garbage = 0;
+    },
+  };
+  const shed = (bytes: number): number => {
+    const freed = Math.min(bytes, heap.output);
+    heap.output -= freed;
+    heap.garbage += freed;
+    return Math.ceil(freed / MIB);
+  };
+  const warn = (message: string, fields?: Readonly<Record<string, unknown>>): void =>
+    void warnings.push(`${message}: ${fields?.["remedy"]}`);
+  const logger = Object.assign(Object.create(SILENT), { warn });
+  const member = { store, connections: { members: { size: 0 }, shed } };
+  const guard = new MemoryGuard(limit, plan, member, clock, logger);
+  guard.start();
+  return { heap, store, warnings, clock, plan, guard };
+}
+
+test("collects garbage only above the plan, and closes no connection if that is enough", () => {
+  const { heap, warnings, clock, plan } = guarded();
+  heap.output = 10 * MIB;
+  clock.advance(1000);
+  expect(heap.collections).toBe(0);
+  heap.garbage = plan.collectAtBytes;
+  clock.advance(1000);
+  expect([heap.collections, heap.output, warnings]).toEqual([1, 10 * MIB, []]);
+});
+
+test("sheds only as much output as necessary", () => {
+  const { heap, warnings, clock, plan } = guarded();
+  heap.output = 150 * MIB;
+  clock.advance(1000);
+  expect(heap.fixed + heap.output + heap.garbage).toBeLessThan(plan.shedAtBytes);
+  expect(heap.output).toBeGreaterThan(50 * MIB);
+  expect(warnings).toEqual([expect.stringContaining("close to the memory limit")]);
+});
+
+test("does not keep collecting when nothing can be freed", () => {
+  const { heap, clock } = guarded();
+  heap.fixed = 150 * MIB;
+  clock.advance(10_000);
+  expect(heap.collections).toBe(1);
+  heap.garbage = 20 * MIB;
+  clock.advance(1000);
+  expect(heap.collections).toBe(2);
+});
+
+test("warns once about a limit that is too low for the keys, and names a sufficient one", () => {
+  const { store, warnings, clock } = guarded();
+  store.keyCount = 1_000_000;
+  clock.advance(10_000);
+  expect(warnings).toEqual([expect.stringMatching(/too low.*at least 402 MiB$/)]);
+  expect(guarded(128).warnings).toEqual([expect.stringMatching(/too low.*at least 256 MiB$/)]);
+});
+
+test("does nothing after it was stopped", () => {
+  const { heap, clock, guard } = guarded();
+  guard.stop();
+  heap.garbage = 200 * MIB;
+  clock.advance(1000);
+  expect(heap.collections).toBe(0);
+});

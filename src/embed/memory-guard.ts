@@ -1,0 +1,108 @@
+// Keeps a member below its memory limit. The memory plan (config/memory-plan.ts) bounds each queue, but two
+// things are left. V8 does not know that buffers count against the limit, and collects them too late. And the
+// output for clients that read slowly is bounded only per stream, because streams share much of it.
+//
+// So the guard samples the memory of the main thread, and collects garbage when that exceeds the plan. If too
+// much is still in use afterwards, it closes the connections that hold the most. Their clients reconnect, and
+// their watches resume where they were.
+
+import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
+import { type MemoryPlan, memoryNeeded } from "#config";
+
+const MIB = 1024 * 1024;
+/** How fast a member can allocate. It samples often enough to grow by a tenth of its plan in between. */
+const ALLOCATED_BYTES_PER_MS = MIB;
+const SAMPLE_MS_MAX = 1000;
+/** The memory of a TLS connection outside V8's heap. */
+const CONNECTION_BYTES = 32 * 1024;
+
+/** The memory limit of the process in which a member runs. */
+export interface MemoryLimit {
+  readonly bytes: number;
+  /** Returns the size of this thread's heap and buffers in bytes, including garbage. */
+  used(): number;
+  /** Runs a full garbage collection. */
+  collect(): void;
+}
+
+export interface GuardedMember {
+  readonly store: { readonly keyCount: number };
+  readonly connections: {
+    readonly members: { readonly size: number };
+    /** Closes connections that together hold about this many bytes, and returns their number. */
+    shed(bytes: number): number;
+  };
+}
+
+export class MemoryGuard {
+  private timer: Timer | undefined;
+  private collectAtBytes: number;
+  /** The need that the last warning named. The next warning comes when the need has grown by a quarter. */
+  private warnedBytes = 0;
+  private readonly log: LimitedLog;
+
+  constructor(
+    private readonly limit: MemoryLimit,
+    private readonly plan: MemoryPlan,
+    private readonly member: GuardedMember,
+    private readonly clock: Clock,
+    private readonly logger: Logger,
+  ) {
+    this.collectAtBytes = plan.collectAtBytes;
+    this.log = new LimitedLog(logger, clock);
+  }
+
+  start(): void {
+    this.logger.info("sized caches and queues for the memory limit", {
+      "limit-bytes": this.limit.bytes,
+      "request-bytes-max": this.plan.requestBytes,
+      "connections-max": this.plan.connections,
+    });
+    this.sample();
+  }
+
+  stop(): void {
+    if (this.timer !== undefined) this.clock.clearTimer(this.timer);
+    this.timer = undefined;
+  }
+
+  private get usedBytes(): number {
+    return this.limit.used() + this.member.connections.members.size * CONNECTION_BYTES;
+  }
+
+  private sample(): void {
+    const intervalMs = Math.min(this.plan.collectAtBytes / 10 / ALLOCATED_BYTES_PER_MS, SAMPLE_MS_MAX);
+    this.timer = this.clock.setTimer(intervalMs, () => this.sample());
+    this.checkDatabase();
+    if (this.usedBytes > this.collectAtBytes) this.relieve();
+  }
+
+  private relieve(): void {
+    const { collectAtBytes, shedAtBytes } = this.plan;
+    const garbageBytesMin = collectAtBytes - shedAtBytes;
+    this.limit.collect();
+    const liveBytes = this.usedBytes;
+    const isOver = liveBytes > shedAtBytes;
+    const closed = isOver ? this.member.connections.shed(liveBytes - shedAtBytes + garbageBytesMin) : 0;
+    // If nothing could be freed, another collection is useless until there is new garbage.
+    this.collectAtBytes = isOver && closed === 0 ? liveBytes + garbageBytesMin : collectAtBytes;
+    if (!isOver) return;
+    this.log.warn("memory use is close to the memory limit", () => ({
+      "limit-bytes": this.limit.bytes,
+      "closed-connections": closed,
+      remedy: "raise the memory limit, or find the clients that cause the load with `etcdctl top`",
+    }));
+  }
+
+  private checkDatabase(): void {
+    const keys = this.member.store.keyCount;
+    const needed = memoryNeeded(keys);
+    if (needed <= this.limit.bytes || needed < this.warnedBytes * 1.25) return;
+    this.warnedBytes = needed;
+    this.logger.warn("the memory limit is too low for this member, which may be killed under load", {
+      "limit-bytes": this.limit.bytes,
+      keys,
+      remedy: `raise the memory limit to at least ${Math.ceil(needed / MIB)} MiB`,
+    });
+  }
+}
