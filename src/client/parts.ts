@@ -4,7 +4,7 @@
 export { type Caller, createCaller, pathOf, type UnaryMethod } from "./caller.js";
 export { dialTimeoutOfFlag, keepaliveOfFlag } from "./config.js";
 export { describeTarget, parseEndpoint } from "./endpoint.js";
-export { statusText } from "./errors.js";
+export { isTooLarge, statusText } from "./errors.js";
 export {
   decodeDeleteResponse,
   decodeGetResponse,

@@ -6,6 +6,7 @@ export * as serverpb from "./gen/etcdserverpb/etcdserver_pb.js";
 export * as internalpb from "./gen/etcdserverpb/raft_internal_pb.js";
 export * as rpcpb from "./gen/etcdserverpb/rpc_pb.js";
 export * as clientspb from "./gen/etcdtspb/clients_pb.js";
+export * as timelinepb from "./gen/etcdtspb/timeline_pb.js";
 export * as healthpb from "./gen/grpc/health/v1/health_pb.js";
 export * as reflectionpb from "./gen/grpc/reflection/v1/reflection_pb.js";
 export * as reflectionalphapb from "./gen/grpc/reflection/v1alpha/reflection_pb.js";

@@ -9,6 +9,7 @@ import type {
 } from "@bufbuild/protobuf";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";
 import { Clients } from "../../src/proto/gen/etcdtspb/clients_pb.js";
+import { Timeline } from "../../src/proto/gen/etcdtspb/timeline_pb.js";
 import { Health } from "../../src/proto/gen/grpc/health/v1/health_pb.js";
 import { ServerReflection } from "../../src/proto/gen/grpc/reflection/v1/reflection_pb.js";
 import { ServerReflection as ServerReflectionAlpha } from "../../src/proto/gen/grpc/reflection/v1alpha/reflection_pb.js";
@@ -23,6 +24,7 @@ const services = new Map<string, DescService>([
   ["Maintenance", Maintenance],
   ["Auth", Auth],
   ["Clients", Clients],
+  ["Timeline", Timeline],
   ["Lock", Lock],
   ["Election", Election],
   ["Health", Health],

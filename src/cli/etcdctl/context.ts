@@ -39,7 +39,7 @@ export type CtlCommand = CommandBody<Context>;
 export class Context {
   readonly args: readonly string[];
   readonly flags: FlagValues;
-  private readonly clients: { close(): void }[] = [];
+  private readonly resources: { close(): void }[] = [];
   private connecting: Promise<ClientConfig> | undefined;
   private printing: Promise<Printer> | undefined;
   private isEnvironmentRead = false;
@@ -121,7 +121,7 @@ export class Context {
     const connection = { ...(await this.connection()), ...overrides };
     const { openClient } = await import("./open-client.js");
     const client = await openClient({ ...connection, endpoints: endpoints ?? connection.endpoints });
-    this.clients.push(client);
+    this.closeAtEnd(client);
     return client;
   }
 
@@ -132,7 +132,7 @@ export class Context {
   async caller(): Promise<Caller> {
     const connection = await this.connection();
     const caller = await opened(() => createCaller(connection), connection);
-    this.clients.push(caller);
+    this.closeAtEnd(caller);
     return caller;
   }
 
@@ -149,8 +149,12 @@ export class Context {
     return { timeoutMs: this.flags.ms("command-timeout") };
   }
 
+  closeAtEnd(resource: { close(): void }): void {
+    this.resources.push(resource);
+  }
+
   close(): void {
-    for (const client of this.clients) client.close();
+    for (const resource of this.resources) resource.close();
   }
 
   private async prepare(): Promise<ClientConfig> {

@@ -23,6 +23,8 @@ const TAKE_BYTES: ReadonlySet<string> = new Set([
   "diff",
   "du",
   "export",
+  "history",
+  "undo",
   "lock",
   "elect",
   "role grant-permission",

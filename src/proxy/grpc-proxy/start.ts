@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { toBinary } from "@bufbuild/protobuf";
 import { type Logger, SILENT } from "#base";
 import { Client, type ClientConfig } from "#client";
-import { clientspb, electionpb, lockpb, messageBytes, rpcpb } from "#proto";
+import { clientspb, electionpb, lockpb, messageBytes, rpcpb, timelinepb } from "#proto";
 import { RpcListener, RpcServer, type RpcServerOptions, type ServerTls } from "#rpc";
 import { decode, forwarded } from "../call.js";
 import { parseAddress } from "../tcp-gateway.js";
@@ -168,6 +168,7 @@ function registerServices(server: RpcServer, client: Client, namespace: Namespac
   forwardService(server, client, rpcpb.Maintenance);
   forwardService(server, client, rpcpb.Auth);
   forwardService(server, client, clientspb.Clients);
+  forwardService(server, client, timelinepb.Timeline);
   for (const service of [lockpb.Lock, electionpb.Election]) forwardService(server, client, service, [], true);
   return watch;
 }

@@ -2,7 +2,7 @@
 // is the whole request message.
 
 import type { DescMethod } from "@bufbuild/protobuf";
-import { clientspb, electionpb, lockpb, rpcpb } from "#proto";
+import { clientspb, electionpb, lockpb, rpcpb, timelinepb } from "#proto";
 
 const { method: KV } = rpcpb.KV;
 const { method: WATCH } = rpcpb.Watch;
@@ -60,6 +60,7 @@ const ROUTES: Readonly<Record<string, DescMethod>> = {
   "auth/role/revoke": AUTH.roleRevokePermission,
   "clients/top": clientspb.Clients.method.top,
   "clients/throttle": clientspb.Clients.method.throttle,
+  "timeline/marks": timelinepb.Timeline.method.marks,
   "lock/lock": LOCK.lock,
   "lock/unlock": LOCK.unlock,
   "election/campaign": ELECTION.campaign,

@@ -132,6 +132,7 @@ export const METHODS: readonly MethodRow[] = [
   authEntry("RoleRevokePermission", Operation.AuthRoleRevokePermission, VOTERS),
   unary(CLIENTS, "Top", "user", LOCAL, (s) => (call, m) => s.clientsService.top(call, m)),
   unary(CLIENTS, "Throttle", "root", VOTERS, (s) => (call, m) => s.clientsService.throttle(call, m)),
+  unary("etcdtspb.Timeline", "Marks", "user", VOTERS, (s) => (call, m) => s.timeline.marks(call, m)),
   unary(HEALTH, "Check", "open", VOTERS, (s) => (call, m) => s.health.check(call, m)),
   unary(HEALTH, "List", "open", VOTERS, (s) => (call, m) => s.health.list(call, m)),
   serverStream(HEALTH, "Watch", "open", VOTERS, (s) => (call, m) => s.health.watch(call, m)),

@@ -22,6 +22,7 @@ import { LeaderGuard } from "./leader-guard.js";
 import { LeaseService } from "./lease.js";
 import { MaintenanceService } from "./maintenance.js";
 import { Responder } from "./responder.js";
+import { TimelineService } from "./timeline.js";
 import { WatchService } from "./watch.js";
 
 export class Services {
@@ -37,6 +38,7 @@ export class Services {
   readonly cluster: ClusterService;
   readonly auth: AuthService;
   readonly maintenance: MaintenanceService;
+  readonly timeline: TimelineService;
 
   constructor(
     state: State,
@@ -63,6 +65,7 @@ export class Services {
     this.cluster = new ClusterService(members, responder, tasks, environment);
     this.auth = new AuthService(state, responder, passwords, environment);
     this.maintenance = new MaintenanceService(state, responder, tasks, this.health, environment);
+    this.timeline = new TimelineService(tasks.timeline, responder);
     this.clientsService = new ClientsService(
       this.clients,
       this.throttling,

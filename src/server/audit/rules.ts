@@ -186,6 +186,7 @@ const RULES: Readonly<Record<string, AuditRule | undefined>> = {
   "Auth.RoleRevokePermission": rule("always", () => pb.AuthRoleRevokePermissionRequestSchema, revokePermission),
   "Clients.Top": DENIED,
   "Clients.Throttle": rule("always", () => clientspb.ThrottleRequestSchema, throttle),
+  "Timeline.Marks": DENIED,
   "Health.Check": DENIED,
   "Health.List": DENIED,
   "Health.Watch": DENIED,

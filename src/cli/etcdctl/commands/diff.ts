@@ -3,14 +3,17 @@
 // memory.
 
 import { compareBytes } from "#base";
-import { type Client, pagesOf } from "#client";
+import { type Client, type KeyValue, pagesOf } from "#client";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
-import { bytesOf, flag, IDENTITY, parseEndpoints } from "../../flags/index.js";
+import { bytesOf, flag, parseEndpoints } from "../../flags/index.js";
 import { quoteBytes } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
 import { exitOnFailure } from "../failure.js";
 import { type KeySum, keysInSnapshot, sumOf } from "../snapshot-keys.js";
+import { pastKeys } from "../undo/keys-at.js";
+import { SOURCE_FLAGS } from "../undo/past.js";
+import { pointOrLatest } from "../undo/points.js";
 
 export const DIFF: CtlCommand = {
   args: "[options] <prefix> [other prefix]",
@@ -27,18 +30,22 @@ $ etcdctl diff /app/ /app-copy/
 $ etcdctl diff --rev 1200 --other-rev 1300 /app/
 $ etcdctl diff --other-endpoints 10.0.1.1:2379 ''
 $ etcdctl diff --snapshot monday.db --other-snapshot tuesday.db /app/
+$ etcdctl diff --at "1h ago" --from /backup /app/
 
-With --snapshot alone, the other set is the cluster, so the output shows what has changed since the backup.
+With --snapshot or --from alone, the other set is the cluster, so the output shows what has changed since the
+backup. --from also provides the revisions and times that the cluster no longer has.
 
 The exit code is 0 if the sets are equal, 1 if they differ, and higher if they could not be compared.
 `,
   flags: [
     flag("rev", 0, "revision of the first set (default: the latest one)"),
     flag("other-rev", 0, "revision of the other set (default: the latest one)"),
+    flag("at", "", "time of the first set, such as 2026-12-26T14:05:00Z or 10m"),
+    flag("other-at", "", "time of the other set"),
+    ...SOURCE_FLAGS,
     flag("other-endpoints", [], "endpoints of the other set's cluster", { parse: parseEndpoints }),
     flag("snapshot", "", "snapshot file with the first set"),
     flag("other-snapshot", "", "snapshot file with the other set"),
-    IDENTITY,
   ],
   run: (context) => exitOnFailure(ExitCode.BadConnection, diff(context)),
 };
@@ -75,19 +82,32 @@ async function setsOf(context: Context): Promise<[Keys, Keys]> {
   // Both sides share one revision. Otherwise a write between their first pages would appear as a difference.
   const isShared = client !== undefined && other === client && files[0] === files[1];
   const now = isShared ? await revisionNow(client, bytesOf(args[0])) : 0;
-  const keysOf = async (
-    file: string,
-    from: Client | undefined,
-    prefix: string,
-    revision: number,
-  ): Promise<Keys> =>
-    from === undefined || file !== ""
-      ? (await keysInSnapshot(file, bytesOf(prefix), revision, flags.list("identity"))).values()
-      : keysOfCluster(from, bytesOf(prefix), revision || now);
+  const hasBackups = flags.text("from") !== "";
+  const keysOf = async (side: "" | "other-", from: Client | undefined, prefix: Uint8Array): Promise<Keys> => {
+    const [file, revision] = [flags.text(`${side}snapshot`), flags.number(`${side}rev`)];
+    const point = pointOrLatest(flags, `${side}at`, `${side}rev`);
+    const isTime = flags.has(`${side}at`);
+    if (from === undefined || file !== "") {
+      if (isTime)
+        throw badArgs(`--${side}snapshot does not record times: use --${side}rev instead of --${side}at`);
+      return (await keysInSnapshot(file, prefix, revision, flags.list("identity"))).values();
+    }
+    const isNewestBackup = side === "" && !flags.has("other-at") && !flags.has("other-rev");
+    if (isTime || (hasBackups && (point !== undefined || isNewestBackup)))
+      return sumsOf(
+        pastKeys(context, async () => from, prefix, point),
+        prefix,
+      );
+    return keysOfCluster(from, prefix, revision || now);
+  };
   return [
-    await keysOf(files[0], client, args[0], flags.number("rev")),
-    await keysOf(files[1], other, args[1] ?? args[0], flags.number("other-rev")),
+    await keysOf("", client, bytesOf(args[0])),
+    await keysOf("other-", other, bytesOf(args[1] ?? args[0])),
   ];
+}
+
+async function* sumsOf(kvs: AsyncIterable<KeyValue>, prefix: Uint8Array): AsyncGenerator<KeySum, void> {
+  for await (const { key, value } of kvs) yield { key: key.subarray(prefix.length), sum: sumOf(value) };
 }
 
 /**

@@ -1,0 +1,105 @@
+// `etcdctl undo`, which brings a prefix back to an earlier state while the cluster serves. It shows a plan
+// (../undo/plan.ts), asks for confirmation, and writes the plan in guarded transactions (../undo/writer.ts).
+
+import { EtcdError } from "#client";
+import { badArgs, ExitCode, ExitError } from "../../command/command.js";
+import { flag } from "../../flags/index.js";
+import type { Context, CtlCommand } from "../context.js";
+import { Past, SOURCE_FLAGS } from "../undo/past.js";
+import { pointFlags, pointOf, TIMES_HELP } from "../undo/points.js";
+import { prepare, type Request } from "../undo/prepare.js";
+import { planJson, planText, resultJson, resultText } from "../undo/report.js";
+import { SELECTION_FLAGS, selectionOf } from "../undo/selection.js";
+import { UndoWriter } from "../undo/writer.js";
+
+export const UNDO: CtlCommand = {
+  args: "[options] <prefix>",
+  long: `Brings the keys with the prefix back to a time or revision. It shows what it will create, change and delete, and
+asks before it writes. The old keys come from the cluster's history, or from --from if that has been compacted.
+With --from alone, the target is the newest state in the backups.
+
+Missing keys are created again. A key that was written after the mistake is a conflict, and stays as it is. The
+mistake ends at --until, by default at the first revision after the target that changed these keys. Keys whose
+lease is gone are left out.
+
+${TIMES_HELP}
+
+$ etcdctl undo /app/ --to 10m
+$ etcdctl undo /app/config --exact --to-revision 1200 --yes
+$ etcdctl undo /app/ --to "2026-12-26 14:05" --until "2026-12-26 14:20" --from /backup
+
+The exit code is 0 if the whole plan was written. Otherwise the same command can be run again.
+`,
+  flags: [
+    ...pointFlags("to", "POINT to go back to"),
+    ...pointFlags("until", "POINT at which the mistake ended; later writes and deletions are conflicts"),
+    ...SELECTION_FLAGS,
+    ...SOURCE_FLAGS,
+    flag("overwrite-conflicts", false, "also undo the changes that were made after the mistake"),
+    flag("dry-run", false, "show the plan, without writing anything"),
+    flag("yes", false, "write the plan without asking", { short: "y" }),
+  ],
+  run: undo,
+};
+
+async function undo(context: Context): Promise<undefined> {
+  const { flags, streams, host } = context;
+  const selection = selectionOf("undo", context);
+  const request = requestOf(context);
+  const isJson = await context.wantsJson();
+  const client = await context.client();
+  const prepared = await prepare(new Past(context, client, selection), client, context.timeout, request);
+  streams.out(isJson ? `${JSON.stringify(planJson(prepared))}\n` : planText(prepared, flags.text("from")));
+  const { writes } = prepared.plan;
+  if (flags.bool("dry-run") || writes.length === 0) return;
+  if (!flags.bool("yes")) await confirm(context);
+
+  const writer = new UndoWriter(client, context.timeout, prepared.revision);
+  const interrupted = host.interrupted();
+  try {
+    await writer.write(writes, interrupted);
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    throw new ExitError(ExitCode.Error, `${error.text}: the undo is incomplete; ${RUN_AGAIN}`, error);
+  } finally {
+    const words = selectingWords(context);
+    streams.out(
+      isJson ? `${JSON.stringify(resultJson(writer, words))}\n` : resultText(writer, writes.length, words),
+    );
+  }
+  if (writer.written.length === writes.length) return;
+  if (interrupted.aborted)
+    throw new ExitError(ExitCode.Interrupted, `the undo was interrupted; ${RUN_AGAIN}`);
+  throw new ExitError(
+    ExitCode.Error,
+    "some keys were left out, because they or their leases changed after the plan was made",
+  );
+}
+
+const RUN_AGAIN = "to continue, run it again with the target revision of this plan";
+
+function requestOf({ flags, host }: Context): Request {
+  const to = pointOf(flags, "to") ?? (flags.text("from") === "" ? undefined : "newest");
+  if (to === undefined)
+    throw badArgs('undo needs --to or --to-revision: "etcdctl history" shows when the keys changed');
+  const until = pointOf(flags, "until");
+  if (!flags.bool("yes") && !flags.bool("dry-run") && host.terminal === undefined)
+    throw badArgs(
+      "undo cannot ask for confirmation without a terminal: add --dry-run to see the plan, or --yes to write it",
+    );
+  return { to, until, overwritesConflicts: flags.bool("overwrite-conflicts") };
+}
+
+async function confirm({ host, streams }: Context): Promise<void> {
+  streams.err("Write this plan? [y/N] ");
+  await streams.drained?.();
+  if (!/^y(es)?$/i.test((await host.stdin.lineOrRest()).trim()))
+    throw new ExitError(ExitCode.Error, "the plan was not confirmed, so nothing was written");
+}
+
+/** Returns the arguments that select the same keys again. */
+function selectingWords({ args: [prefix], flags }: Context): string[] {
+  const words = flags.has("match") ? ["--match", flags.text("match")] : [];
+  if (flags.bool("exact")) words.push("--exact");
+  return [...words, ...(prefix.startsWith("-") ? ["--"] : []), prefix];
+}

@@ -1,0 +1,177 @@
+// Reads the past that a running cluster still has: keys at old revisions, their changes through a watch, and
+// the times of revisions from a member's timeline. All but the times work on the Go etcd too.
+
+import { type CallOptions, type Client, EtcdError, OPEN_END, WatchCanceledError } from "#client";
+import { ErrCompacted, type KeyValue, type ResponseHeader, StatusCode, timelinepb } from "#proto";
+import { ExitCode, ExitError } from "../../command/command.js";
+import type { Selection } from "./selection.js";
+
+const PAGE_KEYS = 1000;
+/** A server ignores a progress request while the watch is catching up, so the request is repeated. */
+const PROGRESS_MS = 50;
+/** How long a watch may be silent. A member may have to scan its whole history before the first response. */
+const SILENCE_MS_MIN = 60_000;
+
+export interface Mark {
+  readonly revision: number;
+  readonly timeMs: number;
+}
+
+export interface Change {
+  readonly revision: number;
+  readonly timeMs: number | undefined;
+  readonly user: string | undefined;
+  readonly key: Uint8Array;
+  /** Undefined if the key was deleted. */
+  readonly after: KeyValue | undefined;
+  /** Known only to the archive. */
+  readonly cause?: string;
+}
+
+/** The changes after the revision `after`, up to and including `upTo`, are unknown. */
+export interface Gap {
+  readonly after: number;
+  readonly upTo: number;
+}
+
+export class ClusterHistory {
+  private timeline: Promise<readonly Mark[]> | undefined;
+
+  constructor(
+    private readonly client: Client,
+    private readonly selection: Selection,
+    private readonly options: CallOptions,
+  ) {}
+
+  /** Returns the current header. It reads a selected key, because the user may have no other permission. */
+  async header(revision = 0): Promise<ResponseHeader> {
+    const options = { countOnly: true, revision, ...this.options };
+    return (await this.client.kv.get(this.selection.key, options)).header;
+  }
+
+  /** Whether a revision, which must not be in the future, has not been compacted. */
+  async has(revision: number): Promise<boolean> {
+    try {
+      await this.header(revision);
+      return true;
+    } catch (error) {
+      if (isCompacted(error)) return false;
+      throw error;
+    }
+  }
+
+  /** Yields all keys of the range, selected or not, in ascending order. */
+  async *keysAt(revision: number): AsyncGenerator<KeyValue, void> {
+    const { rangeEnd } = this.selection;
+    for (let { key } = this.selection; ; ) {
+      const { kvs, more } = await this.client.kv.get(key, {
+        rangeEnd,
+        revision,
+        limit: PAGE_KEYS,
+        ...this.options,
+      });
+      yield* kvs;
+      if (!more) return;
+      key = Buffer.concat([kvs[kvs.length - 1].key, OPEN_END]);
+    }
+  }
+
+  /** Yields the changes of the range after one revision and up to another, and a gap for compacted ones. */
+  async *changes(after: number, upTo: number): AsyncGenerator<Change | Gap, void> {
+    const marks = await this.marks();
+    while (after < upTo) {
+      try {
+        for await (const { type, kv } of this.events(after + 1, upTo)) {
+          after = kv.modRevision;
+          const timeMs = timeOfChange(marks, after);
+          yield {
+            revision: after,
+            timeMs,
+            user: undefined,
+            key: kv.key,
+            after: type === "put" ? kv : undefined,
+          };
+        }
+        return;
+      } catch (error) {
+        if (!(error instanceof WatchCanceledError) || !isCompacted(error)) throw error;
+        yield { after, upTo: Math.min(error.compactRevision, upTo) };
+        after = error.compactRevision;
+      }
+    }
+  }
+
+  /** Returns the timeline that reaches back furthest among the endpoints. The Go etcd has none. */
+  marks(): Promise<readonly Mark[]> {
+    this.timeline ??= Promise.all(this.client.endpoints.map((endpoint) => this.marksOf(endpoint))).then(
+      (all) => all.filter((marks) => marks.length > 0).sort((a, b) => a[0].timeMs - b[0].timeMs)[0] ?? [],
+    );
+    return this.timeline;
+  }
+
+  private async marksOf(endpoint: string): Promise<Mark[]> {
+    try {
+      const { marks } = await this.client.call(
+        timelinepb.Timeline.method.marks,
+        {},
+        { endpoint, ...this.options },
+      );
+      return marks.map(({ revision, timeMs }) => ({ revision: Number(revision), timeMs: Number(timeMs) }));
+    } catch (error) {
+      // A member that is down, or a learner, must not prevent an undo through the others.
+      const without: readonly StatusCode[] = [StatusCode.Unimplemented, StatusCode.FailedPrecondition];
+      if (error instanceof EtcdError && (error.retryable || without.includes(error.code))) return [];
+      throw error;
+    }
+  }
+
+  private async *events(startRevision: number, upTo: number) {
+    const { key, rangeEnd } = this.selection;
+    // A compaction removes the deletions at its own revision, so the revision before the first must exist.
+    const from = startRevision - 1;
+    const watcher = this.client.watch.create(key, { rangeEnd, startRevision: from, fragment: true });
+    const silenceMs = Math.max(SILENCE_MS_MIN, this.options.timeoutMs ?? 0);
+    /** Undefined while the caller is busy with an event. */
+    let waitsSinceMs: number | undefined = performance.now();
+    const timer = setInterval(() => {
+      if (waitsSinceMs === undefined) return;
+      if (performance.now() - waitsSinceMs > silenceMs) watcher.close();
+      else this.client.watch.requestProgress();
+    }, PROGRESS_MS);
+    try {
+      for await (const { header, events } of watcher) {
+        waitsSinceMs = undefined;
+        yield* events.filter(({ kv }) => kv.modRevision > from && kv.modRevision <= upTo);
+        if ((events.at(-1)?.kv.modRevision ?? header.revision) >= upTo) return;
+        waitsSinceMs = performance.now();
+      }
+    } finally {
+      clearInterval(timer);
+    }
+    throw new ExitError(
+      ExitCode.BadConnection,
+      `the cluster has not sent its history within ${silenceMs / 1000} s: check its health, or raise --command-timeout`,
+    );
+  }
+}
+
+export function isCompacted(error: unknown): boolean {
+  return error instanceof EtcdError && error.row === ErrCompacted;
+}
+
+/** Returns the newest mark that has no write after `timeMs`; undefined if the timeline starts later. */
+export function markAt(marks: readonly Mark[], timeMs: number): Mark | undefined {
+  const later = marks.findIndex((mark) => mark.timeMs > timeMs);
+  return later < 0 ? marks.at(-1) : marks[later - 1];
+}
+
+/** Returns the time by which a revision was written; undefined if that was before the timeline starts. */
+export function timeOfChange(marks: readonly Mark[], revision: number): number | undefined {
+  let [low, high] = [0, marks.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (marks[middle].revision < revision) low = middle + 1;
+    else high = middle;
+  }
+  return low === 0 ? undefined : marks[low]?.timeMs;
+}

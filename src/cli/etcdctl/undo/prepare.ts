@@ -1,0 +1,83 @@
+// Collects the facts for an undo from the cluster and the backups, and makes the plan (plan.ts).
+
+import type { RestorePoint } from "#backup";
+import type { CallOptions, Client } from "#client";
+import { NO_LEASE } from "#proto";
+import { badArgs } from "../../command/command.js";
+import type { Gap } from "./cluster-history.js";
+import { collect, type Found, type Past } from "./past.js";
+import { type Keys, nameOf, type Plan, planUndo } from "./plan.js";
+import type { Point } from "./points.js";
+
+/** How many leases are looked up at a time. */
+const LOOKUPS = 32;
+
+export interface Request {
+  readonly to: RestorePoint;
+  readonly until: Point | undefined;
+  readonly overwritesConflicts: boolean;
+}
+
+export interface Prepared {
+  readonly asked: RestorePoint;
+  readonly target: Found;
+  /** The last revision of the mistake. */
+  readonly until: number;
+  /** The revision at which the current keys were read. */
+  readonly revision: number;
+  /** The gaps in the history that have affected the plan. */
+  readonly gaps: readonly Gap[];
+  readonly plan: Plan;
+}
+
+export async function prepare(
+  past: Past,
+  client: Client,
+  options: CallOptions,
+  request: Request,
+): Promise<Prepared> {
+  const target = await past.find(request.to);
+  const given = request.until && (await past.revisionOf(request.until));
+  if (given !== undefined && given < target.revision)
+    throw badArgs(
+      `the mistake cannot end at revision ${given}, before the target, revision ${target.revision}`,
+    );
+  const atTarget = await collect(past.keysAt(target));
+  const { revision } = await past.cluster.header();
+  const current = await collect(past.keysAt({ revision, backups: undefined }));
+  const { until, deletedAt, gaps } = await mistakeOf(past, target, given, revision);
+  const liveLeases = await liveLeasesOf(atTarget, current, client, options);
+  const { overwritesConflicts } = request;
+  const plan = planUndo({ atTarget, current, until, deletedAt, liveLeases, overwritesConflicts });
+  return { asked: request.to, target, until, revision, gaps, plan };
+}
+
+/** Finds the default end of the mistake, or else the deletions after the given one. */
+async function mistakeOf(past: Past, target: Found, given: number | undefined, revision: number) {
+  const deletedAt = new Map<string, number>();
+  const gaps: Gap[] = [];
+  for await (const change of past.changes(given ?? target.revision, revision, target.backups)) {
+    if (!("key" in change)) gaps.push(change);
+    else if (given === undefined) return { until: change.revision, deletedAt, gaps };
+    else if (change.after === undefined) deletedAt.set(nameOf(change.key), change.revision);
+    // The first change may be in the gap, so no write can be assumed to be the mistake.
+    if (given === undefined) break;
+  }
+  return { until: given ?? target.revision, deletedAt, gaps };
+}
+
+async function liveLeasesOf(
+  atTarget: Keys,
+  current: Keys,
+  client: Client,
+  options: CallOptions,
+): Promise<Set<bigint>> {
+  const live = new Set([...current.values()].map(({ lease }) => lease));
+  const wanted = new Set([...atTarget.values()].map(({ lease }) => lease));
+  const unknown = [...wanted].filter((lease) => lease !== NO_LEASE && !live.has(lease));
+  for (let at = 0; at < unknown.length; at += LOOKUPS) {
+    const lookups = unknown.slice(at, at + LOOKUPS).map((lease) => client.lease.timeToLive(lease, options));
+    for (const { id, ttl } of await Promise.all(lookups)) if (ttl >= 0) live.add(id);
+  }
+  return live;
+}
