@@ -196,7 +196,7 @@ export async function follow(
         create_request: { ...keys, start_revision: next[i], watch_id: i + 1 },
       }));
       for await (const response of watch(requests, controller.signal)) {
-        const { header, watch_id, canceled, cancel_reason, compact_revision, events: changes } = response;
+        const { watch_id, canceled, cancel_reason, compact_revision, events: changes } = response;
         const i = Number(watch_id) - 1;
         if (canceled && compact_revision !== undefined) {
           next[i] = Number(compact_revision);
@@ -209,7 +209,8 @@ export async function follow(
             token,
           );
         if (changes === undefined) continue;
-        next[i] = Number(header.revision) + 1;
+        // While a watch catches up, the header's revision is ahead of the events.
+        next[i] = Number(changes[changes.length - 1].kv.mod_revision) + 1;
         onEvents(changes);
       }
     } catch (error) {

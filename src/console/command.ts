@@ -23,12 +23,20 @@ export function commandLine(command: string): HTMLElement {
 
 /** The `etcdctl get` command that reads what the page shows. @param flags additional flags of the command */
 export function getCommand(key: Bytes, flags: readonly string[] = []): HTMLElement {
+  return keyCommand(["etcdctl get", ...flags, ...(areReadsLocal() ? ["--consistency=s"] : [])], key);
+}
+
+/** The `etcdctl undo` command that brings a prefix back to a revision. It shows its plan and asks. */
+export function undoCommand(prefix: Bytes, revision: number): HTMLElement {
+  return keyCommand([`etcdctl undo --to-revision=${revision}`], prefix);
+}
+
+function keyCommand(words: readonly string[], key: Bytes): HTMLElement {
   const argument = shellWord(key);
   if (argument === undefined)
     return h("p", { class: "quiet" }, "This key contains a zero byte, so it cannot be passed to etcdctl.");
-  const all = areReadsLocal() ? [...flags, "--consistency=s"] : flags;
   // "--" keeps a key that starts with "-" from being parsed as a flag.
-  return commandLine(["etcdctl get", ...all, ...(key.startsWith("-") ? ["--"] : []), argument].join(" "));
+  return commandLine([...words, ...(key.startsWith("-") ? ["--"] : []), argument].join(" "));
 }
 
 /** Quotes a key for bash and zsh; undefined if it cannot be a shell argument. */

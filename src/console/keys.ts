@@ -1,12 +1,14 @@
 // The Keys view of the web console: the tree of keys, next to a pane that shows whatever the URL fragment
-// selects. That is one key, the keys with a prefix, search results, or the space that each directory uses.
+// selects. That is one key, the keys with a prefix or their history, search results, or the space that each
+// directory uses.
 
 import { readableRanges, rightsText } from "./access.js";
 import { type Bytes, bytesOf, common, prefixed, type Range } from "./bytes.js";
 import { getCommand } from "./command.js";
 import { fill, h, keyForm } from "./dom.js";
 import { showKey } from "./key.js";
-import { addressOf, addressOfPrefix, addressOfSizes, nameOf, shownName } from "./names.js";
+import { addressOf, addressOfHistory, addressOfPrefix, addressOfSizes, nameOf, shownName } from "./names.js";
+import { showHistory } from "./prefix-history.js";
 import { showSearch } from "./search.js";
 import { showSizes } from "./sizes.js";
 import { addPage, addRanges, newTree } from "./tree.js";
@@ -48,7 +50,9 @@ export async function keysView(root: HTMLElement, signal: AbortSignal): Promise<
     const [text, prefix] = [options.get("find"), options.get("sizes")];
     if (text !== null) return showSearch(detail, text, ranges, controller.signal);
     if (prefix !== null) return showSizes(detail, prefix, ranges, controller.signal);
-    void showKey(detail, key, Number(options.get("revision") ?? 0), controller.signal);
+    const [changed, revision] = [options.get("history"), Number(options.get("revision") ?? 0)];
+    if (changed === null) void showKey(detail, key, revision, controller.signal);
+    else void showHistory(detail, changed, revision, known ?? [prefixed(changed)], controller.signal);
   };
 }
 
@@ -57,8 +61,9 @@ async function showFolder(root: HTMLElement, prefix: Bytes, ranges: readonly Ran
   const tree = newTree();
   const back = h("a", { class: "back", href: "#/keys/" }, "‹ All keys");
   const sizes = h("a", { href: addressOfSizes(prefix) }, "Sizes by prefix");
+  const links = h("p", { class: "links" }, sizes, " ", h("a", { href: addressOfHistory(prefix) }, "History"));
   const command = getCommand(prefix, ["--prefix", "--keys-only"]);
-  fill(root, back, h("h1", { class: "name" }, shownName(nameOf(prefix))), sizes, tree, command);
+  fill(root, back, h("h1", { class: "name" }, shownName(nameOf(prefix))), links, tree, command);
   for (const allowed of ranges) {
     const keys = common(prefixed(prefix), allowed);
     if (keys.start < keys.end) await addPage(tree, keys, prefix, signal);

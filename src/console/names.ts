@@ -74,3 +74,8 @@ export function addressOfPrefix(prefix: Bytes): string {
 export function addressOfSizes(prefix: Bytes): string {
   return `#/keys/?sizes=${encodeURIComponent(prefix)}`;
 }
+
+/** The URL fragment of the history of a prefix. @param upTo the newest revision; undefined means no limit */
+export function addressOfHistory(prefix: Bytes, upTo?: number): string {
+  return `#/keys/?history=${encodeURIComponent(prefix)}${upTo === undefined ? "" : `&revision=${upTo}`}`;
+}

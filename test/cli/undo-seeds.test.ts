@@ -36,6 +36,8 @@ class World {
   readonly prefix: string;
   readonly keys = new Map<number, Entry>();
   readonly leases: bigint[] = [];
+  /** The keys that were deleted with their lease, which happens after the plan was made. */
+  readonly revoked = new Set<number>();
   private values = 0;
 
   constructor(seed: number) {
@@ -65,7 +67,8 @@ class World {
     const lease = this.leases.pop();
     if (lease === undefined) return;
     await client.lease.revoke(lease);
-    for (const [number, entry] of this.keys) if (entry.lease === lease) this.keys.delete(number);
+    for (const [number, entry] of this.keys) if (entry.lease === lease) this.revoked.add(number);
+    for (const number of this.revoked) this.keys.delete(number);
   }
 
   some(count: number): number[] {
@@ -162,7 +165,7 @@ test.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("seed %i", async (seed
     const [old, now] = [atTarget.get(number), world.keys.get(number)];
     const isLeaseGone = old !== undefined && old.lease !== 0n && !world.leases.includes(old.lease);
     const isConflict = later.has(number) && (now !== undefined || hasUntil);
-    const entry = isLeaseGone || isConflict ? now : old;
+    const entry = isLeaseGone || isConflict || world.revoked.has(number) ? now : old;
     if (entry !== undefined) expected.set(number, entry);
   }
   expect(await world.read()).toEqual(expected);

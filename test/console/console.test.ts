@@ -151,6 +151,23 @@ describe.runIf(have("chromium"))("without users", () => {
     expect(complaints).toEqual([]);
   });
 
+  test("the history of a prefix has the undo command for each revision", async () => {
+    const prefix = "/it's $(id)/";
+    const { header } = await put(`${prefix}${MARKUP}`, "1");
+    await client.must(KV.deleteRange, { key: bytes(`${prefix}${MARKUP}`) });
+    const page = await open(member.endpoint, `#/keys/${encodeURIComponent(prefix)}/`);
+    await page.getByRole("link", { name: "History" }).click();
+    await page.getByText("deleted", { exact: true }).waitFor();
+    const newest = page.locator("article.version").first();
+    expect(await newest.getByRole("link").textContent()).toBe(`${prefix}${MARKUP}`);
+    expect(await newest.locator("code").textContent()).toBe(
+      `etcdctl undo --to-revision=${header!.revision} '/it'\\''s $(id)/'`,
+    );
+    expect(await page.locator("article.version").count()).toBe(2);
+    expect(await page.locator("img").count()).toBe(0);
+    expect(complaints).toEqual([]);
+  });
+
   test("what the browser would change is not sent: single carriage returns, and spaces in the name of a role", async () => {
     await put("/lines", "one\rtwo\r\nthree");
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/lines")}`);

@@ -94,10 +94,7 @@ async function setsOf(context: Context): Promise<[Keys, Keys]> {
     }
     const isNewestBackup = side === "" && !flags.has("other-at") && !flags.has("other-rev");
     if (isTime || (hasBackups && (point !== undefined || isNewestBackup)))
-      return sumsOf(
-        pastKeys(context, async () => from, prefix, point),
-        prefix,
-      );
+      return sumsOf(pastKeys(context, prefix, point, from.endpoints), prefix);
     return keysOfCluster(from, prefix, revision || now);
   };
   return [

@@ -40,7 +40,7 @@ async function exportKeys(context: Context): Promise<undefined> {
   const prefix = bytesOf(args[0] ?? "");
   const point = pointOrLatest(flags, "at", "rev");
   if (flags.has("at") || flags.text("from") !== "") {
-    for await (const kv of pastKeys(context, () => context.client(), prefix, point)) {
+    for await (const kv of pastKeys(context, prefix, point)) {
       streams.out(lineOf(kv));
       await streams.drained?.();
     }

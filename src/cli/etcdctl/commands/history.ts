@@ -7,7 +7,7 @@ import { quoteBytes, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
 import type { Change } from "../undo/cluster-history.js";
-import { Past, SOURCE_FLAGS } from "../undo/past.js";
+import { Past, quietClient, SOURCE_FLAGS } from "../undo/past.js";
 import { pointFlags, pointOf, TIMES_HELP } from "../undo/points.js";
 import { SELECTION_FLAGS, selectionOf } from "../undo/selection.js";
 
@@ -36,7 +36,7 @@ async function history(context: Context): Promise<undefined> {
   const selection = selectionOf("history", context);
   const [since, until] = [pointOf(flags, "since"), pointOf(flags, "until")];
   const isJson = await context.wantsJson();
-  const past = new Past(context, await context.client(), selection);
+  const past = new Past(context, await quietClient(context), selection);
   const backups = flags.text("from") === "" ? undefined : (await past.inBackups("newest")).backups;
   const after = since && (await past.revisionOf(since));
   const upTo = until ? await past.revisionOf(until) : (await past.cluster.header()).revision;

@@ -5,7 +5,7 @@ import { EtcdError } from "#client";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
-import { Past, SOURCE_FLAGS } from "../undo/past.js";
+import { Past, quietClient, SOURCE_FLAGS } from "../undo/past.js";
 import { pointFlags, pointOf, TIMES_HELP } from "../undo/points.js";
 import { prepare, type Request } from "../undo/prepare.js";
 import { planJson, planText, resultJson, resultText } from "../undo/report.js";
@@ -47,7 +47,7 @@ async function undo(context: Context): Promise<undefined> {
   const selection = selectionOf("undo", context);
   const request = requestOf(context);
   const isJson = await context.wantsJson();
-  const client = await context.client();
+  const client = await quietClient(context);
   const prepared = await prepare(new Past(context, client, selection), client, context.timeout, request);
   streams.out(isJson ? `${JSON.stringify(planJson(prepared))}\n` : planText(prepared, flags.text("from")));
   const { writes } = prepared.plan;

@@ -1,9 +1,8 @@
 // Reads a prefix at a point in the past, for `etcdctl export` and `etcdctl diff`.
 
-import type { Client } from "#client";
 import type { KeyValue } from "#proto";
 import type { Context } from "../context.js";
-import { openBackupsOf, Past, readingBackups } from "./past.js";
+import { openBackupsOf, Past, quietClient, readingBackups } from "./past.js";
 import type { Point } from "./points.js";
 import { prefixSelection } from "./selection.js";
 
@@ -14,14 +13,14 @@ import { prefixSelection } from "./selection.js";
  */
 export async function* pastKeys(
   context: Context,
-  connect: () => Promise<Client>,
   prefix: Uint8Array,
   point: Point | undefined,
+  endpoints?: readonly string[],
 ): AsyncGenerator<KeyValue, void> {
   const { flags } = context;
   const selection = prefixSelection(prefix);
   if (point === undefined || (flags.has("from") && (flags.has("history") || flags.has("cluster-id"))))
     return yield* readingBackups((await openBackupsOf(context)).keysAt(selection, point ?? "newest"));
-  const past = new Past(context, await connect(), selection);
+  const past = new Past(context, await quietClient(context, endpoints), selection);
   yield* past.keysAt(await past.find(point));
 }

@@ -159,6 +159,14 @@ export class Past {
   }
 }
 
+/**
+ * Opens a client that does not log failed attempts. Some are expected, such as a read of a compacted revision
+ * or a transaction that turns out to be too large, and the commands report the others.
+ */
+export function quietClient(context: Context, endpoints?: readonly string[]): Promise<Client> {
+  return context.client(endpoints, { onAttemptFailed: undefined });
+}
+
 /** Opens the backups of --from until the command ends. */
 export async function openBackupsOf(
   context: Context,
