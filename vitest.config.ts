@@ -10,6 +10,7 @@ const LONG = ["attack", "clients", "console", "diagnosis", "mixed", "world"];
 /** Files of the suite `main` that take ten seconds of processor time or more, most of it in processes that they start. `npm test` leaves
  *  them to CI, to stay below five minutes on two cores; `CI=1 npm test` runs them too. */
 const HEAVY = [
+  "test/cli/restore-point.test.ts",
   "test/client/examples.test.ts",
   "test/differential/bad-input.test.ts",
   "test/e2e/as-root.test.ts",

@@ -10,7 +10,7 @@ export interface Inventory {
   /** All full backups, newest first. */
   readonly backups: readonly Backup[];
   readonly histories: readonly History[];
-  /** The bases whose full backup is missing. */
+  /** The bases whose full backup is missing, ordered by index. */
   readonly lostBases: readonly Base[];
 }
 
@@ -34,11 +34,12 @@ export async function loadInventory(store: BackupStore): Promise<Inventory> {
   });
   const backups = files.flatMap(({ name, bytes }) => backupOf(name, bytes) ?? []);
   const names = new Set(backups.map(({ name }) => name));
+  const bases = files.flatMap(({ name }) => parseBase(name) ?? []);
   return {
     location: store.location,
     backups: backups.sort((a, b) => b.madeAt - a.madeAt),
     histories,
-    lostBases: files.flatMap(({ name }) => parseBase(name) ?? []).filter(({ name }) => !names.has(name)),
+    lostBases: bases.filter(({ name }) => !names.has(name)).sort((a, b) => a.index - b.index),
   };
 }
 

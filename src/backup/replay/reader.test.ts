@@ -1,0 +1,178 @@
+// Compares what the reader returns with what a recorded member had. The reader loads only some keys, so these
+// tests also show that the keys which it leaves out never change the outcome.
+
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { SeededRandom, utf8, utf8Text } from "#base";
+import { Operation } from "#proto";
+import { seeds } from "#testing";
+import { KeyRanges } from "./key-ranges.js";
+import { openBackups } from "./reader.js";
+import { describeKey, Recording, START_MS } from "./testkit.js";
+import type { BackupReader, RestorePoint } from "./types.js";
+
+const RANGE = { key: utf8("/a/"), rangeEnd: utf8("/a0") };
+
+function newDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), "reader-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+async function open(...args: Parameters<typeof openBackups>): Promise<BackupReader> {
+  const reader = await openBackups(...args);
+  onTestFinished(() => reader.close());
+  return reader;
+}
+
+async function keysAt(reader: BackupReader, point: RestorePoint): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const key of reader.keysAt(RANGE, point)) keys.push(describeKey(key));
+  return keys;
+}
+
+function expected({ revisions }: Recording, revision: number): string[] {
+  return revisions.get(revision)!.keys.filter((key) => key.startsWith("/a/"));
+}
+
+/** Applies the changes to the keys at `from`, and checks each against the recording. Returns the result. */
+async function follow(
+  reader: BackupReader,
+  recording: Recording,
+  from: number,
+  to?: RestorePoint,
+): Promise<string[]> {
+  const keys = new Map(expected(recording, from).map((key) => [key.split("=")[0], key]));
+  for await (const { revision, key, before, after, user, timeMs } of reader.changes(
+    RANGE,
+    { revision: from },
+    to,
+  )) {
+    expect(before && describeKey(before)).toBe(keys.get(utf8Text(key)));
+    if (after === undefined) keys.delete(utf8Text(key));
+    else keys.set(utf8Text(key), describeKey(after));
+    if (recording.segments.length === 0) continue;
+    expect(user).toBe(recording.revisions.get(revision)!.user);
+    expect(timeMs).toBe(recording.marks.find((mark) => mark.revision >= revision)!.timeMs);
+  }
+  return [...keys.keys()].sort().map((key) => keys.get(key)!);
+}
+
+test.each(seeds(1, 4))("keys and changes equal those of the member, seed %i", async (seed) => {
+  const recording = await (await Recording.open(newDirectory(), seed)).record(3);
+  const reader = await open(recording.location);
+  const random = new SeededRandom(seed);
+  const marks = recording.marks.slice(-30);
+  for (let i = 0; i < 4; i++) {
+    const mark = marks[random.below(marks.length - 1)];
+    const timeMs = mark.timeMs + random.below(1000);
+    expect(await reader.resolve({ timeMs })).toMatchObject({ revision: mark.revision });
+    expect(await keysAt(reader, { timeMs })).toEqual(expected(recording, mark.revision));
+    const revision = mark.revision - random.below(3);
+    expect(await keysAt(reader, { revision })).toEqual(expected(recording, revision));
+  }
+  const { revision } = recording;
+  expect(await reader.resolve("newest")).toMatchObject({ revision, backup: recording.backups[2] });
+  const from = marks[0].revision;
+  expect(await follow(reader, recording, from)).toEqual(expected(recording, revision));
+  expect(await follow(reader, recording, from, { revision: revision - 7 })).toEqual(
+    expected(recording, revision - 7),
+  );
+});
+
+test("full backups serve the revisions that their own history holds", async () => {
+  const recording = await Recording.open(newDirectory(), 1);
+  const ends: number[] = [];
+  for (let i = 0; i < 2; i++) {
+    recording.run(30);
+    recording.apply(Operation.Compaction, { revision: BigInt(recording.revision) });
+    ends.push(recording.revision);
+    recording.run(30, false);
+    ends.push(recording.revision);
+    await recording.backUp(false);
+  }
+  const directory = await open(recording.location);
+  for (const revision of [...ends, ends[0] + 2])
+    expect(await keysAt(directory, { revision })).toEqual(expected(recording, revision));
+  expect(await follow(directory, recording, ends[2])).toEqual(expected(recording, ends[3]));
+  await expect(directory.resolve({ revision: ends[1] + 1 })).rejects.toThrow(
+    `it is in a gap. The nearest points that can be restored are revision ${ends[1]} (${recording.backups[0]}) and revision ${ends[2]}`,
+  );
+  await expect(follow(directory, recording, ends[1])).rejects.toThrow("are in a gap");
+  const { timeMs } = recording.marks.at(-1)!;
+  expect(await directory.resolve({ timeMs })).toMatchObject({ revision: ends[3], history: undefined });
+  await expect(directory.resolve({ timeMs: timeMs - 1 })).rejects.toThrow("it is in a gap");
+
+  const file = await open(join(recording.location, recording.backups[0]));
+  expect(await keysAt(file, { revision: ends[0] + 1 })).toEqual(expected(recording, ends[0] + 1));
+  await expect(file.resolve({ revision: ends[0] - 1 })).rejects.toThrow(
+    "required revision has been compacted",
+  );
+  await expect(file.resolve({ revision: ends[1] + 1 })).rejects.toThrow("is a future revision");
+  await expect(file.resolve({ timeMs })).rejects.toThrow("records no times");
+});
+
+test("histories and clusters are not mixed", async () => {
+  const location = newDirectory();
+  const old = await (await Recording.open(location, 1)).record(1);
+  const later = { history: "000002-new-00000002", startMs: START_MS + 3_600_000 };
+  const restored = await (await Recording.open(location, 2, later)).record(1);
+  const both = await open(location);
+  expect(await both.resolve("newest")).toMatchObject({ revision: restored.revision, history: later.history });
+  const revision = Math.min(old.revision, restored.revision);
+  await expect(both.resolve({ revision })).rejects.toThrow(
+    /ambiguous.*--history 000001-.* or --history 000002-/,
+  );
+  const inOld = { timeMs: old.marks.at(-1)!.timeMs };
+  expect(await keysAt(both, inOld)).toEqual(expected(old, old.revision));
+  await expect(both.changes(RANGE, inOld)[Symbol.asyncIterator]().next()).rejects.toThrow(
+    "choose one with --history",
+  );
+  expect(await keysAt(await open(location, { history: later.history }), { revision })).toEqual(
+    expected(restored, revision),
+  );
+
+  await (
+    await Recording.open(location, 3, {
+      clusterId: "c2",
+      history: "000001-new-00000003",
+      startMs: later.startMs,
+    })
+  ).record(1);
+  await expect((await open(location)).resolve("newest")).rejects.toThrow("the newest state is ambiguous");
+  expect(await (await open(location, { clusterId: "C1" })).resolve("newest")).toMatchObject({
+    history: later.history,
+  });
+  await expect(openBackups(location, { clusterId: "c3" })).rejects.toThrow(
+    "contains no backups of cluster c3",
+  );
+});
+
+test("temporary files are removed when a caller stops early, and when the reader is closed", async () => {
+  const recording = await (await Recording.open(newDirectory(), 1)).record(1);
+  const temporary = newDirectory();
+  vi.stubEnv("TMPDIR", temporary);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const files = (): string[] => readdirSync(temporary, { recursive: true, encoding: "utf8" });
+  const reader = await open(recording.location);
+  const changes = reader.changes(RANGE)[Symbol.asyncIterator]();
+  await changes.next();
+  expect(files()).toHaveLength(2);
+  await changes.return!();
+  expect(files()).toHaveLength(1);
+  await reader.close();
+  expect(files()).toEqual([]);
+});
+
+test.each(seeds(1, 20))("a set of ranges has exactly their keys, seed %i", (seed) => {
+  const random = new SeededRandom(seed);
+  const ranges = new KeyRanges();
+  const all = Array.from({ length: 6 }, () => [1 + random.below(40), random.below(40)]);
+  for (const [start, end] of all) ranges.add({ key: Uint8Array.of(start), rangeEnd: Uint8Array.of(end) });
+  for (let key = 1; key < 45; key++)
+    expect(ranges.has(Uint8Array.of(key))).toBe(
+      all.some(([start, end]) => start <= key && (end === 0 || key < end)),
+    );
+});
