@@ -3,13 +3,13 @@
 // every full backup, and replays every archive.
 
 import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { errorText, SILENT } from "#base";
 import { type DatabaseContent, loadDatabase, membershipIn, OfflineError } from "#offline";
 import { allOrNothing, databasePaths, dataDirPaths } from "#storage";
 import { withSnapshotFile } from "./fetch-backup.js";
 import { type Period, periodsOf } from "./replay/inventory.js";
+import { temporaryDirectory } from "./replay/scratch.js";
 import { BackupSource, type SourceOptions } from "./replay/source.js";
 import { archiveProblems } from "./replay/verify-archive.js";
 import { restoreSnapshot } from "./restore.js";
@@ -43,7 +43,7 @@ export async function verifySnapshot(
   skipHashCheck: boolean,
   identities: Identities = [],
 ): Promise<SnapshotContent> {
-  const directory = mkdtempSync(join(tmpdir(), "etcd-verify-"));
+  const directory = mkdtempSync(join(temporaryDirectory(), "etcd-verify-"));
   const dataDir = join(directory, "data");
   const verify = async (snapshotPath: string): Promise<SnapshotContent> => {
     await restoreSnapshot({ ...MEMBER, snapshotPath, dataDir, skipHashCheck }, SILENT);

@@ -22,6 +22,7 @@ import { measureLists } from "./lists.mjs";
 import { measureLoad } from "./load.mjs";
 import { Members } from "./members.mjs";
 import { measureQueue } from "./queue.mjs";
+import { measureRestore, measureUndo } from "./recovery.mjs";
 import { commit, Report } from "./report.mjs";
 import { measureRestarts } from "./restarts.mjs";
 import { measureScale } from "./scale.mjs";
@@ -32,12 +33,12 @@ import { measureWatch } from "./watch.mjs";
 const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,cold,kubernetes,large,bad-day; clients includes queue
+                        catch-up,cold,kubernetes,restore,undo,large,bad-day; clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --scenarios LIST      of the bad-day section (default: all); calm always runs
   --quick               small sizes: to see that it works, not to learn figures
   --rounds N            rounds of each load (default 5)
-  --scale-keys N        keys of the scale and restarts sections (default 1000000)
+  --scale-keys N        keys of the scale, restarts and restore sections; undo has 1.6 times as many (default 1000000)
   --revisions N         revisions added before the compaction (default half of the keys)
   --objects N           objects of 15 KB in the large section (default 1000000)
   --name NAME           name of the result (default: bench and the time)
@@ -91,6 +92,8 @@ const SECTIONS = {
   "catch-up": measureCatchUp,
   cold: measureCold,
   kubernetes: measureKubernetes,
+  restore: measureRestore,
+  undo: measureUndo,
   large: measureLarge,
   "bad-day": measureBadDay,
 };

@@ -43,7 +43,7 @@ export class Scratch {
 }
 
 /** Returns $TMPDIR if it is set, and otherwise whichever of /tmp and /var/tmp has more free disk space. */
-function temporaryDirectory(): string {
+export function temporaryDirectory(): string {
   const usual = tmpdir();
   return !process.env["TMPDIR"] && freeDiskBytes(LARGE_TMP) > freeDiskBytes(usual) ? LARGE_TMP : usual;
 }

@@ -36,8 +36,11 @@ export const START_MS = Date.UTC(2026, 0, 1);
 const PREFIXES = ["/a/", "/b/", "/c/"];
 
 export interface RecordingOptions {
+  /** In hex. */
   readonly clusterId?: string;
+  /** The ID of the history. */
   readonly history?: string;
+  /** The time before the first mark. Each mark is one second later. */
   readonly startMs?: number;
   /** Compresses all files, and encrypts them to this public key. */
   readonly recipient?: string;
@@ -220,8 +223,8 @@ export class Recording {
     else if (roll < 86) this.apply(Operation.LeaseRevoke, { ID }, user);
     else if (roll < 89 && compacts)
       this.apply(Operation.Compaction, { revision: BigInt(this.revision - random.below(5)) });
-    else if (roll < 92)
-      this.apply(this.state.auth.enabled ? Operation.AuthDisable : Operation.AuthEnable, {});
+    else if (roll < 92 && this.state.auth.enabled) this.apply(Operation.AuthDisable, {});
+    else if (roll < 92) this.apply(Operation.AuthEnable, {});
     else if (roll < 94) this.apply(Operation.AuthUserAdd, { name: `u${ID}`, options: { noPassword: true } });
     else if (roll < 95) this.apply(Operation.Alarm, { action: 1, memberID: 1n, alarm: 1 });
     else if (roll < 98) this.apply(Operation.Alarm, { action: 2, memberID: 1n, alarm: 1 });

@@ -84,7 +84,7 @@ snapshot cannot be restored.
 Given a backup directory or s3://BUCKET/PREFIX, it does that with every full backup, reads every archive file,
 and replays every span. It prints the numbers of files, spans and gaps.
 
-The directory is created in $TMPDIR, or else in /tmp, which needs free space for the whole database.
+The directory is created in $TMPDIR, or else in /tmp or /var/tmp. It needs free space for the whole database.
 ${IN_A_BUCKET}`,
       flags: [SKIP_HASH_CHECK, IDENTITY, HISTORY, CLUSTER_ID],
       run: verify,
