@@ -75,7 +75,9 @@ export async function showHistory(
   }
 }
 
-/** The Go etcd has no timeline, and a member without a quorum cannot serve it. The page then omits the times. */
+/**
+ * The Go etcd has no timeline, and a member without a quorum cannot serve it. The page then omits the times.
+ */
 function marksOf(signal: AbortSignal): Promise<readonly Mark[]> {
   return call<{ marks?: Mark[] }>("timeline/marks", {}, signal).then(
     ({ marks = [] }) => marks,

@@ -124,8 +124,9 @@ test("a time is converted with the member's timeline", async () => {
   await client.call(timelinepb.Timeline.method.marks, {});
   await kv.put("/app/a", "1");
   const { marks } = await client.call(timelinepb.Timeline.method.marks, {});
-  const time = new Date(Number(marks.at(-1)!.timeMs));
-  await expect.poll(() => Date.now()).toBeGreaterThan(time.getTime() + 1);
+  // Marks move by a few milliseconds when the timeline corrects its offset to the wall clock.
+  const time = new Date(Number(marks.at(-1)!.timeMs) + 100);
+  await expect.poll(() => Date.now()).toBeGreaterThan(time.getTime() + 100);
   await kv.delete("/app/a");
   expect((await ctl("export", "--at", time.toISOString())).stdout).toContain('"value":"1"');
   expect((await ctl("diff", "/app/", "--at", time.toISOString())).stdout).toBe('- "a"\n');
@@ -135,6 +136,9 @@ test("a time is converted with the member's timeline", async () => {
   expect((await ctl("undo", "/app/", "--to=100d", "--yes")).stderr).toContain(
     "times of revisions only since",
   );
+  const all = await ctl("history", "/app/", "--since=100d");
+  expect(all.stderr).toContain("all known changes are listed");
+  expect(all.stdout.match(/created|deleted/g)).toEqual(["created", "deleted", "created"]);
 });
 
 test("nothing is written without a confirmation, or with bad arguments", async () => {
@@ -214,7 +218,8 @@ describe("from backups", () => {
     await expect.poll(async () => (await first.ctl("export", "--from", backupDir)).code).toBe(0);
     await first.kv.txn({ success: [op.put("/app/a", "1"), op.put("/app/b", "1"), op.put("/app/c", "1")] });
     await first.kv.txn({ success: [op.delete("/app/a"), op.put("/app/b", "2"), op.put("/app/c", "2")] });
-    // A member archives its last entries when it stops.
+    const archived = async (): Promise<string> => (await first.ctl("export", "--from", backupDir)).stdout;
+    await expect.poll(archived, { interval: 500 }).toContain('"mod_revision":3');
     await first.server.stop();
     const { kv, ctl, keys } = await start({ dataDir });
     await kv.compact(3);
@@ -264,5 +269,8 @@ describe("from backups", () => {
     const { stdout } = await ctl("undo", "/app/", "--from", file, "--yes");
     expect(stdout).toContain("The single changes of revisions 3 to 4 are unknown.");
     expect(await keys()).toEqual(["/app/a=1", "/app/b=2"]);
+    expect((await ctl("undo", "/app/a", "--from", file, "--dry-run")).stderr).toContain(
+      "none of the selected keys shows",
+    );
   });
 });

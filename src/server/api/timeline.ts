@@ -13,7 +13,9 @@ export class TimelineService {
     private readonly responder: Responder,
   ) {}
 
-  /** The read is linearizable, because a partitioned member would report an old revision for a recent time. */
+  /**
+   * The read is linearizable, because a partitioned member would report an old revision for a recent time.
+   */
   marks(call: UnaryCall, message: Uint8Array): void {
     this.responder.read(call, decodeMessage(timelinepb.MarksRequestSchema, message), () => {
       this.timeline.mark();

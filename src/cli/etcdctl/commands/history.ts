@@ -1,14 +1,14 @@
 // `etcdctl history`, which lists the changes of a prefix, oldest first. It prefers the backups of --from to
 // the cluster's history, because only they know who made a change.
 
-import { badArgs } from "../../command/command.js";
+import { badArgs, ExitError } from "../../command/command.js";
 import { formatTime } from "../../flags/index.js";
 import { quoteBytes, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
 import type { Change } from "../undo/cluster-history.js";
 import { Past, quietClient, SOURCE_FLAGS } from "../undo/past.js";
-import { pointFlags, pointOf, TIMES_HELP } from "../undo/points.js";
+import { type Point, pointFlags, pointOf, TIMES_HELP } from "../undo/points.js";
 import { SELECTION_FLAGS, selectionOf } from "../undo/selection.js";
 
 export const HISTORY_COMMAND: CtlCommand = {
@@ -38,7 +38,7 @@ async function history(context: Context): Promise<undefined> {
   const isJson = await context.wantsJson();
   const past = new Past(context, await quietClient(context), selection);
   const backups = flags.text("from") === "" ? undefined : (await past.inBackups("newest")).backups;
-  const after = since && (await past.revisionOf(since));
+  const after = since && (await startOf(past, since, context));
   const upTo = until ? await past.revisionOf(until) : (await past.cluster.header()).revision;
   if (after !== undefined && after > upTo) throw badArgs("--since is later than --until");
   if (!isJson) streams.out(rowOf(["TIME", "REVISION", "USER", "CHANGE", "KEY"]));
@@ -50,6 +50,19 @@ async function history(context: Context): Promise<undefined> {
       streams.err(`The changes of revisions ${one.after + 1} to ${one.upTo} are compacted; ${remedy}.\n`);
     }
     await streams.drained?.();
+  }
+}
+
+/** Returns undefined if no source knows the time, as when it is before the members started. */
+async function startOf(past: Past, since: Point, { streams }: Context): Promise<number | undefined> {
+  try {
+    return await past.revisionOf(since);
+  } catch (error) {
+    if (!(error instanceof ExitError) || "revision" in since) throw error;
+    streams.err(
+      `Warning: all known changes are listed, because --since cannot be applied: ${error.message}\n`,
+    );
+    return undefined;
   }
 }
 

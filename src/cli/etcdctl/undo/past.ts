@@ -105,15 +105,13 @@ export class Past {
   /** Finds a point in the backups, and checks that they are of this cluster's history. */
   async inBackups(point: RestorePoint): Promise<Found> {
     const { clusterId } = await this.cluster.header();
-    // A snapshot file does not record its cluster, so only its keys can be checked.
-    const isFile =
-      /\.db(\.gz)?(\.age)?$/.test(this.location) ||
-      statSync(this.location, { throwIfNoEntry: false })?.isFile();
-    const selected = this.context.flags.text("cluster-id") || (isFile ? "" : hexId(clusterId));
+    const selected = this.context.flags.text("cluster-id") || (isFile(this.location) ? "" : hexId(clusterId));
     let reader = await openBackupsOf(this.context, selected);
     const found = await orExit(ExitCode.IO, () => reader.resolve(point));
     let end: ResolvedPoint = found;
     if (found.history !== undefined && point !== "newest") {
+      // After a restore, two histories can have this revision. The reader then asks the operator to choose.
+      await orExit(ExitCode.IO, () => reader.resolve({ revision: found.revision }));
       reader = await openBackupsOf(this.context, selected, found.history);
       // An archive with a missing file has no newest state, but the point before that file is still good.
       end = await reader.resolve("newest").catch((error: Error) => {
@@ -156,7 +154,20 @@ export class Past {
     const backedUp = await collect(this.keysAt({ revision, backups: { reader, end: revision } }));
     const kv = contradiction(backedUp, revision, live, liveRevision);
     if (kv !== undefined) throw foreign(`they disagree about ${quoteBytes(kv.key)} at revision ${revision}`);
+    if (isFile(this.location) && ![...live.values()].some((one) => one.createRevision <= revision)) {
+      this.context.streams.err(
+        `Warning: none of the selected keys shows that ${this.location} is a snapshot of this cluster.\n`,
+      );
+    }
   }
+}
+
+/**
+ * Whether the location is a snapshot file. That does not record its cluster, so only its keys can be checked.
+ */
+function isFile(location: string): boolean {
+  if (location.startsWith("s3://")) return /\.db(\.gz)?(\.age)?$/.test(location);
+  return statSync(location, { throwIfNoEntry: false })?.isFile() === true;
 }
 
 /**
