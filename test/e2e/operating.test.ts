@@ -146,9 +146,11 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
 
     expect(await run(settings, next("Backups"))).toContain("Snapshot saved at backup.db");
     const [scheduled, listBackups, fetched] = next("Backups").split("\n");
-    await start([1, 2, 3], cluster + flagsIn(scheduled));
+    const continuous = next("Continuous backup").replace(/ +#.*/, "");
+    await start([1, 2, 3], cluster + flagsIn(scheduled) + flagsIn(continuous));
     const name = await eventually("a backup", async () => /^etcd-\S+\.db/.exec(await run(listBackups))?.[0]);
     expect(await run(fetched.replace("NAME", name))).toBe(`Backup saved at ${name}\n`);
+    await eventually("a span", async () => (await run(`${listBackups} --spans`)).includes("-new-"));
 
     await run(settings, "etcdctl put greeting late");
     await Promise.all([...members.values()].map((member) => member.end()));
