@@ -48,8 +48,8 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
   const available = Math.max(limitBytes, MEMORY_LIMIT_MIN) - RUNTIME_BYTES;
   const share = (divisor: number): number => Math.floor(available / divisor);
   return {
-    collectAtBytes: Math.floor(available * 0.7),
-    shedAtBytes: Math.floor(available * 0.6),
+    collectAtBytes: Math.floor(available * 0.6),
+    shedAtBytes: Math.floor(available * 0.5),
     requestBytes: Math.max(share(12), 2 * requestBytesMax),
     connections: share(128 * KIB),
     wholeResponseBytes: share(160),

@@ -51,7 +51,7 @@ test("sheds only as much output as necessary", () => {
   heap.output = 150 * MIB;
   clock.advance(1000);
   expect(heap.fixed + heap.output + heap.garbage).toBeLessThan(plan.shedAtBytes);
-  expect(heap.output).toBeGreaterThan(50 * MIB);
+  expect(heap.output).toBeGreaterThan(40 * MIB);
   expect(warnings).toEqual([expect.stringContaining("close to the memory limit")]);
 });
 
