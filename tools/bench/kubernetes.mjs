@@ -177,7 +177,7 @@ function addRows(report, results, [ours, other]) {
   ]) {
     row(`${EVENTS} events, one after another, ${text}`, `events ${when}`, eventsTarget);
     row(`${PODS} pods of 15 KB ${text}`, `pods ${when}`, target);
-    row(`a list of ${PODS} pods ${text}`, `list ${when}`, target);
+    row(`a list of ${PODS} pods ${text}`, `list ${when}`, target && atLeast(1.2));
     row(`their deletion ${text}`, `delete ${when}`, target);
   }
   const name = `nodes with 30 pods each, p99 of writes below ${P99_MS_MAX} ms`;
