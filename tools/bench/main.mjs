@@ -9,6 +9,7 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { measureArchive } from "./archive.mjs";
 import { measureBadDay, SCENARIOS } from "./bad-day.mjs";
 import { measureCatchUp } from "./catch-up.mjs";
 import { measureClients } from "./clients.mjs";
@@ -33,7 +34,7 @@ import { measureWatch } from "./watch.mjs";
 const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,cold,kubernetes,restore,undo,large,bad-day; clients includes queue
+                        catch-up,cold,archive,kubernetes,restore,undo,large,bad-day; clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --scenarios LIST      of the bad-day section (default: all); calm always runs
   --quick               small sizes: to see that it works, not to learn figures
@@ -91,6 +92,7 @@ const SECTIONS = {
   cluster: measureCluster,
   "catch-up": measureCatchUp,
   cold: measureCold,
+  archive: measureArchive,
   kubernetes: measureKubernetes,
   restore: measureRestore,
   undo: measureUndo,
