@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { inventoryOf, newestArguments } from "#backup";
 import { SeededRandom } from "#base";
 import { hashKvOfFile } from "#offline";
 import { Operation } from "#proto";
@@ -83,6 +84,7 @@ test("restores the newest state, and prints the arguments that pin it", async ()
   const newest = await restore(own.location, "--identity", keyFile);
   expect(await contentOf(newest)).toEqual(stateAt(own, mark));
   const pinned = [own.location, "--history", HISTORY, "--at-revision", String(mark.revision)];
+  expect(newestArguments(await inventoryOf(own.location))).toEqual(pinned);
   expect(newest.stdout).toBe(
     `Restored revision ${mark.revision}, the state at ${iso(mark.timeMs)}, from ${own.backups[1]} and the archive of history ${HISTORY}.\n` +
       `Restore the other members from the same state: etcdutl snapshot restore ${pinned.join(" ")} ...\n`,

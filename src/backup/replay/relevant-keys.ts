@@ -14,7 +14,9 @@
 // left.
 
 import { crc32c } from "#base";
+import { keyOfRecord } from "#mvcc";
 import {
+  type Backend,
   DeleteRangeRequest,
   decodeDeleteRangeRequest,
   decodeKeyValue,
@@ -63,6 +65,28 @@ export class RelevantKeys {
   keeps(record: Uint8Array): boolean {
     const { key, lease } = decodeKeyValue(record);
     if (lease !== NO_LEASE && this.leases.has(lease)) this.addKey(key);
+    return this.has(key);
+  }
+
+  /** Returns a view of a backend that discards the new records of other keys, which nothing reads. */
+  filter(backend: Backend): Backend {
+    return {
+      appendRevision: (main, sub, tombstone, record) => {
+        if (this.has(keyOfRecord(record))) backend.appendRevision(main, sub, tombstone, record);
+      },
+      readRevision: backend.readRevision.bind(backend),
+      deleteRevision: backend.deleteRevision.bind(backend),
+      scanRevisions: backend.scanRevisions.bind(backend),
+      walkRevisions: backend.walkRevisions.bind(backend),
+      get: backend.get.bind(backend),
+      put: backend.put.bind(backend),
+      delete: backend.delete.bind(backend),
+      scan: backend.scan.bind(backend),
+      spaceOf: backend.spaceOf.bind(backend),
+    };
+  }
+
+  private has(key: Uint8Array): boolean {
     const bit = bitOf(key);
     return (this.hashes[bit >>> 3] & (1 << (bit & 7))) !== 0 || this.ranges.has(key);
   }

@@ -9,7 +9,7 @@ import { CompactionProgress } from "#mvcc";
 import {
   decodeConfChange,
   decodeKeyValue,
-  type Entry,
+  Entry,
   EntryOutcome,
   EntryType,
   type KeyValue,
@@ -22,6 +22,7 @@ import {
 } from "#proto";
 import { State } from "#state";
 import { BboltBackend, NodeDisk } from "#storage";
+import type { RelevantKeys } from "./relevant-keys.js";
 import type { KeyChange, KeyRange } from "./types.js";
 
 /** The pending writes at which the database is committed. */
@@ -56,17 +57,27 @@ export class Replayer {
   private readonly request = new ParsedRequest();
   private readonly outcome = new EntryOutcome(new WireWriter());
 
-  private constructor(private readonly backend: BboltBackend) {
+  private constructor(
+    private readonly backend: BboltBackend,
+    relevant: RelevantKeys | undefined,
+  ) {
     const config = { ...defaultConfig(), ...SETTINGS };
-    this.state = new State(backend, NO_TOKENS, { config, random: new SeededRandom(0), logger: SILENT });
+    this.state = new State(relevant?.filter(backend) ?? backend, NO_TOKENS, {
+      config,
+      random: new SeededRandom(0),
+      logger: SILENT,
+    });
   }
 
-  /** @param path a temporary database, which is changed in place */
-  static async open(path: string): Promise<Replayer> {
+  /**
+   * @param path a temporary database, which is changed in place
+   * @param relevant if given, only these keys can be read
+   */
+  static async open(path: string, relevant?: RelevantKeys): Promise<Replayer> {
     const disk = new NodeDisk();
     const backend = await BboltBackend.open({ disk, path, unsafeNoFsync: true, inProcess: true });
     try {
-      return new Replayer(backend);
+      return new Replayer(backend, relevant);
     } catch (error) {
       await backend.close();
       throw error;
@@ -95,11 +106,16 @@ export class Replayer {
     return CAUSES.has(this.parse(entry));
   }
 
+  /** The entry's data is needed only during the call. */
   apply(entry: Entry): void {
-    if (entry.type === EntryType.ConfChange) this.state.applyChange(decodeConfChange(entry.data));
-    if (this.parse(entry) === NO_OPERATION) return;
+    const { term, index, type, data } = entry;
+    if (type === EntryType.ConfChange) this.state.applyChange(decodeConfChange(copyBytes(data)));
+    const operation = this.parse(entry);
+    if (operation === NO_OPERATION) return;
+    // The store copies keys and values. The other parts of the state may retain views, such as permissions.
+    const owned = CAUSES.has(operation) ? entry : new Entry(term, index, type, copyBytes(data));
     this.outcome.reset(false, 0);
-    this.state.apply(this.request, entry, 0, this.outcome);
+    this.state.apply(this.request, owned, 0, this.outcome);
   }
 
   /** Finishes all compactions, and writes everything to the file. */

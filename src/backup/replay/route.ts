@@ -6,23 +6,10 @@ import { errorText } from "#base";
 import { OfflineError } from "#offline";
 import type { Entry } from "#proto";
 import type { Mark } from "#server";
-import {
-  ArchiveError,
-  type Base,
-  chainFrom,
-  checkContinues,
-  decodeSegment,
-  type History,
-  type Segment,
-  type SegmentFile,
-} from "../archive/index.js";
-import { type BackupStore, type Identities, readDecoded } from "../store/index.js";
+import { ArchiveError, type Base, chainFrom, type History, type SegmentFile } from "../archive/index.js";
 import type { Replayer } from "./replayer.js";
+import type { SegmentReader } from "./segment-reader.js";
 import type { RestorePoint } from "./types.js";
-
-/** How many segments are read ahead, to hide the latency of S3. They may total about this many bytes. */
-const AHEAD_SEGMENTS = 8;
-const AHEAD_BYTES = 1 << 20;
 
 export interface Route {
   /** The name of the full backup. */
@@ -43,38 +30,6 @@ export interface Route {
   readonly timeMs: number | undefined;
 }
 
-export class SegmentReader {
-  constructor(
-    private readonly store: BackupStore,
-    private readonly identities: Identities,
-  ) {}
-
-  async read(file: SegmentFile): Promise<Segment> {
-    const chunks: Uint8Array[] = [];
-    for await (const chunk of readDecoded(this.store, file.path, this.identities)) chunks.push(chunk);
-    return decodeSegment(Buffer.concat(chunks), file);
-  }
-
-  /** Yields the segments of a chain, and checks that each continues the one before it. */
-  async *readChain(files: readonly SegmentFile[]): AsyncGenerator<Segment, void> {
-    const ahead: Promise<Segment>[] = [];
-    let [next, bytes] = [0, 0];
-    for (const [at, file] of files.entries()) {
-      for (; next < files.length && ahead.length < AHEAD_SEGMENTS && bytes < AHEAD_BYTES; next++) {
-        const reading = this.read(files[next]);
-        // A failure is thrown below, in its turn. It does not matter if the caller stops before it.
-        reading.catch(() => {});
-        ahead.push(reading);
-        bytes += files[next].bytes;
-      }
-      const segment = await ahead.shift()!;
-      bytes -= file.bytes;
-      if (at > 0) checkContinues(segment, files[at - 1]);
-      yield segment;
-    }
-  }
-}
-
 /** Reads the marks after a base to find a point. @param endMs the time at which the base's span ends */
 export async function findRoute(
   reader: SegmentReader,
@@ -87,7 +42,7 @@ export async function findRoute(
   const start = { backup: base.name, history, base };
   if (point === "newest") {
     const last = chain.at(-1);
-    const mark = last === undefined ? base : (await reader.read(last)).marks.at(-1);
+    const mark = last === undefined ? base : (await reader.marksOf(last)).at(-1);
     const index = last?.last ?? base.index;
     const revision = mark?.index === index ? mark.revision : undefined;
     return { ...start, segments: chain, index, revision, isOpenEnded: false, timeMs: endMs };

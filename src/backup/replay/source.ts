@@ -20,8 +20,9 @@ import { FullBackup } from "./full-backup.js";
 import { type Inventory, inventoryOf, loadInventory } from "./inventory.js";
 import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
-import { findRoute, type Route, replay, SegmentReader } from "./route.js";
+import { findRoute, type Route, replay } from "./route.js";
 import { Scratch } from "./scratch.js";
+import { SegmentReader } from "./segment-reader.js";
 import type { KeyRange, RestorePoint } from "./types.js";
 
 export interface SourceOptions extends Selection {
@@ -147,7 +148,7 @@ export class BackupSource {
     }
     const path = this.scratch.path();
     await backup.copyTo(path, route.revision ?? backup.revision, relevant);
-    const replayer = await Replayer.open(path);
+    const replayer = await Replayer.open(path, relevant);
     return { path, replayer, close: () => replayer.close().finally(() => rmSync(path, { force: true })) };
   }
 

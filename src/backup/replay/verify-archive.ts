@@ -13,7 +13,7 @@ export async function archiveProblems(source: BackupSource, inventory: Inventory
     work.catch((error) => problems.add(errorText(error)));
   for (const history of inventory.histories) {
     for (const missing of missingFiles(inventory, history)) problems.add(missing);
-    for (const segment of history.segments) await attempt(source.segments.read(segment));
+    for (const segment of history.segments) await attempt(source.segments.marksOf(segment));
     for (const base of history.bases) await attempt(source.startOf({ backup: base.name, base }));
     for (const span of history.spans) {
       const route = source.routeIn({ history, span }, { revision: 0 }, "newest");
