@@ -22,10 +22,12 @@ import {
   type SegmentFile,
 } from "./names.js";
 import { prune } from "./retention.js";
-import { isDue, mayBegin, type Standing } from "./schedule.js";
+import { isDue, mayBegin, type Standing, WRITER_WAIT_MS } from "./schedule.js";
 import { entryChecksum } from "./segment.js";
 
 const POLL_MS = 250;
+/** How often the writer takes new entries from Raft's log, which may hold as few as 5,000. */
+const KEEP_MS = 50;
 const RETRY_MS = 1000;
 const WARNING_INTERVAL_MS = 30_000;
 /** How long a member that stops tries to archive its last entries. */
@@ -76,6 +78,7 @@ export class Archiver {
   private unsavedBase: string | undefined;
   private warnedAtMs: number | undefined;
   private timer: Timer | undefined;
+  private keepTimer: Timer | undefined;
   private running: Promise<void> = Promise.resolve();
   private isClosing = false;
 
@@ -93,6 +96,7 @@ export class Archiver {
 
   start(): void {
     this.schedule(0);
+    this.keepEntries();
   }
 
   /** Archives the remaining entries. It takes at most `FINISH_MS`, whatever the destination does. */
@@ -100,6 +104,7 @@ export class Archiver {
     const { clock, log, logger, store } = this.options;
     this.isClosing = true;
     clock.clearTimer(this.timer);
+    clock.clearTimer(this.keepTimer);
     let isFinished = false;
     const finish = async (): Promise<void> => {
       await this.running;
@@ -143,6 +148,15 @@ export class Archiver {
       if (!this.wantsToWrite()) return this.schedule(POLL_MS);
       this.running = this.tryRound().then((isDone) => this.schedule(isDone ? POLL_MS : RETRY_MS));
     });
+  }
+
+  /** Only a writer whose destination works keeps entries, so an outage does not add to the member's memory. */
+  private keepEntries(): void {
+    const { clock, log } = this.options;
+    if (log.isStopped()) return;
+    const isWriter = this.tip?.writer === log.memberId && this.lagMs < 2 * WRITER_WAIT_MS;
+    log.keepFrom(isWriter ? this.tip?.last : undefined);
+    this.keepTimer = clock.setTimer(isWriter ? KEEP_MS : POLL_MS, () => this.keepEntries());
   }
 
   private wantsToWrite(): boolean {

@@ -6,9 +6,12 @@ import { type Clock, endOf, WireReader } from "#base";
 import { Entry, EntryType, Operation } from "#proto";
 import { confirmed, proposeOwn, type Server, type Timeline } from "#server";
 import { CommittedReader } from "#storage";
+import { RecentEntries } from "./recent-entries.js";
 
 /** How long a segment waits for a quorum. After that it is written without advancing the archive's time. */
 const CONFIRM_MS = 500;
+/** The most that one call of `keepFrom` adds. */
+const KEEP_BYTES = 16 * 1024 * 1024;
 
 export interface MemberLog {
   /** In hex. */
@@ -25,6 +28,8 @@ export interface MemberLog {
    * @param bytesMax may be exceeded by one batch of entries
    */
   read(from: number, to: number, bytesMax: number): Promise<readonly Entry[]>;
+  /** Keeps the applied entries from `index` on in memory, as far as they fit. Undefined keeps none. */
+  keepFrom(index: number | undefined): void;
   /** Resolves to true once the member has applied everything that was committed at the time of the call. */
   confirm(): Promise<boolean>;
   /** Proposes a request that changes nothing, so that the log ends in an entry that identifies it. */
@@ -33,6 +38,7 @@ export interface MemberLog {
 
 export function memberLogOf({ booted, replica, state, tasks }: Server, clock: Clock): MemberLog {
   const wal = new CommittedReader(booted.origin.disk, booted.origin.wal.directory);
+  const recent = new RecentEntries();
   return {
     clusterId: booted.clusterId.toString(16),
     memberId: booted.localId.toString(16),
@@ -44,12 +50,21 @@ export function memberLogOf({ booted, replica, state, tasks }: Server, clock: Cl
       return { rank, isOnlyMember: members.length === 1 };
     },
     async read(from, to, bytesMax) {
+      const cached = recent.read(from, to, bytesMax);
+      if (cached.length > 0) return cached.map(withoutToken);
       const inMemory = replica.firstIndexInMemory;
       const entries =
         from >= inMemory
           ? replica.node.committedEntries(from, to + 1, bytesMax)
           : await wal.read(from, Math.min(to, inMemory - 1), bytesMax);
       return entries.map(withoutToken);
+    },
+    keepFrom(index) {
+      recent.dropBefore(index ?? Number.POSITIVE_INFINITY);
+      if (index === undefined) return;
+      const from = Math.max(recent.next ?? index, replica.firstIndexInMemory);
+      if (from <= replica.appliedIndex)
+        recent.add(replica.node.committedEntries(from, replica.appliedIndex + 1, KEEP_BYTES));
     },
     async confirm() {
       if (!replica.hasLeader) return false;

@@ -150,6 +150,7 @@ export class FakeMember {
       place: () => ({ rank, isOnlyMember: this.size === 1 }),
       read: async (from, to) =>
         from < this.first ? [] : cluster.entries.slice(from - 1, Math.min(to, from + 50)),
+      keepFrom: () => {},
       confirm: async () => {
         this.tick();
         return !this.isPartitioned;
