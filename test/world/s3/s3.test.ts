@@ -69,6 +69,8 @@ describe.runIf(have("s3"))("backups in a bucket", () => {
     expect(await snapshot("status", `${URL}/${name}`)).toEqual(await snapshot("status", name));
     expect(await snapshot("restore", `${URL}/${name}`, "--data-dir", "restored")).toMatchObject({ code: 0 });
     expect(readdirSync(folder).sort()).toEqual(["etcd", name, "restored", "s3"]);
+    const newest = await snapshot("restore", URL, "--data-dir", "newest");
+    expect(newest.stdout).toMatch(/^Restored revision 1, /);
     for (const [source, reason] of [
       [`${URL}/none`, `cannot read ${URL}/none: The specified key does not exist.`],
       ["s3://backups", "s3://backups contains no backups"],
