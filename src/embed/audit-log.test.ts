@@ -218,14 +218,14 @@ test("logs the expiry of a lease", async () => {
   const { lease } = (await start({ heartbeatIntervalMs: 10, electionTimeoutMs: 100 })).client();
   const { id } = await lease.grant(1);
   // The member logs the revocation before it reports that the lease is gone.
-  await expect.poll(async () => (await lease.leases()).leases, { timeout: 60_000 }).toEqual([]);
+  await expect.poll(async () => (await lease.leases()).leases).toEqual([]);
   expect((await finish()).at(-1)).toMatchObject({
     method: "LeaseRevoke",
     via: "expiry",
     lease: id.toString(16),
     keys: 0,
   });
-}, 90_000);
+});
 
 test("a write that cannot be committed has an unknown outcome, even if its client has left", async () => {
   const client = (await start({ strictReconfigCheck: false })).client();
@@ -234,14 +234,14 @@ test("a write that cannot be committed has an unknown outcome, even if its clien
   const left = new AbortController();
   const put = client.kv.put("k", SECRET, { signal: left.signal }).catch(() => "aborted");
   const metrics = async () => (await fetch(`http://127.0.0.1:${etcd?.clientPort()}/metrics`)).text();
-  await expect.poll(metrics, { timeout: 60_000 }).toMatch(/msg_received_total\{grpc_method="Put".* 1\n/);
+  await expect.poll(metrics).toMatch(/msg_received_total\{grpc_method="Put".* 1\n/);
   // The calls of a connection are dispatched in order, so the put has been proposed after this.
   await client.kv.get("k", { serializable: true });
   left.abort();
   await put;
   const puts = (await finish()).filter(({ method }) => method === "Put");
   expect(puts).toMatchObject([{ key: "k", outcome: "unknown" }]);
-}, 90_000);
+});
 
 test("rejects an unusable path at startup", async () => {
   await expect(start({ auditLog: directory })).rejects.toThrow(

@@ -60,7 +60,7 @@ test("a login's token is in no file, although the write after it is archived", a
   );
   const sought = ["after the login", token.split(".")[0], root.password];
   expect(sought.map((text) => content.includes(text))).toEqual([true, false, false]);
-}, 60_000);
+});
 
 test("another cluster with the same ID gets its own history and full backup at once", async () => {
   for (const count of [1, 2]) {
@@ -70,7 +70,7 @@ test("another cluster with the same ID gets its own history and full backup at o
   const [first, second] = await histories();
   expect(second.clusterId).toBe(first.clusterId);
   expect(second.bases[0].name).not.toBe(first.bases[0].name);
-}, 60_000);
+});
 
 test("the flag is rejected without a backup location", async () => {
   await expect(Etcd.start(SETTINGS, { memory: true })).rejects.toThrow("set --backup-dir or --backup-url");
