@@ -8,7 +8,8 @@ const LIMITS = [256, 300, 512, 1024, 4096, 65_536].map((mib) => mib * MIB);
 test.each(LIMITS)("the queues of a leader fit below the point of shedding at a limit of %d", (limit) => {
   const plan = planMemory(limit, REQUEST_BYTES);
   const log = plan.snapshotLogBytes + plan.laggingLogBytes + 2 * plan.inflightBytes;
-  const queues = plan.requestBytes + plan.recordCacheBytes + plan.diskBacklogBytes / 2;
+  const queues =
+    plan.requestBytes + plan.recordCacheBytes + plan.archiveCacheBytes + plan.diskBacklogBytes / 2;
   expect(log + queues).toBeLessThan(plan.shedAtBytes);
   expect(plan.shedAtBytes).toBeLessThan(plan.collectAtBytes);
   expect(plan.collectAtBytes).toBeLessThan(limit);

@@ -35,6 +35,8 @@ export interface MemoryPlan {
   /** The older entries that are kept for slow followers, and for followers that receive a snapshot. */
   readonly catchUpLogBytes: number;
   readonly laggingLogBytes: number;
+  /** The entries that continuous backup keeps for its next segment. */
+  readonly archiveCacheBytes: number;
   /** The entries in flight to one follower. */
   readonly inflightBytes: number;
   /** The writes that wait for a database commit before the leader delays further ones. */
@@ -58,6 +60,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
     snapshotLogBytes: share(16),
     catchUpLogBytes: share(32),
     laggingLogBytes: share(8),
+    archiveCacheBytes: share(32),
     inflightBytes: share(32),
     commitBacklogBytes: share(64),
     diskBacklogBytes: share(6),

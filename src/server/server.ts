@@ -4,7 +4,7 @@
 
 import type { TokenProvider } from "#auth";
 import type { Clock, Failure } from "#base";
-import type { Environment } from "#config";
+import type { Environment, MemoryPlan } from "#config";
 import type { PeerHost } from "#peer";
 import { Replica, type ReplicaEnvironment } from "#replica";
 import { State } from "#state";
@@ -115,6 +115,11 @@ export class Server {
     this.halt();
     await inTurn([() => this.settle(), () => closeAll(this.booted.files)]);
     this.auditLog?.record("AuditStop", "server", undefined, () => {});
+  }
+
+  /** The shares of the memory limit, if there is one. */
+  get memoryPlan(): MemoryPlan | undefined {
+    return this.environment.bounds?.memory;
   }
 
   private createReconciler({ ask }: OtherMembers, environment: Environment): Reconciler {

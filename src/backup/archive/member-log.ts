@@ -3,10 +3,11 @@
 // destination the backlog takes no more space than the WAL segments that --max-wals retains anyway.
 
 import { type Clock, endOf, WireReader } from "#base";
+import { lowered } from "#config";
 import { Entry, EntryType, Operation } from "#proto";
 import { confirmed, proposeOwn, type Server, type Timeline } from "#server";
 import { CommittedReader } from "#storage";
-import { RecentEntries } from "./recent-entries.js";
+import { RECENT_BYTES_MAX, RecentEntries } from "./recent-entries.js";
 
 /** How long a segment waits for a quorum. After that it is written without advancing the archive's time. */
 const CONFIRM_MS = 500;
@@ -36,9 +37,10 @@ export interface MemberLog {
   proposeNothing(): void;
 }
 
-export function memberLogOf({ booted, replica, state, tasks }: Server, clock: Clock): MemberLog {
+export function memberLogOf({ booted, memoryPlan, replica, state, tasks }: Server, clock: Clock): MemberLog {
   const wal = new CommittedReader(booted.origin.disk, booted.origin.wal.directory);
-  const recent = new RecentEntries();
+  const recent = new RecentEntries(lowered(RECENT_BYTES_MAX, memoryPlan?.archiveCacheBytes));
+  const keepBytes = lowered(KEEP_BYTES, memoryPlan?.archiveCacheBytes);
   return {
     clusterId: booted.clusterId.toString(16),
     memberId: booted.localId.toString(16),
@@ -64,7 +66,7 @@ export function memberLogOf({ booted, replica, state, tasks }: Server, clock: Cl
       if (index === undefined) return;
       const from = Math.max(recent.next ?? index, replica.firstIndexInMemory);
       if (from <= replica.appliedIndex)
-        recent.add(replica.node.committedEntries(from, replica.appliedIndex + 1, KEEP_BYTES));
+        recent.add(replica.node.committedEntries(from, replica.appliedIndex + 1, keepBytes));
     },
     async confirm() {
       if (!replica.hasLeader) return false;

@@ -12,6 +12,8 @@ export class RecentEntries {
   private entries: Entry[] = [];
   private bytes = 0;
 
+  constructor(private readonly bytesMax = RECENT_BYTES_MAX) {}
+
   /** The index of the next entry to add; undefined while the cache is empty. */
   get next(): number | undefined {
     const last = this.entries.at(-1);
@@ -21,7 +23,7 @@ export class RecentEntries {
   /** Adds consecutive entries. If they do not follow the cached ones, or do not fit, those are dropped. */
   add(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
-    if (entries[0].index !== this.next || this.bytes >= RECENT_BYTES_MAX)
+    if (entries[0].index !== this.next || this.bytes >= this.bytesMax)
       this.dropBefore(Number.POSITIVE_INFINITY);
     for (const entry of entries) {
       this.entries.push(entry);
