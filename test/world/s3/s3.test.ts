@@ -1,8 +1,9 @@
 // Scheduled backups in a bucket, at an S3 server from npm on the loopback network.
 
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { runTool } from "../../interop/tool.js";
 import { freePort, have, ownBin, S3_MODULES } from "../../support/index.js";
@@ -23,7 +24,8 @@ describe.runIf(have("s3"))("backups in a bucket", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test("a member saves them, etcdctl lists and fetches them, and etcdutl restores them from there", async () => {
+  /** Starts an S3 server, and a member that saves its backups there. Returns the environment for the tools. */
+  async function start(...backupFlags: string[]) {
     const [s3, client, peer] = [await freePort(), await freePort(), await freePort()];
     const server = [join(S3_MODULES, "s3rver/bin/s3rver.js"), "-d", join(folder, "s3"), "-a", "127.0.0.1"];
     programs.push(
@@ -46,15 +48,49 @@ describe.runIf(have("s3"))("backups in a bucket", () => {
       "--advertise-client-urls",
       url,
     ];
-    flags.push(
-      "--listen-peer-urls",
-      `http://127.0.0.1:${peer}`,
-      "--backup-url",
-      URL,
-      "--backup-interval",
-      "1s",
-    );
+    flags.push("--listen-peer-urls", `http://127.0.0.1:${peer}`, "--backup-url", URL, ...backupFlags);
     programs.push(new Program([join(ownBin(), "etcd"), ...flags], { env }));
+    return { ...env, ETCDCTL_ENDPOINTS: url };
+  }
+
+  test("an archive that is compressed and encrypted serves undo and a restore", async () => {
+    const identity = await generateIdentity();
+    writeFileSync(join(folder, "key"), identity);
+    const encoding = [
+      "--backup-compression=gzip",
+      `--backup-recipients=${await identityToRecipient(identity)}`,
+    ];
+    const options = { env: await start("--backup-continuous", ...encoding), cwd: folder };
+    const run = async (command: string): Promise<string> => {
+      const [tool, ...args] = command.split(" ");
+      const { code, stdout, stderr } = await runTool(join(ownBin(), tool), args, options);
+      expect(code, stderr).toBe(0);
+      return stdout;
+    };
+    const archived = () => run(`etcdctl history /app/ --from ${URL} --identity key`);
+    const clusterId = await eventually(
+      "a backup",
+      async () => /^etcd-(\w+)-/.exec(await run(`etcdctl backup list ${URL}`))?.[1],
+    );
+    // Unlike S3, this server lists a common prefix only if there is an object directly below it.
+    const marker = `${options.env.AWS_ENDPOINT_URL}/backups/etcd/archive-${clusterId}/marker`;
+    expect((await fetch(marker, { method: "PUT", body: "" })).status).toBe(200);
+    await eventually("a span", async () =>
+      (await run(`etcdctl backup list ${URL} --spans`)).includes("-new-"),
+    );
+    for (const command of ["put /app/a 1", "put /app/a 2", "del /app/a", "put /other 1", "compact 5"])
+      await run(`etcdctl ${command}`);
+    await eventually("the archive has the deletion", async () => (await archived()).includes("deleted"));
+    await run(`etcdctl undo /app/ --to-revision 3 --from ${URL} --identity key --yes`);
+    expect(await run("etcdctl get /app/a")).toBe("/app/a\n2\n");
+    const restored = await run(
+      `etcdutl snapshot restore ${URL} --at-revision 2 --identity key --data-dir new`,
+    );
+    expect(restored).toMatch(/^Restored revision 2, /);
+  });
+
+  test("a member saves them, etcdctl lists and fetches them, and etcdutl restores them from there", async () => {
+    const env = await start("--backup-interval", "1s");
     const name = await eventually("a backup is listed", async () => {
       const { stdout } = await runTool(join(ownBin(), "etcdctl"), ["backup", "list", URL], { env });
       return /^etcd-\w+-\w+\.db(?=, )/.exec(stdout)?.[0];
