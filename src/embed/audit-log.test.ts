@@ -128,7 +128,7 @@ test("names the caller on every way in, and logs logins, denials and audited rea
   await auth.addUser("root", SECRET);
   await auth.grantRole("root", "root");
   await auth.addUser(eve, SECRET);
-  await auth.deleteUser("nobody").catch(() => {});
+  await expect(auth.deleteUser("nobody")).rejects.toThrow("user name not found");
   await auth.enable();
   await post("auth/authenticate", { name: SECRET, password: "root" });
   const { token: root } = await post("auth/authenticate", { name: "root", password: SECRET });

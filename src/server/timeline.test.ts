@@ -1,6 +1,7 @@
 // Tests the timeline with clocks that jump, and over a long run.
 
 import { expect, test } from "vitest";
+import { markAt } from "#base";
 import { LATER_CLOCK_MS, MARKS_MAX, Timeline } from "./timeline.js";
 
 /** A member that applies one entry per tick. Entry n is applied at the true time 100 n. */
@@ -21,7 +22,7 @@ function member(): { timeline: Timeline; run(ticks: number, skewMs?: number): vo
 test("a time gives the last revision before it, and none before the first mark", () => {
   const { timeline, run } = member();
   run(10);
-  expect([99, 100, 599, 5000].map((timeMs) => timeline.markAt(timeMs)?.revision)).toEqual([
+  expect([99, 100, 599, 5000].map((timeMs) => markAt(timeline.marksAfter(-1), timeMs)?.revision)).toEqual([
     undefined,
     1,
     5,

@@ -2,7 +2,7 @@
 // turns a time into a revision, for the archive and for clients. It samples on the server's tick, which costs
 // a write nothing. It is kept in memory only, and older marks are thinned out so that its size is bounded.
 //
-// A mark may be late, but should never be early: whoever goes back to a time must not get a write that came
+// A mark may be late, but should never be early: a restore or undo to a time must not include a write made
 // after it. So when the wall clock is stepped back, or another member's clock is ahead, the timeline keeps to
 // the later clock. It does so for a limited time, or one wrong reading would shift all marks forever.
 
@@ -79,13 +79,6 @@ export class Timeline {
         // If the clock has been stepped forward since, it was probably behind when the sample was taken.
         return { index, revision, timeMs: Math.ceil(atMs + Math.max(offsetMs, this.offsetMs)) };
       });
-  }
-
-  /** Returns the newest mark that has no write after `timeMs`; undefined if the timeline starts later. */
-  markAt(timeMs: number): Mark | undefined {
-    const marks = this.marksAfter(-1);
-    const after = marks.findIndex((mark) => mark.timeMs > timeMs);
-    return after < 0 ? marks.at(-1) : marks[after - 1];
   }
 
   /** How long ago the entry after `index` was applied; undefined if no mark has it yet. */

@@ -1,10 +1,11 @@
 // Decides from an inventory which history or full backup holds a restore point. It is pure. It never guesses
 // between histories or clusters, and never passes off an older state as the newest.
 
+import { formatTime } from "#base";
 import { OfflineError } from "#offline";
 import type { Base, History, Interval } from "../archive/index.js";
 import type { Backup } from "../backup-files.js";
-import { type Inventory, missingAfter, missingBase, pointText, timeText } from "./inventory.js";
+import { type Inventory, missingAfter, missingBase, pointText } from "./inventory.js";
 import type { RestorePoint } from "./types.js";
 
 /** Two members may briefly write two histories of the same cluster, for example around a gap. */
@@ -98,7 +99,7 @@ export function unavailable(
   );
   const lone = loneBackups(inventory).map(({ name, madeAt }) => ({
     timeMs: madeAt,
-    text: `${timeText(madeAt)} (${name})`,
+    text: `${formatTime(madeAt)} (${name})`,
   }));
   const known: KnownPoint[] = [...ends, ...lone, ...opened];
   const sorted = known.filter((one) => one[field] !== undefined).sort((a, b) => a[field]! - b[field]!);
@@ -171,7 +172,7 @@ function linesOfBackups(backups: readonly Backup[]): Line[] {
 function ambiguous({ location }: Inventory, point: RestorePoint, lines: readonly Line[]): OfflineError {
   const choices = lines.map(({ clusterId, startMs, endMs, of }) => {
     const flag = "history" in of ? `--history ${of.history.id}` : `--cluster-id ${clusterId}`;
-    return `${flag} (cluster ${clusterId}, ${timeText(startMs)} to ${timeText(endMs)})`;
+    return `${flag} (cluster ${clusterId}, ${formatTime(startMs)} to ${formatTime(endMs)})`;
   });
   return new OfflineError(
     `${wantedText(point)} is ambiguous, because ${location} has it for several histories or clusters: choose ${choices.join(" or ")}`,
@@ -188,5 +189,5 @@ function isBase(histories: readonly History[], { name }: Backup): boolean {
 
 function wantedText(point: RestorePoint): string {
   if (point === "newest") return "the newest state";
-  return "revision" in point ? `revision ${point.revision}` : `the state at ${timeText(point.timeMs)}`;
+  return "revision" in point ? `revision ${point.revision}` : `the state at ${formatTime(point.timeMs)}`;
 }

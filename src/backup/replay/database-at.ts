@@ -2,9 +2,10 @@
 
 import { existsSync } from "node:fs";
 import type { Logger } from "#base";
+import { formatTime } from "#base";
 import { allOrNothing, NodeDisk } from "#storage";
 import { choose } from "./choose.js";
-import { type Inventory, timeText } from "./inventory.js";
+import type { Inventory } from "./inventory.js";
 import type { Route } from "./route.js";
 import { BackupSource, type SourceOptions } from "./source.js";
 import type { ResolvedPoint, RestorePoint } from "./types.js";
@@ -98,7 +99,7 @@ function pinnedArguments(
   if (route.history === undefined)
     return [source.pathOf(route.backup), ...(point !== "newest" && "revision" in point ? byRevision : [])];
   // Users and leases can change while the revision stays the same, so a time is not replaced by its revision.
-  const at = point !== "newest" && "timeMs" in point ? ["--at", timeText(point.timeMs)] : byRevision;
+  const at = point !== "newest" && "timeMs" in point ? ["--at", formatTime(point.timeMs)] : byRevision;
   return [source.name, "--history", route.history.id, ...at];
 }
 

@@ -1,6 +1,7 @@
 // Lists what a backup location holds, and describes it: the spans that can be restored, and the gaps. Only
 // the names of files are read, so no private key is needed.
 
+import { formatTime } from "#base";
 import { type Base, type History, loadCatalog, type Point, parseBase } from "../archive/index.js";
 import { type Backup, backupOf } from "../backup-files.js";
 import { type BackupStore, openStore, type StoreEntry } from "../store/index.js";
@@ -91,10 +92,6 @@ export function missingBase({ lostBases }: Inventory, { id }: History): string {
     : `the full backup ${lost.name}, which history ${id} needs, is missing`;
 }
 
-export function timeText(timeMs: number): string {
-  return new Date(timeMs).toISOString().replace(".000Z", "Z");
-}
-
 export function pointText({ revision, timeMs }: Pick<Point, "revision" | "timeMs">): string {
-  return `revision ${revision} at ${timeText(timeMs)}`;
+  return `revision ${revision} at ${formatTime(timeMs)}`;
 }

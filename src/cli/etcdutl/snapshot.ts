@@ -6,14 +6,13 @@ import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RestoredPoint, RestorePoint } from "#backup";
-import { shellWord, splitAddresses } from "#base";
+import { formatTime, shellWord, splitAddresses } from "#base";
 import { size } from "#diagnosis";
 import { badArgs, type CommandBody } from "../command/command.js";
 import {
   CLUSTER_ID,
   type Flag,
   flag,
-  formatTime,
   HISTORY,
   IDENTITY,
   localNow,

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { formatTime, type Now, parseTime } from "./time.js";
+import { formatTime } from "#base";
+import { type Now, parseTime } from "./time.js";
 
 /** Central Europe in 2026: UTC+2 from March 29 to October 25, and UTC+1 otherwise. */
 const NOW: Now = {

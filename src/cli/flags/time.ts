@@ -2,7 +2,7 @@
 // result decides which data a restore or an undo brings back, so nothing is guessed. Input with two meanings,
 // or with none, is rejected with the cause and an unambiguous way to write it.
 
-import { quoteText, ValueError } from "#base";
+import { formatTime, quoteText, ValueError } from "#base";
 
 /** The current time and the local time zone, which relative and local times depend on. */
 export interface Now {
@@ -34,11 +34,6 @@ export function parseTime(text: string, now: Now, revisionFlag: string): number 
   if (timeMs <= now.timeMs) return timeMs;
   const local = withOffset(now.timeMs, now.offsetMsAt(now.timeMs));
   throw new ValueError(`this time is in the future: it is now ${formatTime(now.timeMs)} (locally ${local})`);
-}
-
-/** Formats a time in RFC 3339 and UTC, with milliseconds unless they are zero. */
-export function formatTime(timeMs: number): string {
-  return new Date(timeMs).toISOString().replace(".000Z", "Z");
 }
 
 function momentOf(text: string, now: Now, revisionFlag: string): number {

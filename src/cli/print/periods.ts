@@ -1,7 +1,7 @@
 // Describes the spans and gaps of a backup location, for `etcdctl backup list` and `etcdutl snapshot verify`.
 
 import type { Period } from "#backup";
-import { formatTime } from "../flags/index.js";
+import { formatTime } from "#base";
 
 /** Returns one line for each period. */
 export function periodLines(periods: readonly Period[]): string {

@@ -13,8 +13,9 @@ import {
   periodsOf,
   splitEncoding,
 } from "#backup";
+import { formatTime } from "#base";
 import { badArgs, ExitCode, ExitError, orExit } from "../../command/command.js";
-import { flag, formatTime, IDENTITY } from "../../flags/index.js";
+import { flag, IDENTITY } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import { periodLines } from "../../print/periods.js";
 import type { Context, CtlCommand } from "../context.js";

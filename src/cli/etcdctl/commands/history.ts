@@ -1,8 +1,8 @@
 // `etcdctl history`, which lists the changes of a prefix, oldest first. It prefers the backups of --from to
 // the cluster's history, because only they know who made a change.
 
+import { formatTime } from "#base";
 import { badArgs, ExitError } from "../../command/command.js";
-import { formatTime } from "../../flags/index.js";
 import { quoteBytes, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";

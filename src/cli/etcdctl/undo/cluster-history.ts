@@ -159,12 +159,6 @@ export function isCompacted(error: unknown): boolean {
   return error instanceof EtcdError && error.row === ErrCompacted;
 }
 
-/** Returns the newest mark that has no write after `timeMs`; undefined if the timeline starts later. */
-export function markAt(marks: readonly Mark[], timeMs: number): Mark | undefined {
-  const later = marks.findIndex((mark) => mark.timeMs > timeMs);
-  return later < 0 ? marks.at(-1) : marks[later - 1];
-}
-
 /** Returns the time by which a revision was written; undefined if that was before the timeline starts. */
 export function timeOfChange(marks: readonly Mark[], revision: number): number | undefined {
   let [low, high] = [0, marks.length];

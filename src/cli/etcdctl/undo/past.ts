@@ -4,14 +4,14 @@
 
 import { statSync } from "node:fs";
 import type { BackupReader, ResolvedPoint, RestorePoint } from "#backup";
-import { errorText } from "#base";
+import { errorText, formatTime, markAt } from "#base";
 import type { Client } from "#client";
 import type { KeyValue } from "#proto";
 import { ExitCode, ExitError, orExit } from "../../command/command.js";
-import { CLUSTER_ID, type Flag, flag, formatTime, HISTORY, IDENTITY } from "../../flags/index.js";
+import { CLUSTER_ID, type Flag, flag, HISTORY, IDENTITY } from "../../flags/index.js";
 import { hexId, quoteBytes } from "../../print/index.js";
 import type { Context } from "../context.js";
-import { type Change, ClusterHistory, type Gap, markAt, timeOfChange } from "./cluster-history.js";
+import { type Change, ClusterHistory, type Gap, timeOfChange } from "./cluster-history.js";
 import { type Keys, nameOf } from "./plan.js";
 import type { Point } from "./points.js";
 import { contradiction } from "./same-history.js";

@@ -1,7 +1,8 @@
 // Formats the plan and the result of `etcdctl undo`. Keys are data that other users control, so they are
 // always quoted, and values are never printed.
 
-import { bytesOf, formatTime } from "../../flags/index.js";
+import { formatTime } from "#base";
+import { bytesOf } from "../../flags/index.js";
 import { hexId, quoteBytes } from "../../print/index.js";
 import { fieldOf } from "../entries.js";
 import type { Plan, Step } from "./plan.js";
