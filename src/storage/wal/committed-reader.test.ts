@@ -67,3 +67,16 @@ test("released entries are returned until they are purged", async () => {
   expect(await reader.read(1, 40, 1e6)).toEqual([]);
   await wal.close();
 });
+
+test("an entry that no hard state commits yet is final only with the term of the committed one", async () => {
+  const { wal, reader } = await open();
+  await wal.save(new HardState(1, VOTER, 0), [entry(1), entry(2)]);
+  expect(await reader.read(1, 2, 1000, 2)).toEqual([]);
+  expect(reader.isGone).toBe(false);
+  await wal.save(new HardState(2, VOTER, 0), [entry(2, 2)]);
+  expect(shown(await reader.read(1, 2, 1000, 2))).toEqual(["1@1", "2@2"]);
+  await wal.saveSnapshot(new WalSnapshot(9, 2));
+  expect(await reader.read(3, 9, 1000, 2)).toEqual([]);
+  expect(reader.isGone).toBe(true);
+  await wal.close();
+});

@@ -28,6 +28,8 @@ interface Position {
 }
 
 export class CommittedReader {
+  /** Whether the last `read` found its first entry purged, or replaced by a snapshot from the leader. */
+  isGone = false;
   private position: Position | undefined;
 
   constructor(
@@ -40,17 +42,24 @@ export class CommittedReader {
    * not overlap.
    * @param to the last index. The WAL must durably commit it, so that reading stops before a write in flight.
    * @param bytesMax reading stops at the first commit after this many bytes
+   * @param termOfTo the term of the committed entry `to`, which makes that entry final without a hard state.
+   *   The Go etcd keeps a new commit index in memory until it writes the next entry.
    * @throws WalError or DiskError
    */
-  async read(from: number, to: number, bytesMax: number): Promise<Entry[]> {
+  async read(from: number, to: number, bytesMax: number, termOfTo = -1): Promise<Entry[]> {
     const segments = await listSegments(this.disk, this.directory);
     const start = segments.findLast(({ firstIndex }) => firstIndex <= from);
+    this.isGone = start === undefined;
     if (start === undefined) return [];
     const position = this.takePosition(start, from);
-    const isDone = (): boolean =>
-      position.endsInSnapshot ||
-      position.commit >= to ||
-      (position.commit >= from && position.bytes >= bytesMax);
+    const isDone = (): boolean => {
+      if (position.entries[to - from]?.term === termOfTo) position.commit = Math.max(position.commit, to);
+      return (
+        position.endsInSnapshot ||
+        position.commit >= to ||
+        (position.commit >= from && position.bytes >= bytesMax)
+      );
+    };
     for (const segment of segments) {
       if (isDone() || segment.sequence > position.sequence) break;
       if (segment.sequence < position.sequence) continue;
@@ -58,7 +67,9 @@ export class CommittedReader {
       await this.scan(segment, isLast, position, isDone);
       if (!isDone() && !isLast) Object.assign(position, { sequence: segment.sequence + 1, offset: 0 });
     }
-    if (position.entries[0]?.index !== from) return [];
+    const isFinal = position.commit >= from;
+    this.isGone = isFinal ? position.entries[0]?.index !== from : position.endsInSnapshot;
+    if (this.isGone) return [];
     const entries = position.entries.splice(0, Math.min(to, position.commit) - from + 1);
     position.from += entries.length;
     if (!position.endsInSnapshot) this.position = position;

@@ -2,6 +2,7 @@
 // Start reading at wal.ts.
 
 export { CommittedReader } from "./committed-reader.js";
+export { metadataOfWal } from "./metadata.js";
 export * from "./record.js";
 export { validSnapshots, verifyWal } from "./scan.js";
 export { Wal } from "./wal.js";
