@@ -5,7 +5,7 @@ import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** Suites with a command of their own: they take minutes, or need clusters, browsers or other languages. */
-const LONG = ["attack", "clients", "console", "diagnosis", "mixed", "world"];
+const LONG = ["attack", "clients", "console", "diagnosis", "mixed", "trial", "world"];
 
 /** Files of the suite `main` that take ten seconds of processor time or more, most of it in processes that they start. `npm test` leaves
  *  them to CI, to stay below five minutes on two cores; `CI=1 npm test` runs them too. */

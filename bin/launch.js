@@ -60,9 +60,10 @@ module.exports = function launch(program, flagsOfProcess) {
   isThread = flagsOfProcess !== undefined;
   if (!isThread) becomeProgram(program);
   if (program === "etcd") setMemberFlags();
-  // A run that only prints its version or help compiles too little to be worth caching.
+  // A run that only prints its version or help compiles too little to be worth caching. `etcdctl trial` must
+  // not write to the member's data directory, which may be its user's home directory.
   if (isThread) setTimeout(saveCodeCache, THREAD_SAVES_AFTER_MS).unref();
-  else if (!process.argv.some((arg) => /^--?(?:version|help|h)$/.test(arg)))
+  else if (!process.argv.some((arg) => /^(?:--?(?:version|help|h)|trial)$/.test(arg)))
     process.once("exit", saveCodeCache);
   load(`./${program}.js`);
 };

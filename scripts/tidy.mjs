@@ -48,6 +48,7 @@ const MAY_USE_FS = new Set([
   "certificates",
   "offline",
   "backup",
+  "trial",
   "observability",
   "embed",
   "cli",

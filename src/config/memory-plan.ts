@@ -72,6 +72,11 @@ export function memoryNeeded(keys: number): number {
   return Math.max(MEMORY_LIMIT_MIN, RUNTIME_BYTES + 4 * keys * INDEX_BYTES_PER_KEY);
 }
 
+/** Returns the resident memory of a member with this many keys under a light load (docs/tuning.md). */
+export function residentMemory(keys: number): number {
+  return 130 * MIB + keys * INDEX_BYTES_PER_KEY;
+}
+
 /** Returns a part's own limit, or its share of a memory plan if there is one and that is lower. */
 export function lowered(own: number, planned: number | undefined): number {
   return planned === undefined ? own : Math.min(own, planned);

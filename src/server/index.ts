@@ -17,6 +17,7 @@ export { MismatchedFilesError } from "./boot/data-matches-log.js";
 export type { FirstCluster } from "./boot/first-start.js";
 export { checkInitialCluster } from "./boot/initial-cluster.js";
 export { resolveUrl } from "./boot/resolve-url.js";
+export { ownerOf } from "./boot/restart.js";
 export { HISTORY_KEY, historyOfDatabase, parseHistory } from "./history/record.js";
 export { OtherHistoryError } from "./history/texts.js";
 export { answer, type Exchange, type Route, refuse } from "./http/exchange.js";

@@ -168,7 +168,7 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
   strace: {
     what: "strace",
     get: "apt install strace",
-    projects: ["diagnosis"],
+    projects: ["diagnosis", "mixed"],
     isThere: () => runs("strace", ["-o", "/dev/null", "true"]),
   },
   faketime: {

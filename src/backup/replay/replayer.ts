@@ -57,9 +57,9 @@ export class Replayer {
   private readonly request = new ParsedRequest();
   private readonly outcome = new EntryOutcome(new WireWriter());
 
-  private constructor(
+  constructor(
     private readonly backend: BboltBackend,
-    relevant: RelevantKeys | undefined,
+    relevant?: RelevantKeys,
   ) {
     const config = { ...defaultConfig(), ...SETTINGS };
     this.state = new State(relevant?.filter(backend) ?? backend, NO_TOKENS, {

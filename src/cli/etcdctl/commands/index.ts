@@ -38,6 +38,7 @@ const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
     ["member", "Membership related commands. Use `etcdctl member --help` to see subcommands", async () => (await import("./member.js")).MEMBER],
     ["snapshot", "Manages etcd node snapshots", async () => (await import("./snapshot.js")).SNAPSHOT],
     ["doctor", "Diagnoses problems in the cluster, and suggests fixes", async () => (await import("./doctor.js")).DOCTOR],
+    ["trial", "Checks etcd-ts against the writes of a running etcd, without joining its cluster", async () => (await import("./trial.js")).TRIAL],
     ["top", "Shows the live load of every member, or the busiest clients", async () => (await import("./top.js")).TOP],
     ["throttle", "Limits the request rate of a user or an address on all members", async () => (await import("./throttle.js")).THROTTLE],
     ["console", "Serves a web console for the cluster on localhost", async () => (await import("./console.js")).CONSOLE],

@@ -2,6 +2,7 @@
 // etcd-ts can replace it, the steps of the replacement, and how to roll back. It performs no I/O.
 
 import { withoutPassword, withoutPasswords } from "#config";
+import { SOUND_3_5 } from "#proto";
 import type { Found } from "./find.js";
 
 /** What is known about the member besides how it is started. */
@@ -13,9 +14,6 @@ export interface Member {
   /** The problems that etcd-ts finds with the member's flags, variables and data. */
   readonly refused: readonly string[];
 }
-
-/** The first release of 3.5 whose databases list neither removed members nor promoted learners. */
-const SOUND_3_5 = 26;
 
 const UNKNOWN_VERSION =
   "a program is not run if it is in a container or another user can change it. " +
@@ -68,7 +66,7 @@ function variables({ env }: Found): string[] {
   return names.map((name) => `${name}=${withoutPassword(name, env[name])}`);
 }
 
-function obstaclesOf(
+export function obstaclesOf(
   { version, acceptsNotification, isWrapped, program }: Found,
   { refused }: Member,
 ): string[] {

@@ -10,9 +10,11 @@ import { ExitError } from "../../command/command.js";
 import { become } from "../../command/privileges.js";
 import type { Context } from "../context.js";
 import { type Found, findEtcd } from "./find.js";
-import { type Member, reportOf } from "./report.js";
+import { type Member, obstaclesOf, reportOf } from "./report.js";
 
 const CONFIG_BYTES_MAX = 1 << 20;
+const UNREADABLE = "the data cannot be read";
+const READ_ATTEMPTS = 3;
 
 export async function printTakeover(context: Context): Promise<void> {
   const found = findEtcd();
@@ -27,8 +29,29 @@ export async function printTakeover(context: Context): Promise<void> {
   if (hasObstacles) throw new ExitError(1);
 }
 
-/** Parses the member's flags and variables as etcd-ts would, and inspects its data directory. */
-async function memberOf(etcd: Found): Promise<Member> {
+/**
+ * Returns what must be fixed before etcd-ts can replace one running member, or undefined if its process was
+ * not found. The data of other members is not read.
+ */
+export async function obstaclesOfRunning(
+  isDataDir: (path: string) => boolean,
+): Promise<string[] | undefined> {
+  for (const etcd of findEtcd().filter(({ pid }) => pid !== undefined)) {
+    let member = await memberOf(etcd, isDataDir);
+    if (member.dataDir === "") continue;
+    // A read can collide with a write or a purge of the WAL.
+    for (let i = 1; i < READ_ATTEMPTS && member.refused.some((text) => text.startsWith(UNREADABLE)); i++)
+      member = await memberOf(etcd, isDataDir);
+    return obstaclesOf(etcd, member);
+  }
+  return undefined;
+}
+
+/**
+ * Parses the member's flags and variables as etcd-ts would, and inspects its data directory.
+ * @param isWanted another data directory is treated as unknown
+ */
+async function memberOf(etcd: Found, isWanted = (_dataDir: string): boolean => true): Promise<Member> {
   if (etcd.isWrapped) return { dataDir: "", refused: [] };
   const { parseArguments } = await import("../../etcd/arguments.js");
   const { dataDirOf } = await import("#embed");
@@ -43,6 +66,7 @@ async function memberOf(etcd: Found): Promise<Member> {
   if (parsed.kind !== "config") return { dataDir: "", refused };
   const { config } = parsed;
   const dataDir = resolve(etcd.workingDirectory, dataDirOf(config));
+  if (!isWanted(pathOf(etcd, dataDir))) return { dataDir: "", refused };
   const walDir = config.walDir === "" ? "" : pathOf(etcd, config.walDir);
   const restore = become(etcd.account);
   try {
@@ -56,7 +80,7 @@ async function memberOf(etcd: Found): Promise<Member> {
     }
     return { dataDir, cluster, refused };
   } catch (error) {
-    return { dataDir, refused: [...refused, `the data cannot be read: ${errorText(error)}`] };
+    return { dataDir, refused: [...refused, `${UNREADABLE}: ${errorText(error)}`] };
   } finally {
     restore();
   }

@@ -1,0 +1,60 @@
+// Recognizes the uses of a cluster that behave differently in etcd-ts, as far as its log, its state and its
+// version show them. docs/differences.md and docs/limits.md describe each. This file is pure.
+
+import { parseVersion } from "#cluster";
+import { DeleteRangeRequest, type Entry, needsRangeGuards, SOUND_3_5, TxnRequest } from "#proto";
+import { findV2Keys } from "#server";
+import { type State, V2_REMEDY } from "#state";
+import { writeIn } from "./entries.js";
+import type { Finding } from "./report.js";
+
+const LARGE_DELETE_KEYS = 100_000;
+
+const note = (description: string): Finding => ({ isObstacle: false, description });
+const obstacle = (description: string): Finding => ({ isObstacle: true, description });
+
+const V2_KEYS = obstacle(`clients write keys of the v2 API, which etcd-ts cannot serve: ${V2_REMEDY}`);
+const TOO_LARGE = obstacle(
+  "etcd-ts would reject a transaction or delete that examines too many keys or has a response above 64 MiB: split it (docs/limits.md)",
+);
+const READS_REVISION = note(
+  "a transaction that writes also reads at a given revision. If that is compacted, members of etcd 3.5 and 3.6 diverge from the rest (docs/migrating-from-etcd.md)",
+);
+const LARGE_DELETE = note(
+  `one write changed more than ${LARGE_DELETE_KEYS} keys, which pauses every member of etcd-ts (docs/limits.md)`,
+);
+const NO_SPACE = note("the NOSPACE alarm was raised. In etcd-ts it clears itself when there is space again");
+const INVALID_NAME = note(
+  "the name of a user or role is not valid UTF-8, so etcd-ts replaces some of its bytes (docs/migrating-from-etcd.md)",
+);
+
+/** @param state the state before the entry is applied */
+export function findingInEntry(entry: Entry, kind: string, { store }: State): Finding | undefined {
+  if (kind === "V2Request") return findV2Keys(undefined, [entry], 0).length > 0 ? V2_KEYS : undefined;
+  if (kind !== "Txn" && kind !== "DeleteRange") return undefined;
+  const write = writeIn(entry);
+  if (!(write instanceof TxnRequest || write instanceof DeleteRangeRequest)) return undefined;
+  if (store.writeRefusal(write) !== undefined) return TOO_LARGE;
+  return write instanceof TxnRequest && needsRangeGuards(write, false) ? READS_REVISION : undefined;
+}
+
+export function findingInRevision(changes: number): Finding | undefined {
+  return changes > LARGE_DELETE_KEYS ? LARGE_DELETE : undefined;
+}
+
+export function findingsInState({ alarms, auth }: State): Finding[] {
+  const hasInvalidName = [...auth.users.names(), ...auth.roles.names()].some(isReplaced);
+  return [...(alarms.noSpace ? [NO_SPACE] : []), ...(hasInvalidName ? [INVALID_NAME] : [])];
+}
+
+/** Whether bytes of a name were replaced when it was decoded. */
+export function isReplaced(name: string): boolean {
+  return name.includes("\ufffd");
+}
+
+export function findingInVersion(text: string): Finding | undefined {
+  const version = parseVersion(text);
+  return version?.minor === 5 && version.patch < SOUND_3_5
+    ? obstacle(`update all members to etcd 3.5.${SOUND_3_5} or later: earlier ones may list removed members`)
+    : undefined;
+}
