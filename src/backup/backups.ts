@@ -25,6 +25,9 @@ import { type BackupStore, type Encoding, encodingOf, openStore } from "./store/
 /** The longest interval between two checks for whether a backup is due. It is also the retry backoff. */
 const CHECK_INTERVAL_MS = 30_000;
 
+/** How long a listing of a bucket is relied on while it shows that no backup is due. Listings are billed. */
+const BUCKET_QUIET_MS = 300_000;
+
 /** The longest offset between the first checks of two members. */
 const STAGGER_MS = 60_000;
 
@@ -69,6 +72,8 @@ export class Backups {
   /** After a start or a failure, the next backup may fit only once retention has been applied. */
   private prunesFirst = true;
   private isPostponing = false;
+  /** The last check that found a recent backup, and the history and directory for which it did. */
+  private quiet: { readonly atMs: number; readonly subject: string } | undefined;
   private readonly keeper: Keeper;
   /** The values of the metrics. `newestAt` is in Unix milliseconds. */
   readonly figures = { newestAt: 0, newestBytes: 0, failures: 0, intervalMs: 0, unmanaged: 0 };
@@ -155,11 +160,13 @@ export class Backups {
     this.archiver = new Archiver({
       log: memberLogOf(server, clock),
       store: archiveStore,
+      isBilled: destination instanceof BackupBucket,
       encoding,
       clock,
       logger,
       random,
       onBegun: () => this.checkNow(),
+      onMissing: () => this.checkNow(),
     });
   }
 
@@ -188,6 +195,7 @@ export class Backups {
 
   private checkNow(): void {
     this.soonMs = 0;
+    this.quiet = undefined;
     if (this.running !== undefined || this.isClosed) return;
     this.clock.clearTimer(this.timer);
     this.scheduleCheck(0);
@@ -250,6 +258,9 @@ export class Backups {
   }
 
   private async isDue(): Promise<boolean> {
+    const subject = `${this.server.history.current?.id} ${this.archiver?.directory}`;
+    if (this.isStillQuiet(subject)) return false;
+    this.quiet = undefined;
     const { own, isInTurn, allowsOutOfTurn } = await this.survey();
     // Backups of a member that does not archive are no bases, and the archive is cut only at a base.
     const recent = own.filter(({ madeAt }) => this.clock.wallTime() - madeAt < 2 * this.settings.intervalMs);
@@ -265,7 +276,15 @@ export class Backups {
         },
       );
     this.isPostponing = isPostponing;
+    if (!isWanted && this.soonMs === undefined) this.quiet = { atMs: this.clock.now(), subject };
     return isWanted && !isPostponing;
+  }
+
+  private isStillQuiet(subject: string): boolean {
+    const { clock, destination, figures, quiet, settings } = this;
+    if (!(destination instanceof BackupBucket) || quiet?.subject !== subject) return false;
+    const ageMs = clock.wallTime() - figures.newestAt;
+    return clock.now() - quiet.atMs < BUCKET_QUIET_MS && ageMs >= 0 && ageMs < settings.intervalMs;
   }
 
   /** @returns the name of the backup, or undefined if another member is writing or has just written one */

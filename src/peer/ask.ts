@@ -191,6 +191,7 @@ function standingIn(body: Uint8Array): Standing | undefined {
     isDiskFull: fields.isDiskFull === true,
     history: typeof fields.history === "string" ? fields.history : undefined,
     isOtherHistory: fields.isOtherHistory === true,
+    lastSegment: typeof fields.lastSegment === "string" ? fields.lastSegment : undefined,
     isWalHung: fields.isWalHung === true,
     isDatabaseStalled: fields.isDatabaseStalled === true,
     disconnectedFrom: Array.isArray(fields.disconnectedFrom) ? fields.disconnectedFrom.map(String) : [],

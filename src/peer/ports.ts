@@ -79,6 +79,8 @@ export interface Standing {
   readonly history?: string | undefined;
   /** True if the responder has another history, so that the other fields describe another log. */
   readonly isOtherHistory?: boolean;
+  /** The URL of the last segment that the responder has uploaded for --backup-continuous. */
+  readonly lastSegment?: string | undefined;
   /** True if the responder's WAL did not finish a write. This and the next two are sent only for a probe. */
   readonly isWalHung?: boolean;
   /** True if a commit of the responder's database has been pending for long. */

@@ -40,7 +40,7 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
   return createPeerHost(
     state,
     replica,
-    { fullDisk: { problem: undefined } as never, hashKv: unused, history, votingRight: unused },
+    { archive: {}, fullDisk: { problem: undefined } as never, hashKv: unused, history, votingRight: unused },
     { cluster: unused, lease: unused },
     { clock: unused, config: defaultConfig(), failure: unused },
   );

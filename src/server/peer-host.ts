@@ -21,7 +21,7 @@ import { standingOf } from "./voting/standing.js";
 export function createPeerHost(
   state: State,
   replica: Replica,
-  tasks: Pick<BackgroundTasks, "fullDisk" | "hashKv" | "history" | "votingRight">,
+  tasks: Pick<BackgroundTasks, "archive" | "fullDisk" | "hashKv" | "history" | "votingRight">,
   { cluster, lease }: Pick<Services, "cluster" | "lease">,
   { auditLog, clock, config, failure }: Pick<Environment, "clock" | "config" | "failure"> & Audited,
   reconciler?: Pick<Reconciler, "report">,
@@ -33,6 +33,7 @@ export function createPeerHost(
     return {
       ...standingOf(id, replica.node, member !== undefined, isPublished),
       ...tasks.history.standingFor(claim),
+      ...tasks.archive,
       leaderPriority: config.leaderPriority ?? 0,
       isDiskFull: tasks.fullDisk.problem !== undefined,
     };

@@ -4,15 +4,15 @@
 import { type Clock, errorText, type Logger, systemErrorText } from "#base";
 import { type BackupStore, isDenied } from "../store/index.js";
 import { listGroup, listHistory, listNewest } from "./listing.js";
-import { GROUP_SEGMENTS, isEmptySegment, type SegmentFile } from "./names.js";
+import { endsGroup, type SegmentFile } from "./names.js";
 import { UNTIDY_IDLE_WAIT_MS } from "./schedule.js";
 
 export interface End {
   readonly directory: string;
   /** The segment that the next one has to continue. */
   readonly tip: SegmentFile;
-  /** The empty segments in the tip's group. */
-  readonly empty: readonly SegmentFile[];
+  /** The segments in the tip's group. */
+  readonly segments: readonly SegmentFile[];
 }
 
 /** Returns undefined if the directory has no segment. */
@@ -27,7 +27,7 @@ export async function findEndAgain(
   known: SegmentFile,
 ): Promise<End | undefined> {
   const end = endOf(directory, await listGroup(store, known.path.slice(0, known.path.lastIndexOf("/"))));
-  return end === undefined || (end.tip.sequence + 1) % GROUP_SEGMENTS === 0 ? undefined : end;
+  return end === undefined || endsGroup(end.tip) ? undefined : end;
 }
 
 /**
@@ -38,7 +38,7 @@ function endOf(directory: string, segments: readonly SegmentFile[]): End | undef
   const tip =
     segments.findLast(({ sequence }) => sequence > 0) ??
     segments.findLast(({ last }) => last === segments[0].last);
-  return tip && { directory, tip, empty: segments.filter(isEmptySegment) };
+  return tip && { directory, tip, segments };
 }
 
 /** Deletes empty segments. They do no harm, so a failure to delete them is not a failure to archive. */

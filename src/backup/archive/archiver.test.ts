@@ -3,8 +3,10 @@
 import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { seeds } from "#testing";
+import type { StoreOperation } from "../store/memory-store.js";
 import { FINISH_MS } from "./archiver.js";
 import { GAP_WAIT_MS, HISTORY_ID_WAIT_MS, IDLE_WAIT_MS, UNTIDY_SEGMENTS } from "./schedule.js";
+import { decodeSegment } from "./segment.js";
 import { FakeCluster, type FakeMember } from "./testkit.js";
 
 const PROMISED_MS = 10_000;
@@ -292,16 +294,68 @@ test("a location that forbids deleting causes no failure, and gets few files fro
   expect([denied, ...cluster.members.map(({ archiver }) => archiver.counts.failures)]).toEqual([2, 0, 0, 0]);
 });
 
-test("each member lists once per segment, also where the segments go on in another group", async () => {
-  const cluster = await started(3);
+function countCalls(cluster: FakeCluster): Record<StoreOperation, number> {
   const calls = { list: 0, write: 0, read: 0, delete: 0 };
   for (const { store } of cluster.members) store.faultOf = (operation) => void calls[operation]++;
+  return calls;
+}
+
+test("three busy members list less than half as often as they upload, also across groups", async () => {
+  const cluster = await started(3);
+  const calls = countCalls(cluster);
   let step = 0;
   await cluster.run(950_000, () => (step++ % 5 === 0 ? cluster.commit() : undefined));
   await expectComplete(cluster);
   expect(calls.write).toBeGreaterThan(200);
-  expect(calls.list).toBeLessThan(3.2 * calls.write);
+  expect(calls.list).toBeLessThan(calls.write / 2);
+  expect(cluster.members.map(({ missed }) => missed)).toEqual([0, 0, 0]);
 });
+
+test("three idle members make fewer than nine requests a minute", async () => {
+  const cluster = await started(3);
+  const calls = countCalls(cluster);
+  await cluster.run(600_000);
+  expect(calls.list + calls.write + calls.delete + calls.read).toBeLessThan(90);
+});
+
+test("a writer notices that the archive was deleted between two listings, and asks for a base", async () => {
+  const cluster = await started(3);
+  await cluster.run(22_000, () => cluster.commit());
+  const writer = await writerOf(cluster);
+  const backups = [{ name: "etcd-first" }];
+  expect(await writer.archiver.lacksBase(backups)).toBe(false);
+  cluster.files.clear();
+  await cluster.run(20_000, () => cluster.commit());
+  expect([writer.missed, await writer.archiver.lacksBase(backups)]).toEqual([1, true]);
+});
+
+test("a member ignores the segments that the writer reports for another location", async () => {
+  const cluster = await started(2);
+  await cluster.run(20_000, () => cluster.commit());
+  (await writerOf(cluster)).restart({ files: new Map(cluster.files) });
+  await cluster.run(30_000, () => cluster.commit());
+  await expectComplete(cluster);
+});
+
+test.each([0, 1000, 2000, 3000])(
+  "a copy of a busy cluster that starts %i ms into a segment adds nothing to the original's directory",
+  async (ms) => {
+    const one = await started(3);
+    await one.run(21_000 + ms, () => one.commit());
+    const two = new FakeCluster(3, one.files, one.clock, "b");
+    two.entries.splice(0, 1, ...one.entries);
+    two.commits.splice(0, 1, ...one.commits);
+    two.history = one.history;
+    await one.run(40_000, () => {
+      for (const cluster of [one, two]) cluster.commit();
+      for (const member of two.members) member.tick();
+    });
+    const [first, second] = await one.catalog();
+    const entries = first.segments.flatMap((file) => decodeSegment(one.files.get(file.path)!, file).entries);
+    expect(entries.filter(({ data }) => Buffer.from(data).includes("b"))).toEqual([]);
+    expect(second.segments.at(-1)?.last).toBeGreaterThan(two.entries.length - 100);
+  },
+);
 
 test("a writer's clock that is a day ahead for three seconds is in no name, and no member adopts it", async () => {
   const cluster = await started(3);

@@ -3,8 +3,9 @@
 // that, because a copy of the data directory has it too. If there is no such directory, it begins one, which
 // is named after the history ID, and asks for a full backup.
 //
-// One round runs at a time, and all it knows about the archive comes from its listing. So a crash, a lost
-// response or a second writer needs no special handling. A failed round is retried; it never stops the member.
+// One round runs at a time, and what it knows about the archive comes from its listing, unless all is going well
+// (shortcuts.ts). So a crash, a lost response or a second writer needs no special handling. A failed round is
+// retried; it never stops the member.
 
 import { type Clock, endOf, errorText, type Logger, systemErrorText, type Timer } from "#base";
 import type { Mark } from "#server";
@@ -20,6 +21,7 @@ import {
   type Base,
   basePath,
   historyId,
+  isEmptySegment,
   lastPart,
   parseHistoryId,
   type SegmentFile,
@@ -33,6 +35,7 @@ import {
   WRITER_WAIT_MS,
 } from "./schedule.js";
 import { entryChecksum } from "./segment.js";
+import { Shortcuts } from "./shortcuts.js";
 
 const POLL_MS = 250;
 /** How often the writer takes new entries from Raft's log, which may hold as few as 5,000. */
@@ -51,6 +54,8 @@ export interface ArchiverOptions {
   readonly log: MemberLog;
   /** The archiver closes it. */
   readonly store: BackupStore;
+  /** Whether listings cost money, as they do on S3. */
+  readonly isBilled: boolean;
   /** How segments are compressed and encrypted. */
   readonly encoding: Encoding;
   /** Runs the schedule and the deadlines. */
@@ -61,6 +66,8 @@ export interface ArchiverOptions {
   readonly random: () => number;
   /** Called when this member has begun a directory, which needs a full backup. */
   readonly onBegun: () => void;
+  /** Called when files of the archive may have been deleted, so that it may need a full backup. */
+  readonly onMissing: () => void;
 }
 
 export class Archiver {
@@ -90,9 +97,11 @@ export class Archiver {
   private running: Promise<void> = Promise.resolve();
   private isClosing = false;
   private readonly tidier: Tidier;
+  private readonly shortcuts: Shortcuts | undefined;
 
   constructor(private readonly options: ArchiverOptions) {
     this.tidier = new Tidier(options.store, options.clock, options.logger);
+    if (options.isBilled) this.shortcuts = new Shortcuts(options.log, options.store, options.clock);
   }
 
   /** The directories that this process has found to be of its own log and history. */
@@ -175,7 +184,9 @@ export class Archiver {
   }
 
   private wantsToWrite(): boolean {
-    return this.isUrgent || this.tip === undefined || isDue(this.standing());
+    if (this.tip === undefined) return true;
+    if (!this.isClosing && this.shortcuts?.mustWait(this.tip)) return false;
+    return this.isUrgent || isDue(this.standing());
   }
 
   private standing(): Standing {
@@ -219,6 +230,7 @@ export class Archiver {
 
   private async round(): Promise<boolean> {
     const { clock, log, store } = this.options;
+    if (await this.hearsOfProgress()) return true;
     const known = await this.knownEnd();
     if (known !== undefined && (await this.follow(known)) === "done") return true;
     this.searchedAtMs = undefined;
@@ -227,7 +239,7 @@ export class Archiver {
     for (const [place, directory] of directories.entries()) {
       const isLikely = place < CANDIDATES_MAX || this.hasOwnName(directory) || directory === this.directory;
       if (!isLikely || !this.mayContinue(directory) || this.foreign.has(directory)) continue;
-      const end = await findEnd(store, directory);
+      const end = this.compared(await findEnd(store, directory));
       if (end === undefined) continue;
       const outcome = await this.follow(end);
       if (outcome === "done") this.searchedAtMs = clock.now();
@@ -238,16 +250,41 @@ export class Archiver {
     return this.beginIfBlocked(directories[0], unreadable?.tip);
   }
 
-  /** Finds the end with one listing, as long as the same member keeps writing the same directory. */
-  private async knownEnd(): Promise<End | undefined> {
+  /** Returns the end as it was last seen, or undefined if all directories have to be searched. */
+  private lastEnd(): End | undefined {
     const { directory, tip, searchedAtMs } = this;
-    const { clock, log, store } = this.options;
     if (directory === undefined || !tip?.path.startsWith(directory) || !this.mayContinue(directory))
       return undefined;
-    if (searchedAtMs === undefined || clock.now() - searchedAtMs >= SEARCH_MS) return undefined;
-    const end = await findEndAgain(store, directory, tip);
+    if (searchedAtMs === undefined || this.options.clock.now() - searchedAtMs >= SEARCH_MS) return undefined;
+    return { directory, tip, segments: [tip] };
+  }
+
+  /** Whether the writer reports a segment after which this member has nothing to do. */
+  private async hearsOfProgress(): Promise<boolean> {
+    const last = this.isUrgent ? undefined : this.lastEnd();
+    const tip = last && (await this.shortcuts?.askWriter(last.directory, last.tip));
+    if (tip === undefined) return false;
+    this.see(tip);
+    return !this.wantsToWrite();
+  }
+
+  /** Finds the end with at most one listing, as long as the same member keeps writing the same directory. */
+  private async knownEnd(): Promise<End | undefined> {
+    const { log, store } = this.options;
+    const last = this.lastEnd();
+    if (last === undefined || this.shortcuts?.mayContinue(last.tip)) return last;
+    const end = this.compared(await findEndAgain(store, last.directory, last.tip));
     // A writer that seems to have stopped may have begun another directory.
-    return end?.tip.path === tip.path && tip.writer !== log.memberId ? undefined : end;
+    return end?.tip.path === last.tip.path && last.tip.writer !== log.memberId ? undefined : end;
+  }
+
+  /** If the archive was deleted while this member wrote without a listing, its segments have no base. */
+  private compared(end: End | undefined): End | undefined {
+    if (end !== undefined && end.directory === this.directory && this.shortcuts?.onListed(end)) {
+      this.bases = new Set();
+      this.options.onMissing();
+    }
+    return end;
   }
 
   /** After --force-new-cluster, the log still has the entries of the parent's directories. */
@@ -261,26 +298,34 @@ export class Archiver {
   }
 
   /** Continues a directory if it is this member's and a segment is due. */
-  private async follow({ directory, tip, empty }: End): Promise<"done" | "retry" | "foreign" | "unreadable"> {
+  private async follow({
+    directory,
+    tip,
+    segments,
+  }: End): Promise<"done" | "retry" | "foreign" | "unreadable"> {
     const { log, store, encoding } = this.options;
     const { applied, completeMs } = await this.confirmedState();
     if (applied === undefined) return "retry";
     // The tip was listed before the confirmation, so this cluster's log would have reached it by now.
     if (tip.last > applied.index) return completeMs === undefined ? "retry" : "foreign";
+    const empty = segments.filter(isEmptySegment);
     this.emptySegments = empty.length;
     if (directory === this.directory) {
+      // Reading an old entry is costly, so a member that lists for every segment does it only before it writes.
+      const isNews = this.shortcuts !== undefined && tip.path !== this.tip?.path;
+      if (isNews && (await this.isInLog(tip)) === false) return "foreign";
       this.see(tip);
       if (!this.wantsToWrite()) return "done";
     }
-    const [entry] = await log.read(tip.last, tip.last, 1);
-    if (entry === undefined) return "unreadable";
-    if (entryChecksum(entry) !== tip.checksum) return "foreign";
+    const isInLog = await this.isInLog(tip);
+    if (isInLog !== true) return isInLog === undefined ? "unreadable" : "foreign";
     if (directory !== this.directory) log.timeline.observe(tip.timeMs);
     this.adopt(directory);
     this.see(tip);
     if (!this.wantsToWrite()) return "done";
     const writer = new HistoryWriter(log, store, encoding, directory, tip);
     const isComplete = await writer.append(applied, completeMs, this.standing().isUntidy);
+    if (writer.tip !== tip) this.shortcuts?.onWritten(writer.tip);
     this.see(writer.tip);
     if (!isComplete) return "unreadable";
     this.covered = applied.index;
@@ -288,6 +333,12 @@ export class Archiver {
     if (await this.tidier.delete(empty.filter(({ path }) => path !== writer.tip.path)))
       this.emptySegments = 0;
     return "done";
+  }
+
+  /** Whether the log has the last entry of a segment; undefined if it no longer reaches back that far. */
+  private async isInLog({ last, checksum }: SegmentFile): Promise<boolean | undefined> {
+    const [entry] = await this.options.log.read(last, last, 1);
+    return entry && entryChecksum(entry) === checksum;
   }
 
   /** @param unreadable the tip of a directory that this member's log no longer reaches back to */
@@ -331,7 +382,7 @@ export class Archiver {
     });
     // Whoever else has begun it may run on a copy of the data, so the next round has to compare the logs.
     const end = await findEnd(store, directory);
-    const isAlone = end?.tip.path === tip.path && end.empty.length === 1;
+    const isAlone = end?.tip.path === tip.path && end.segments.length === 1;
     if (isAlone) {
       this.see(tip);
       this.adopt(directory);

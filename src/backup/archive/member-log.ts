@@ -12,6 +12,8 @@ import { RECENT_BYTES_MAX, RecentEntries } from "./recent-entries.js";
 
 /** How long a segment waits for a quorum. After that it is written without advancing the archive's time. */
 const CONFIRM_MS = 500;
+/** How long a member waits for the writer's response before it lists the archive. */
+const ASK_MS = 300;
 /** The most that one call of `keepFrom` adds. */
 const KEEP_BYTES = 16 * 1024 * 1024;
 
@@ -38,6 +40,10 @@ export interface MemberLog {
   confirm(): Promise<boolean>;
   /** Proposes a request that changes nothing, so that the log ends in an entry that identifies it. */
   proposeNothing(): void;
+  /** Sets the URL of the last segment that this member wrote, for which the other members may ask. */
+  announce(file: string): void;
+  /** Asks another member for that. It is undefined if none arrives in time. @param memberId in hex */
+  announcementOf(memberId: string): Promise<string | undefined>;
 }
 
 export function memberLogOf(
@@ -86,6 +92,17 @@ export function memberLogOf(
     },
     // The default action of an alarm request lists the alarms.
     proposeNothing: () => proposeOwn(replica, Operation.Alarm, {}),
+    announce(file) {
+      tasks.archive.lastSegment = file;
+    },
+    async announcementOf(memberId) {
+      let file: string | undefined;
+      const asking = tasks.askStanding(BigInt(`0x${memberId}`)).then((standing) => {
+        if (typeof standing === "object") file = standing.lastSegment;
+      });
+      await endOf(asking, clock, ASK_MS);
+      return file;
+    },
   };
 }
 

@@ -106,6 +106,10 @@ export function isEmptySegment({ first, last }: SegmentFacts): boolean {
   return first > last;
 }
 
+export function endsGroup({ sequence }: SegmentFacts): boolean {
+  return (sequence + 1) % GROUP_SEGMENTS === 0;
+}
+
 /** Orders segments by how far they reach. */
 export function byEnd(a: SegmentFacts, b: SegmentFacts): number {
   return a.last - b.last || a.timeMs - b.timeMs || a.writer.localeCompare(b.writer);

@@ -8,6 +8,8 @@
 export const WRITER_WAIT_MS = 4000;
 /** How much longer the other members wait, which is the time that the writer has for its upload. */
 const STANDBY_WAIT_MS = 2000;
+/** No other member continues a segment with entries sooner than this. */
+export const TAKEOVER_MS = WRITER_WAIT_MS + STANDBY_WAIT_MS;
 /** The members take over one after the other, at this distance. */
 const RANK_WAIT_MS = 500;
 /** The same distance for beginning a history. It exceeds the interval at which a blocked member retries. */

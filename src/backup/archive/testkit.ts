@@ -80,6 +80,9 @@ export class FakeMember {
   store!: MemoryStore;
   /** The number of histories that this member has begun. */
   begun = 0;
+  /** How often it has noticed that files are missing. */
+  missed = 0;
+  announced: string | undefined;
   /** The log starts at this index. */
   first = 1;
   applied = 0;
@@ -116,16 +119,19 @@ export class FakeMember {
       () => ({ index: this.applied, revision: cluster.commits[this.applied - 1]?.revision ?? 0 }),
       { now: () => clock.now(), wallTime: () => cluster.timeMs + this.skewMs },
     );
-    this.store = new MemoryStore(files);
+    this.announced = undefined;
+    this.store = new MemoryStore(files, files === cluster.files ? "shared" : "own");
     this.store.faultOf = () => (this.isHung ? "hang" : cluster.isAvailable ? undefined : "fail");
     this.archiver = new Archiver({
       log: this.log(),
       store: this.store,
+      isBilled: true,
       encoding: PLAIN,
       clock,
       logger: SILENT,
       random: () => this.rank,
       onBegun: () => this.begun++,
+      onMissing: () => this.missed++,
     });
     this.archiver.start();
   }
@@ -160,6 +166,13 @@ export class FakeMember {
         return !this.isPartitioned;
       },
       proposeNothing: () => cluster.commit(),
+      announce: (file) => {
+        this.announced = file;
+      },
+      announcementOf: async (memberId) => {
+        const other = cluster.members[Number(memberId) - 1];
+        return other.isUp && !other.isPartitioned && !this.isPartitioned ? other.announced : undefined;
+      },
     };
   }
 }

@@ -8,6 +8,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { SeededRandom, utf8, utf8Text } from "#base";
 import { Operation } from "#proto";
 import { seeds } from "#testing";
+import { DirectoryStore } from "../store/directory-store.js";
 import { KeyRanges } from "./key-ranges.js";
 import { openBackups } from "./reader.js";
 import { describeKey, Recording, START_MS } from "./testkit.js";
@@ -80,6 +81,21 @@ test.each(seeds(1, 4))("keys and changes equal those of the member, seed %i", as
   expect(await follow(reader, recording, from, { revision: revision - 7 })).toEqual(
     expected(recording, revision - 7),
   );
+});
+
+test("an undo reads every segment once", async () => {
+  const recording = await (await Recording.open(newDirectory(), 1)).record(3);
+  const read = vi.spyOn(DirectoryStore.prototype, "read");
+  onTestFinished(() => read.mockRestore());
+  const segmentsRead = (): string[] =>
+    read.mock.calls.map(([name]) => name).filter((name) => name.endsWith(".seg"));
+  const reader = await open(recording.location);
+  const { revision } = recording.marks.at(-30)!;
+  // The first search stops early, with downloads in flight that the next ones need.
+  await Promise.all([keysAt(reader, { revision }), reader.resolve({ revision: revision + 1 })]);
+  await keysAt(reader, "newest");
+  await follow(reader, recording, revision);
+  expect(segmentsRead().sort()).toEqual(recording.segments.slice(3));
 });
 
 test("full backups serve the revisions that their own history holds", async () => {

@@ -25,12 +25,15 @@ interface Loaded {
 
 export class SegmentReader {
   private readonly spare: Buffer[] = [];
+  /** The downloads in flight. A chain that is abandoned leaves those that it has begun ahead. */
+  private readonly downloads = new Map<string, Promise<unknown>>();
 
-  /** @param spool keeps the segments for a command that needs them several times */
+  /** @param isReused whether the command may need a segment again, which the spool then keeps */
   constructor(
     private readonly store: BackupStore,
     private readonly identities: Identities,
-    private readonly spool: Spool | undefined,
+    private readonly spool: Spool,
+    private readonly isReused: (file: SegmentFile) => boolean,
   ) {}
 
   /** Reads and verifies a segment, and returns its marks. */
@@ -67,18 +70,27 @@ export class SegmentReader {
   }
 
   private async load(file: SegmentFile): Promise<Loaded> {
-    const kept = this.spool?.sizeOf(file.path);
-    let buffer = withCapacity(this.spare.pop() ?? Buffer.alloc(0), 0, kept ?? file.bytes);
-    let length = kept ?? 0;
-    if (kept !== undefined) this.spool?.readInto(file.path, buffer);
-    else {
-      for await (const chunk of readDecoded(this.store, file.path, this.identities)) {
-        buffer = withCapacity(buffer, length, length + chunk.length);
-        buffer.set(chunk, length);
-        length += chunk.length;
-      }
-      this.spool?.add(file.path, buffer.subarray(0, length));
+    const { downloads, spool } = this;
+    if (downloads.has(file.path)) await downloads.get(file.path);
+    const kept = spool.sizeOf(file.path);
+    const buffer = withCapacity(this.spare.pop() ?? Buffer.alloc(0), 0, kept ?? file.bytes);
+    if (kept === undefined) {
+      const download = this.download(file, buffer);
+      downloads.set(file.path, download);
+      return download.finally(() => downloads.delete(file.path));
     }
+    spool.readInto(file.path, buffer);
+    return { segment: decodeSegment(buffer.subarray(0, kept), file), buffer };
+  }
+
+  private async download(file: SegmentFile, initial: Buffer): Promise<Loaded> {
+    let [buffer, length] = [initial, 0];
+    for await (const chunk of readDecoded(this.store, file.path, this.identities)) {
+      buffer = withCapacity(buffer, length, length + chunk.length);
+      buffer.set(chunk, length);
+      length += chunk.length;
+    }
+    if (this.isReused(file)) this.spool.add(file.path, buffer.subarray(0, length));
     return { segment: decodeSegment(buffer.subarray(0, length), file), buffer };
   }
 }

@@ -5,6 +5,8 @@
 import { rmSync, statSync } from "node:fs";
 import { errorText } from "#base";
 import { OfflineError } from "#offline";
+import { clusterOfArchive, type SegmentFile } from "../archive/index.js";
+import { backupOf } from "../backup-files.js";
 import { type BackupStore, fileIn, type Identities, openStore } from "../store/index.js";
 import {
   assertOneLine,
@@ -17,7 +19,7 @@ import {
   unavailable,
 } from "./choose.js";
 import { FullBackup } from "./full-backup.js";
-import { type Inventory, inventoryOf, loadInventory } from "./inventory.js";
+import { type Inventory, loadInventory } from "./inventory.js";
 import { lastPointText } from "./last-point.js";
 import { hasBackup, loneBackups } from "./lines.js";
 import { RelevantKeys } from "./relevant-keys.js";
@@ -43,7 +45,7 @@ interface Purpose {
   readonly hash: "required" | "optional" | "ignored";
   /** Whether only keys are needed. A full backup's own history then also serves revisions in a gap. */
   readonly isForKeys: boolean;
-  /** Whether segments are needed only once, so that they need not be kept. */
+  /** Whether only the first segment after each base is needed twice, so that the others need not be kept. */
   readonly isOnePass?: boolean;
 }
 
@@ -60,14 +62,19 @@ export async function isLocation(source: string): Promise<boolean> {
   if (/^s3:\/\/[^/]*$|\/$/.test(source)) return true;
   if (/\.(?:db|gz|age)$/.test(source)) return false;
   // Credentials that can read one object may be unable to list. Reading it then reports any real problem.
-  const found = await inventoryOf(source).catch(() => undefined);
-  return found !== undefined && found.backups.length + found.histories.length > 0;
+  return hasBackups(source).catch(() => false);
+}
+
+async function hasBackups(location: string): Promise<boolean> {
+  const store = openStore(location);
+  const entries = await store.list("").finally(() => store.close());
+  return entries.some(({ name, bytes }) => (backupOf(name, bytes) ?? clusterOfArchive(name)) !== undefined);
 }
 
 export class BackupSource {
   readonly segments: SegmentReader;
   private readonly scratch: Scratch;
-  private readonly spool: Spool | undefined;
+  private readonly spool: Spool;
   /** The full backup that was used last. Only one is kept, because each may be a large temporary file. */
   private opened: { readonly name: string; readonly backup: FullBackup } | undefined;
   /** The full backups that have turned out to be corrupt or missing. */
@@ -87,8 +94,11 @@ export class BackupSource {
     readonly name: string,
   ) {
     this.scratch = new Scratch(purpose.scratchParent);
-    this.spool = purpose.isOnePass ? undefined : new Spool(this.scratch);
-    this.segments = new SegmentReader(store, options.identities ?? [], this.spool);
+    this.spool = new Spool(this.scratch);
+    const bases = inventory?.histories.flatMap((history) => history.bases) ?? [];
+    const isReused = ({ first, last }: SegmentFile): boolean =>
+      purpose.isOnePass !== true || bases.some(({ index }) => first <= index + 1 && index < last);
+    this.segments = new SegmentReader(store, options.identities ?? [], this.spool, isReused);
     if (listed?.warning !== undefined) this.warn(listed.warning);
   }
 
@@ -246,7 +256,7 @@ export class BackupSource {
 
   close(): void {
     this.store.close();
-    this.spool?.close();
+    this.spool.close();
     this.scratch.close();
   }
 

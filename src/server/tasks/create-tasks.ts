@@ -34,6 +34,8 @@ import { VotingRight } from "./voting-right.js";
 export interface BackgroundTasks {
   /** Passes each event to every task. */
   readonly all: Required<BackgroundTask>;
+  /** What the backup module reports to the other members, in `Standing`. */
+  readonly archive: { lastSegment?: string };
   readonly askStanding: AskStanding;
   readonly compact: Compact;
   readonly defragment: Defragment;
@@ -104,6 +106,7 @@ export function createBackgroundTasks(
   ]);
   return {
     all,
+    archive: {},
     askStanding,
     compact,
     defragment,
