@@ -131,6 +131,21 @@ test("members that are restored one by one get one new ID, and one with another 
   expect(restored).toMatchObject({ cause: "restore", ancestors: [old.id] });
 });
 
+test("the volume of a forced member does not stop a restored quorum that has no ID yet", async () => {
+  const first = await startAll("old");
+  await historyOf(first);
+  const backup = await save(first[0], "backup.db");
+  await stop(first);
+  await stop([await start("old", 0, { forceNewCluster: true })]);
+  for (const i of [1, 2]) await restore(backup, "restored", i);
+  const pair = await startAll("restored", [1, 2]);
+
+  const forced = (await start("old", 0))["server"].history;
+  await until(() => forced["loggedAt"].size > 0 || fatal.size > 0);
+  for (const member of pair) await member.client().kv.put("k", "v");
+  expect(fatal.size).toBe(0);
+});
+
 test("a member whose file is lost or corrupt takes the ID of its cluster again", async () => {
   const members = await startAll("d");
   const history = await historyOf(members);

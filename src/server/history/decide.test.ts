@@ -102,6 +102,46 @@ describe("two members", () => {
     ]);
   });
 
+  const force = (stored: HistoryRecord | "missing") =>
+    decideAtStart(
+      { clusterId: 7n, memberId: 1n, stored, inDatabase: null, blankBase: null, isForced: true },
+      freshIds(),
+    ).record;
+  const restored = recordOf(2n, { base: BACKUP, directory: "new" });
+  const founder = recordOf(2n, { base: EMPTY_BASE });
+  test.each([
+    ["a forced member and a restored one", force(own), restored, true],
+    [
+      "a forced member and one that has bootstrapped again",
+      force(own),
+      { ...founder, directory: "new" },
+      true,
+    ],
+    ["a member that was forced at its upgrade and a restored one", force("missing"), restored, true],
+    [
+      "a history that began after m2 was replaced and a restored m2",
+      { ...own, base: "", directories: [] },
+      restored,
+      true,
+    ],
+    [
+      "a forced member and a former one that had not adopted the ID",
+      force({ ...own, base: "" }),
+      founder,
+      false,
+    ],
+    [
+      "a forced member and a former one of a cluster without an ID",
+      force(recordOf(1n, { base: EMPTY_BASE })),
+      founder,
+      false,
+    ],
+    ["a forced member and one that joins it", force(own), recordOf(4n), false],
+  ])("%s conflict only with proof", (_, first, second, conflicts) => {
+    expect(conflictOf(first, second) !== undefined).toBe(conflicts);
+    expect(conflictOf(second, first) !== undefined).toBe(conflicts);
+  });
+
   test.each([
     [BACKUP, BACKUP, false],
     [BACKUP, "", false],

@@ -32,7 +32,8 @@ export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: Histor
   const none = { clusterId, memberId, base: "", history: null, directories: [] };
   if (facts.isForced) {
     const history = newHistory("force-new-cluster", own?.history ?? inDatabase, fresh);
-    return { record: { ...none, directory: fresh.randomId(), history }, isNew: true };
+    // The log continues, so what told its members from those of other logs still does.
+    return { record: { ...(own ?? none), directory: fresh.randomId(), history }, isNew: true };
   }
   if (blankBase !== null) {
     // A history is dropped here, because the file may be left over from data that was replaced around it.
@@ -53,7 +54,18 @@ export function conflictOf(own: HistoryRecord, peer: HistoryRecord): string | un
   if (isOtherDirectory(own, peer) || isOtherDirectory(peer, own))
     return "one of them has another data directory than when the history of the other began";
   const basesDiffer = own.base !== "" && peer.base !== "" && own.base !== peer.base;
-  return basesDiffer ? "their logs began with different data" : undefined;
+  if (basesDiffer || isOtherFounder(own, peer) || isOtherFounder(peer, own))
+    return "their logs began with different data";
+  return undefined;
+}
+
+/**
+ * Only the first members of a log have a `base`, and a history records all members that existed at its
+ * creation. A first member that it does not know has therefore begun another log.
+ */
+function isOtherFounder({ history, base, directories }: HistoryRecord, peer: HistoryRecord): boolean {
+  if (history === null || peer.base === "" || peer.base === base) return false;
+  return !directories.some(({ memberId }) => memberId === peer.memberId);
 }
 
 function isOtherDirectory({ directories }: HistoryRecord, { memberId, directory }: HistoryRecord): boolean {
