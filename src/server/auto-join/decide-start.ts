@@ -28,6 +28,8 @@ export interface StartFacts {
   readonly wasAdded: boolean;
   /** Set if the member is outdated because its data was written for another member. */
   readonly owner?: Owner | undefined;
+  /** True if the member has the owner's name, and the owner's address is another spelling of its own. */
+  readonly isAtOwnersAddress?: boolean;
   /** Whether members of some cluster send requests here. It is "unknown" shortly after the start. */
   readonly peerTraffic: "unknown" | "none" | "seen";
 }
@@ -63,7 +65,7 @@ export type StartDecision =
   | { readonly do: "join"; readonly clusterId: bigint; readonly members: readonly Member[] }
   /** Move the data aside and reserve another ID. */
   | { readonly do: "start over" }
-  /** Continue the cluster of one whose data this directory has, under another name and address. */
+  /** Continue with the data of this directory, although it was written for another name or address. */
   | { readonly do: "take over" }
   /** All members are empty, but these have backups. */
   | { readonly do: "refuse"; readonly members: readonly string[] };
@@ -84,6 +86,7 @@ function decideOutdated(
   running: readonly RunningReport[],
 ): StartDecision {
   const { owner, responses } = facts;
+  if (facts.isAtOwnersAddress === true) return { do: "take over" };
   const kin = running.filter((report) => isKin(own, report));
   const led = kin.filter(({ hasLeader }) => hasLeader);
   const successors = running.filter((report) => report.hasLeader && descendsFrom(report, own));

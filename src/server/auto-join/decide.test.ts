@@ -28,7 +28,9 @@ const DOWN: Response = { state: "unreachable", reason: "connection refused" };
 const unstarted = THREE.map((n) => member(n, { clientUrls: [] }));
 const without = (n: number): Member[] => THREE.filter((each) => each !== n).map((each) => member(each));
 
-const ownedBy = (n: number, isAlone = false): Partial<StartFacts> => ({ owner: { ...listed(n), isAlone } });
+const ownedBy = (n: number, isAlone = false): Partial<StartFacts> => ({
+  owner: { ...listed(n), isAlone, peers: [] },
+});
 const cloneOf = (id: bigint, n: number): OutdatedReport => ({ ...outdated(n), id });
 
 type StartCase = readonly [
@@ -75,6 +77,8 @@ const START_CASES: readonly StartCase[] = [
   ["It has the data of an unlisted cluster of one, and the others are empty", cloneOf(7n, 2), [empty(1), empty(3)], "take over", ownedBy(7, true)],
   ["The same, but m3 has a clone of it", cloneOf(7n, 2), [empty(1), cloneOf(7n, 3)], "wait: foreign data", ownedBy(7, true)],
   ["The same, but m3 does not respond", cloneOf(7n, 2), [empty(1), DOWN], "wait: foreign data", ownedBy(7, true)],
+  ["All have copies of the volumes of another cluster with the same names", cloneOf(1n, 1), [cloneOf(2n, 2), cloneOf(3n, 3)], "wait: foreign data", ownedBy(7)],
+  ["The same, but only the spelling of all addresses has changed", cloneOf(1n, 1), [cloneOf(2n, 2), cloneOf(3n, 3)], "take over", { ...ownedBy(7), isAtOwnersAddress: true }],
   ["It is a founder, and a volume from an earlier bootstrap has appeared", empty(3), [empty(1, { founders: FOUNDERS }), running(2, { founders: [{ ...FOUNDERS[2], reservedId: 9n }] })], "start as founder"],
   ["It is new, and one of three voters lists it", empty(4, {}, FIVE), [running(1), running(2), running(3, {}, FIVE), DOWN], "wait: not listed"],
   ["The others run without `--auto-join`", empty(3), [{ state: "unsupported" }, { state: "unsupported" }], "wait: no auto-join"],

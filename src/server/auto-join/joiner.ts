@@ -170,7 +170,7 @@ export class Joiner {
   private async accept(booted: Booted): Promise<Joined | undefined> {
     const identity = { clusterId: booted.clusterId, id: booted.localId };
     const owner = ownerOf(booted, this.record.owner);
-    const ownership = ownershipOf(owner, this.self);
+    const ownership = ownershipOf(owner, this.self, this.list);
     const isChosen = this.isTakingOver || this.environment.config.forceNewCluster;
     if (ownership === "foreign" && !isChosen) {
       this.outdated = identity;
@@ -244,6 +244,7 @@ export class Joiner {
       if (hasData && !this.record.hasSeenCluster) await this.update({ hasSeenCluster: true });
       if (!hasData) this.checkBackups();
     }
+    const isAtOwnersAddress = await this.isAtOwnersAddress();
     const now = clock.now();
     const silence = now - waitingSince < LISTEN_MS ? "unknown" : "none";
     const peerTraffic = now - this.trafficAt < TRAFFIC_MS ? "seen" : silence;
@@ -252,8 +253,15 @@ export class Joiner {
       responses,
       wasAdded: this.record.wasAdded,
       owner: this.owner,
+      isAtOwnersAddress,
       peerTraffic,
     };
+  }
+
+  private async isAtOwnersAddress(): Promise<boolean> {
+    if (this.owner?.name !== this.environment.config.name) return false;
+    const response = await this.ports.ask.autoJoinReport(this.owner.peerUrls);
+    return response.state === "received" && response.json === this.report();
   }
 
   private async carryOut(decision: Exclude<StartDecision, Wait>): Promise<FirstCluster> {
