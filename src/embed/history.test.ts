@@ -80,8 +80,8 @@ async function save(member: Etcd, name: string) {
   return path;
 }
 
-function restore(snapshotPath: string, volumes: string, i: number) {
-  const member = { name: `m${i}`, peerUrls: [urls[i]], dataDir: join(root, `${volumes}${i}`), walDir: "" };
+function restore(snapshotPath: string, volumes: string, i: number, walDir = "") {
+  const member = { name: `m${i}`, peerUrls: [urls[i]], dataDir: join(root, `${volumes}${i}`), walDir };
   const cluster = { initialCluster, initialClusterToken: "etcd-cluster" };
   return restoreSnapshot(
     { ...member, ...cluster, snapshotPath, skipHashCheck: false, bumpRevision: 0 },
@@ -144,6 +144,31 @@ test("the volume of a forced member does not stop a restored quorum that has no 
   await until(() => forced["loggedAt"].size > 0 || fatal.size > 0);
   for (const member of pair) await member.client().kv.put("k", "v");
   expect(fatal.size).toBe(0);
+});
+
+test("a --wal-dir from another bootstrap, or from before a restore, is not applied to the database", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const on = (data: string, wal: string) => start(data, 0, { walDir: join(root, `${wal}-wal`) });
+  for (const volumes of ["empty", "old"]) {
+    const member = await on(volumes, volumes);
+    await historyOf([member]);
+    await member.client().kv.put(volumes, "v");
+    await save(member, `${volumes}.db`);
+    await stop([member]);
+  }
+  await expect(on("empty", "old")).rejects.toThrow(
+    /the log in .* has history .* but the database .* has history/,
+  );
+  await restore(join(root, "old.db"), "restored", 0, join(root, "restored-wal"));
+  await expect(on("restored", "old")).rejects.toThrow("has just been restored");
+
+  for (const volumes of ["old", "restored", "restored"]) {
+    const member = await on(volumes, volumes);
+    await historyOf([member]);
+    expect(await keysOf(member)).toEqual(["old"]);
+    await stop([member]);
+  }
+  await expect(on("restored", "old")).rejects.toThrow("but the database");
 });
 
 test("a member whose file is lost or corrupt takes the ID of its cluster again", async () => {

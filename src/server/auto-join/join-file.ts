@@ -89,7 +89,7 @@ export class JoinFile {
     clusterId: bigint;
     id: MemberId;
   }): Promise<HistoryRecord | null> {
-    const stored = await new HistoryFile(this.disk, this.paths.member, this.logger).read();
+    const stored = await new HistoryFile(this.disk, this.paths, this.logger).read();
     if (stored === "unreadable") return null;
     // Like a running member, it must not be taken for a member of a cluster that was bootstrapped later.
     if (stored === "missing")

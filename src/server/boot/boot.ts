@@ -80,10 +80,11 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
     onFailure: (panic: Panic) => failure.report(panic),
   };
   const { ask } = options;
+  const { memberDirectory, walDirectory, snapDirectory } = dataDir;
+  const historyFile = new HistoryFile(disk, { member: memberDirectory, wal: walDirectory }, logger);
   const parts = { config, clock, disk, files, dataDir, snapshotter, backend, walOptions, logger, ask };
-  const log = await openOrCreateLog(parts, options);
+  const log = await openOrCreateLog({ ...parts, historyFile }, options);
   const { clusterId, localId, learned } = log;
-  const { memberDirectory, snapDirectory } = dataDir;
   const { bbolt } = databasePaths(snapDirectory);
   const keptIndex = new KeptIndex(disk, `${memberDirectory}/keys.index`, bbolt, logger);
   const keptHeads = new KeptHeads(
@@ -95,7 +96,6 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
   const origin = { ...log, disk, backend, keptHeads, snapshotter, statistics };
   const tokensFile = new KeptFile(disk, `${memberDirectory}/tokens.json`, logger);
   const keptTokens = new KeptTokens(tokensFile, clock, logger);
-  const historyFile = new HistoryFile(disk, memberDirectory, logger);
   return { clusterId, localId, learned, files, origin, keptIndex, keptTokens, historyFile };
 }
 

@@ -7,12 +7,15 @@
 // - the WAL ends before the last entry that the database has applied;
 // - the terms of that entry differ, so that the WAL is from another member or cluster;
 // - the database knows none of the members that the WAL names, so that the WAL is from another cluster;
-// - the database was restored from a backup, but the WAL is from before the restore.
+// - the database was restored from a backup, but the WAL is from before the restore;
+// - a --wal-dir has the WAL of another history.
 
 import { Membership } from "#cluster";
 import type { MemberId, Snapshot } from "#proto";
 import { membersChanged, readApplied } from "#replica";
 import { type DataDir, type StorageBackend, verifyWal, type WalContents, WalSnapshot } from "#storage";
+import { historyOfDatabase } from "../history/record.js";
+import { describeHistory } from "../history/texts.js";
 import { type Named, replacementOf } from "../lost-data.js";
 import type { BootContext } from "./open-files.js";
 
@@ -71,6 +74,29 @@ export async function checkRestoredLog(
     `the database in ${snapDirectory} was restored with the log in ${restored}, but --wal-dir is ${walDirectory}, which has another one. ` +
       "Remedy: move that one away, and restore again with --wal-dir",
   );
+}
+
+/**
+ * Two histories of one cluster ID have the same members, and often the same terms, so the other checks accept
+ * a WAL volume from another time. A WAL or a database without a history ID is never rejected here.
+ */
+export async function checkHistoryOfLog({ dataDir, backend, historyFile }: BootContext): Promise<void> {
+  const ofLog = (await historyFile.readCopy())?.history;
+  if (ofLog === undefined || ofLog === null) return;
+  const ofDatabase = historyOfDatabase(backend);
+  const refuse = (origin: string): never => {
+    throw new MismatchedFilesError(
+      `database and log do not belong together: the log in ${dataDir.walDirectory} has ${describeHistory(ofLog)}, but the database in ` +
+        `${dataDir.snapDirectory} ${origin}. Remedy: check that both volumes are mounted, and that they are from the same time. ` +
+        "To restore a backup, move both away first",
+    );
+  };
+  // A restored database has the ID of its backup, and no member has written the file beside it yet.
+  if (readApplied(backend).term === RESTORED_TERM && (await historyFile.read()) === "missing")
+    refuse("has just been restored");
+  // The database gets a new ID with its next commit, so after a crash it may still have an ancestor's.
+  if (ofDatabase !== null && ![ofLog.id, ...ofLog.ancestors].includes(ofDatabase.id))
+    refuse(`has ${describeHistory(ofDatabase)}`);
 }
 
 export function checkDataMatchesLog(

@@ -7,6 +7,7 @@ import type { Member } from "#cluster";
 import type { EtcdConfig } from "#config";
 import type { Origin } from "#replica";
 import type { DataDir, Snapshotter, StorageBackend, Wal } from "#storage";
+import type { HistoryFile } from "../history/history-file.js";
 import type { Questions } from "../peers.js";
 
 /** The functions that close each file, in the order in which the files were opened. */
@@ -41,6 +42,7 @@ export interface BootContext {
   readonly dataDir: DataDir;
   readonly snapshotter: Snapshotter;
   readonly backend: StorageBackend;
+  readonly historyFile: HistoryFile;
   readonly walOptions: Parameters<typeof Wal.create>[3];
   readonly logger: Logger;
   /** Queries other members, before a first start and before a new cluster is forced. */

@@ -6,7 +6,7 @@ import { WireReader } from "#base";
 import { ConfState, Snapshot } from "#proto";
 import { completeConfState, installDatabaseSnapshot, readApplied, readConfState } from "#replica";
 import { validSnapshots, Wal, type WalContents, WalSnapshot } from "#storage";
-import { checkDataMatchesLog, checkRestoredLog } from "./data-matches-log.js";
+import { checkDataMatchesLog, checkHistoryOfLog, checkRestoredLog } from "./data-matches-log.js";
 import type { BootContext, LocalMember } from "./open-files.js";
 import { checkNoV2Keys } from "./v2-data.js";
 
@@ -49,6 +49,7 @@ export async function restart(parts: BootContext, log: MemberLog): Promise<Local
   const { backend, config, dataDir, logger } = parts;
   const { snapshot, contents, localId, clusterId } = log;
   await checkRestoredLog(parts, contents);
+  await checkHistoryOfLog(parts);
   checkNoV2Keys(parts, log);
   if (snapshot !== undefined) await finishSnapshotInstall(parts, snapshot.index);
   completeConfState(backend, snapshot?.confState ?? new ConfState(), contents.entries);

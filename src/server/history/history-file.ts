@@ -1,19 +1,24 @@
 // The file `member/history.json`. It is kept outside the database, so that it stays with the data directory:
-// neither a backup nor a leader's snapshot carries it elsewhere.
+// neither a backup nor a leader's snapshot carries it elsewhere. A --wal-dir may be on another volume, so it has
+// a copy, which shows whether the WAL belongs to the database.
 
 import { type Disk, DiskError, type Logger, utf8 } from "#base";
-import { readText, replaceFile } from "#storage";
+import { type DataDirPaths, readText, replaceFile } from "#storage";
 import { type HistoryRecord, parseRecord, recordJson } from "./record.js";
+
+const NAME = "history.json";
 
 export class HistoryFile {
   private readonly path: string;
+  private readonly copyPath: string | undefined;
 
   constructor(
     private readonly disk: Disk,
-    memberDirectory: string,
+    { member, wal }: Pick<DataDirPaths, "member" | "wal">,
     private readonly logger: Logger,
   ) {
-    this.path = `${memberDirectory}/history.json`;
+    this.path = `${member}/${NAME}`;
+    this.copyPath = wal === `${member}/wal` ? undefined : `${wal}/${NAME}`;
   }
 
   /** A member can run without the file, so one that cannot be read is only logged. */
@@ -34,7 +39,34 @@ export class HistoryFile {
     return "unreadable";
   }
 
-  write(record: HistoryRecord): Promise<void> {
-    return replaceFile(this.disk, this.path, utf8(`${recordJson(record)}\n`));
+  async write(record: HistoryRecord): Promise<void> {
+    await replaceFile(this.disk, this.path, bytesOf(record));
+    if (this.copyPath !== undefined) await replaceFile(this.disk, this.copyPath, bytesOf(record));
   }
+
+  /** Returns the copy in a --wal-dir, or undefined if there is none that can be read. */
+  async readCopy(): Promise<HistoryRecord | undefined> {
+    if (this.copyPath === undefined) return undefined;
+    try {
+      return parseRecord((await readText(this.disk, this.copyPath)) ?? "");
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.logger.warn("cannot read the history ID of the WAL", { path: this.copyPath, error });
+      return undefined;
+    }
+  }
+
+  /** Brings the copy up to date, as after a move of the WAL. A full disk does not prevent the start. */
+  async refreshCopy(record: HistoryRecord): Promise<void> {
+    const copy = await this.readCopy();
+    if (this.copyPath === undefined || (copy && recordJson(copy)) === recordJson(record)) return;
+    await replaceFile(this.disk, this.copyPath, bytesOf(record)).catch((error: unknown) => {
+      if (!(error instanceof DiskError)) throw error;
+      this.logger.warn("failed to save the history ID of the WAL; the next start retries", { error });
+    });
+  }
+}
+
+function bytesOf(record: HistoryRecord): Uint8Array {
+  return utf8(`${recordJson(record)}\n`);
 }

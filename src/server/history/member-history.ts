@@ -77,7 +77,7 @@ export class MemberHistory implements BackgroundTask {
       isForced: this.environment.config.forceNewCluster && origin.contents !== undefined,
     };
     const { record, isNew } = decideAtStart(facts, this.fresh());
-    if (isNew) await historyFile.write(record);
+    await (isNew ? historyFile.write(record) : historyFile.refreshCopy(record));
     this.take(record);
   }
 

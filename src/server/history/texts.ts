@@ -2,7 +2,7 @@
 // two is the one that the operator wants, so the texts describe both, and advise deleting neither.
 
 import { Panic } from "#base";
-import { hexId, type Member } from "#cluster";
+import { type History, hexId, type Member } from "#cluster";
 import type { HistoryRecord } from "./record.js";
 
 export const REMEDY =
@@ -13,7 +13,11 @@ export const REMEDY =
 
 export function describeRecord({ history, base }: HistoryRecord): string {
   if (history === null) return `no history ID yet${base === "" ? "" : `, and began with ${base}`}`;
-  return `history ${history.id} (${history.cause} at ${new Date(history.createdMs).toISOString()})`;
+  return describeHistory(history);
+}
+
+export function describeHistory({ id, cause, createdMs }: History): string {
+  return `history ${id} (${cause} at ${new Date(createdMs).toISOString()})`;
 }
 
 /** Stops a member whose peers have gone on with other data. Its files are left as they are. */
