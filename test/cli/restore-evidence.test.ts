@@ -190,6 +190,43 @@ describe("at a location with several clusters", () => {
     expect((await restore(plain, "--history", B)).stdout).toContain(empty.backups[0]);
   });
 
+  /** Saves a full backup without an archive, of the history `id`, which was restored from A. */
+  async function saveAlone(location: string, id: string, hours: number, revision: number): Promise<string> {
+    const recording = await Recording.open(location, 1, later(hours, id));
+    while (recording.revision < revision) put(recording);
+    recording.mark();
+    await recording.backUp(false);
+    if (id === A) recording.label(A, "bootstrap");
+    else recording.label(id, "restore", A);
+    return recording.backups[0];
+  }
+
+  test("without an archive, a revision is searched in each history, and two of them need --history", async () => {
+    const location = newPath();
+    const parent = await saveAlone(location, A, 0, 6);
+    const child = await saveAlone(location, B, 1, 4);
+    expect((await restore(location, "--at-revision=4")).stderr).toMatch(`ambiguous`);
+    expect((await restore(location, "--at-revision=4", "--history", B)).stdout).toContain(child);
+    expect((await restore(location, "--at-revision=5")).stdout).toContain(parent);
+    expect((await restore(location)).stdout).toContain(child);
+  });
+
+  test("without an archive, the newest state is ambiguous if a restored copy ran beside the original", async () => {
+    const location = newPath();
+    for (const [hours, id] of [A, B, A, B].entries()) await saveAlone(location, id, hours, 2);
+    expect((await restore(location)).stderr).toMatch(
+      new RegExp(`ambiguous.*--history ${B} .* or --history ${A} `),
+    );
+  });
+
+  test("a full backup that is dated in the future is not taken for the newest", async () => {
+    const location = newPath();
+    const ahead = await saveAlone(location, A, (Date.now() - START_MS) / HOUR_MS + 24, 2);
+    expect((await restore(location)).code).toBe(0);
+    const current = await saveAlone(location, A, 0, 3);
+    expect((await restore(location)).stderr).toContain(`Choose the file ${ahead} or the file ${current}`);
+  });
+
   test("a running cluster gets its own history, then its parent's, and never an unrelated one", async () => {
     const parent = await begin(newPath(), later(0, A));
     const { location } = parent;

@@ -1,13 +1,22 @@
 // Decides from an inventory which history or full backup holds a restore point. It is pure. It never guesses
 // between histories or clusters, and never passes off an older state as the newest.
 
-import { formatTime } from "#base";
+import { formatTime, isInFuture } from "#base";
 import { OfflineError } from "#offline";
 import type { Base, History, Interval } from "../archive/index.js";
 import type { Backup } from "../backup-files.js";
 import { lineageOfArchive, lineageOfBackup } from "../labels.js";
 import { type Inventory, missingAfter, missingBase, pointText, type RunningCluster } from "./inventory.js";
-import { choicesText, hasBackup, hasBase, type Line, linesOf, loneBackups, rivalsOf } from "./lines.js";
+import {
+  choicesText,
+  hasBackup,
+  hasBase,
+  type Line,
+  linesOf,
+  loneBackups,
+  NAME_RESOLUTION_MS,
+  rivalsOf,
+} from "./lines.js";
 import type { RestorePoint } from "./types.js";
 
 /** Restricts a location to one cluster or history. An empty string is no restriction. */
@@ -66,8 +75,8 @@ export function select(all: Inventory, { history = "", clusterId = "", running }
 }
 
 /** @throws OfflineError if the point is ambiguous, or is a time that cannot be restored */
-export function choose(inventory: Inventory, point: RestorePoint): Choice {
-  if (point === "newest") return newest(inventory);
+export function choose(inventory: Inventory, point: RestorePoint, nowMs: number): Choice {
+  if (point === "newest") return newest(inventory, nowMs);
   const [field, value] =
     "revision" in point ? (["revision", point.revision] as const) : (["timeMs", point.timeMs] as const);
   const index = "revision" in point ? point.index : undefined;
@@ -85,8 +94,9 @@ export function choose(inventory: Inventory, point: RestorePoint): Choice {
       `${inventory.location} does not have entry ${index} of revision ${value}: copy the backup directory from which the first member was restored to this machine`,
     );
   }
-  // The name of a full backup has its time in whole seconds.
-  const backups = inventory.backups.filter(({ madeAt }) => madeAt <= value && value < madeAt + 1000);
+  const backups = inventory.backups.filter(
+    ({ madeAt }) => madeAt <= value && value < madeAt + NAME_RESOLUTION_MS,
+  );
   if (backups.length === 0) throw unavailable(inventory, point);
   assertOneLine(inventory, point, (line) => backups.some((backup) => hasBackup(line, backup)));
   return { backup: backups[0] };
@@ -165,13 +175,14 @@ export function unavailable(
   );
 }
 
-function newest(inventory: Inventory): Choice {
+function newest(inventory: Inventory, nowMs: number): Choice {
   // Of two histories that end at the same time, the later one comes first.
   const lines = linesOf(inventory)
     .reverse()
     .sort((a, b) => b.endMs - a.endMs);
   const { history, backups } = lines[0];
   assertOneLine(inventory, "newest", (line) => line.history === history && line.backups[0] === backups[0]);
+  assertNoneHidden(inventory, lines[0], nowMs);
   if (history === undefined) return { backup: backups[0] };
   const span = history.spans.at(-1);
   if (span !== undefined && (history.segments.at(-1)?.last ?? 0) <= span.to.index) return { history, span };
@@ -183,6 +194,23 @@ function newest(inventory: Inventory): Choice {
       ? backup && `. The newest full backup is ${backup.name}`
       : `. The newest point that can be restored is ${pointText(older.span.to)}: ask for that revision, with --history ${older.history.id}`;
   throw new OfflineError(`the newest state in ${inventory.location} is incomplete: ${cause}${remedy ?? ""}`);
+}
+
+/** A date in the future hides the full backups that were saved later. Only an archive orders its own. */
+function assertNoneHidden({ backups, location }: Inventory, line: Line, nowMs: number): void {
+  if (!isInFuture(line.endMs, nowMs)) return;
+  const { history, startMs } = line;
+  const hidden = backups.find(
+    (one) =>
+      !isInFuture(one.madeAt, nowMs) &&
+      (history === undefined || (one.madeAt > startMs && !hasBase(history, one))),
+  );
+  if (hidden === undefined) return;
+  const dated = history === undefined ? `the file ${line.backups[0].name}` : `--history ${history.id}`;
+  throw new OfflineError(
+    `the newest state in ${location} is not known, because a clock is wrong: it has files that are dated ${formatTime(line.endMs)}. ` +
+      `Choose ${dated} or the file ${hidden.name}; "etcdutl snapshot status" shows the revision of a file`,
+  );
 }
 
 /** A restore reuses revisions. A running cluster means those of its own history, or else of its parent. */

@@ -154,7 +154,7 @@ function pinnedArguments(
  * @throws OfflineError if that state is incomplete or ambiguous
  */
 export function newestArguments(inventory: Inventory): string[] {
-  const choice = choose(inventory, "newest")!;
+  const choice = choose(inventory, "newest", Date.now())!;
   if ("backup" in choice) return [`${inventory.location.replace(/\/+$/, "")}/${choice.backup.name}`];
   return [
     inventory.location,

@@ -11,6 +11,8 @@ import type { RestorePoint } from "./types.js";
 
 /** Two members may briefly write two histories of the same cluster, for example around a gap. */
 const OVERLAP_MS = 60_000;
+/** The name of a full backup has its time in whole seconds. */
+export const NAME_RESOLUTION_MS = 1000;
 
 /** An archived history, or the full backups of one cluster and history ID that belong to no archive. */
 export interface Line {
@@ -63,9 +65,7 @@ export function rivalsOf(
   point: RestorePoint,
 ): Line[] {
   const isRival = (other: Line): boolean => {
-    const isTwin =
-      other.history !== undefined && line.history !== undefined && other.clusterId === line.clusterId;
-    if (point === "newest" && isTwin && other.endMs > line.startMs + OVERLAP_MS) return true;
+    if (point === "newest" && other.clusterId === line.clusterId && wroteBeside(other, line)) return true;
     // A running cluster has selected its own backups, and checks them against its keys.
     if (inventory.running !== undefined) return false;
     const own = (of: Line): Line[] => lines.filter(({ clusterId }) => clusterId === of.clusterId);
@@ -123,6 +123,18 @@ export function areUnrelated(labels: Labels, a: Line, b: Line): boolean {
   const [before, after] = [revisionsOf(earlier), revisionsOf(later)];
   if (before === undefined || after === undefined || later.history?.cause !== "new") return false;
   return (after.first === 1 && before.last > 1) || after.last < before.first;
+}
+
+/** Whether the labels show that two lines are not one log, although one may descend from the other. */
+export function areDistinct({ lineage: a }: Line, { lineage: b }: Line): boolean {
+  return a !== undefined && b !== undefined && a.id !== b.id;
+}
+
+/** Whether another log was still written after `line` had begun. */
+function wroteBeside(other: Line, line: Line): boolean {
+  const overlapMs = other.endMs - line.startMs;
+  if (other.history !== undefined && line.history !== undefined) return overlapMs > OVERLAP_MS;
+  return areDistinct(other, line) && overlapMs >= NAME_RESOLUTION_MS;
 }
 
 function shareHistory({ lineage: a }: Line, { lineage: b }: Line): boolean {

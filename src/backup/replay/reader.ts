@@ -34,8 +34,13 @@ class Reader implements BackupReader {
     private readonly inventory: Inventory | undefined,
   ) {}
 
-  within(history: string): BackupReader {
-    return new Reader(this.source, this.inventory && select(this.inventory, { history }));
+  within(name: string): BackupReader {
+    const { source, inventory } = this;
+    if (inventory === undefined) return this;
+    const backups = inventory.backups.filter((backup) => backup.name === name);
+    const part =
+      backups.length > 0 ? { ...inventory, backups, histories: [] } : select(inventory, { history: name });
+    return new Reader(source, part);
   }
 
   async resolve(point: RestorePoint): Promise<ResolvedPoint> {

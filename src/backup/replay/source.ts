@@ -21,7 +21,7 @@ import {
 import { FullBackup } from "./full-backup.js";
 import { type Inventory, loadInventory } from "./inventory.js";
 import { lastPointText } from "./last-point.js";
-import { hasBackup, loneBackups } from "./lines.js";
+import { areDistinct, hasBackup, type Line, linesOf, loneBackups } from "./lines.js";
 import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
 import { findRoute, type Route, rebased, replay } from "./route.js";
@@ -123,7 +123,7 @@ export class BackupSource {
   /** @throws OfflineError if the point cannot be restored, or is ambiguous */
   async routeTo(point: RestorePoint, inventory = this.inventory): Promise<Route> {
     if (inventory === undefined) return this.routeInFile(point);
-    const choice = choose(inventory, point);
+    const choice = choose(inventory, point, Date.now());
     if (choice === undefined) return this.routeOutsideSpans(inventory, point as { revision: number });
     try {
       if ("history" in choice) return await this.routeIn(choice, point, point);
@@ -308,22 +308,29 @@ export class BackupSource {
       assertOneLine(inventory, point, (line) => backups.some((one) => hasBackup(line, one)));
     const seen: KnownPoint[] = [];
     let fault: { readonly error: Error; readonly name: string } | undefined;
+    const lines = linesOf(inventory);
+    // A restore reuses revisions, so each history is searched. A running cluster means only its own.
+    const searched: Line[] = [];
+    const routes: Route[] = [];
     for (const { name, madeAt } of backups) {
+      const line = lines.find((one) => hasBackup(one, { name }))!;
+      if (searched.some((one) => inventory.running !== undefined || !areDistinct(one, line))) continue;
       const backup = await this.fullBackup(name).catch((error: unknown) => {
         if (!isFileFault(error)) throw error;
         fault ??= { error, name };
       });
       if (backup === undefined) continue;
-      if (backup.oldestRevision <= revision && revision <= backup.revision) {
-        assertOneLine(inventory, point, (line) => hasBackup(line, { name }));
-        if (fault !== undefined) this.warn(`${fault.error.message}. An older backup has this revision`);
-        return aloneAt(name, revision, revision === backup.revision ? madeAt : undefined);
-      }
+      if (backup.oldestRevision <= revision) searched.push(line);
+      if (backup.oldestRevision <= revision && revision <= backup.revision)
+        routes.push(aloneAt(name, revision, revision === backup.revision ? madeAt : undefined));
       for (const end of [backup.oldestRevision, backup.revision])
         seen.push({ revision: end, text: `revision ${end} (${name})` });
-      if (backup.revision < revision) break;
     }
-    throw fault ? await this.explained(fault.error, fault.name) : unavailable(inventory, point, seen);
+    if (routes.length === 0)
+      throw fault ? await this.explained(fault.error, fault.name) : unavailable(inventory, point, seen);
+    assertOneLine(inventory, point, (line) => routes.some(({ backup: name }) => hasBackup(line, { name })));
+    if (fault !== undefined) this.warn(`${fault.error.message}. Another backup has this revision`);
+    return routes[0];
   }
 }
 

@@ -75,8 +75,8 @@ export interface BackupReader {
   reaches(revision: number, to: RestorePoint): Promise<boolean>;
   /** Describes the default `from` of `changes`. */
   beginning(to: RestorePoint): Promise<Beginning>;
-  /** Returns a view of one archived history. It shares this reader's files, and is closed with it. */
-  within(history: string): BackupReader;
+  /** Returns a view of one archived history or full backup. It shares this reader's files, and ends with it. */
+  within(name: string): BackupReader;
   /** Deletes the temporary files. */
   close(): Promise<void>;
 }
