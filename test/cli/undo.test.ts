@@ -16,7 +16,7 @@ import { runEtcdctl } from "../../src/cli/etcdctl/run.js";
 import { shellWord } from "../../src/cli/etcdctl/undo/report.js";
 import { bytesOf } from "../../src/cli/flags/index.js";
 import { have, newMember } from "../support/index.js";
-import { type Outcome, runOurs } from "./in-process.js";
+import { type Outcome, runOurs, runOurUtl } from "./in-process.js";
 
 const directory = mkdtempSync(join(tmpdir(), "etcdctl-undo-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -330,6 +330,52 @@ describe("from backups", () => {
     expect(stderr).toContain("The list begins after revision 3.\nThe backups have earlier changes");
     const words = /--history \S+ --until-revision \d+/.exec(stderr)![0].split(" ");
     expect((await ctl(...args, ...words)).stdout).toContain("deleted");
+  });
+
+  test("deletions after the mistake are conflicts, whether a full backup has them or they are in a gap", async () => {
+    const { client, kv, ctl, keys } = await start();
+    await expect.poll(() => hasHistoryId(client)).toBe(true);
+    await kv.txn({ success: ["a", "b", "c", "d"].map((key) => op.put(`/app/${key}`, "1")) });
+    await kv.txn({ success: [op.put("/app/a", "wrong"), op.delete("/app/b")] });
+    await kv.delete("/app/c");
+    const location = join(directory, "full-backups");
+    const file = join(location, "etcd-c1-20260101T000000Z.db");
+    mkdirSync(location);
+    await ctl("snapshot", "save", file);
+    await kv.delete("/app/d");
+    await kv.put("/other", "");
+    await kv.compact(6);
+    const undo = (...args: string[]) => ctl("undo", "/app/", "--to-revision=2", ...args);
+    const plan = await undo("--from", location, "--cluster-id=c1", "--dry-run");
+    expect(plan.stdout).toContain('create    "/app/d"  (deleted later, by revision 6)');
+    const { stdout } = await undo("--from", file, "--until-revision=3", "--yes");
+    expect(stdout).toContain("The single changes of revisions 5 to 6 are unknown.\n");
+    expect(stdout).toContain('conflict  "/app/c"  (deleted at revision 4)');
+    expect(stdout).toContain('conflict  "/app/d"  (deleted by revision 6)');
+    expect(await keys()).toEqual(["/app/a=1", "/app/b=1"]);
+  });
+
+  test("a revision that the cluster's parent may have written after the restored state causes a warning", async () => {
+    const parent = await start();
+    await expect.poll(() => hasHistoryId(parent.client)).toBe(true);
+    const [restored, abandoned, dataDir] = ["restored.db", "abandoned.db", "child"].map((name) =>
+      join(directory, name),
+    );
+    await parent.kv.put("/app/old", "1");
+    await parent.ctl("snapshot", "save", restored);
+    await parent.kv.put("/app/abandoned", "1");
+    await parent.ctl("snapshot", "save", abandoned);
+    await runOurUtl("snapshot", "restore", restored, "--data-dir", dataDir);
+    const { client, kv, ctl } = await start({ dataDir });
+    await expect.poll(() => hasHistoryId(client)).toBe(true);
+    for (let i = 0; i < 2; i++) await kv.put("/other", "");
+    await kv.compact(4);
+    const warningOf = async (file: string) =>
+      (await ctl("undo", "/app/", "--from", file, "--dry-run")).stderr;
+    expect(await warningOf(abandoned)).toContain(
+      "neither a history ID nor the selected keys show that revision 3",
+    );
+    expect(await warningOf(restored)).toBe("");
   });
 
   test("after a snapshot file and a gap, only missing keys come back by default", async () => {

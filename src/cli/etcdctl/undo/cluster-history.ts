@@ -4,6 +4,7 @@
 import { type CallOptions, type Client, EtcdError, OPEN_END, WatchCanceledError } from "#client";
 import { ErrCompacted, type KeyValue, type ResponseHeader, StatusCode, timelinepb } from "#proto";
 import { ExitCode, ExitError } from "../../command/command.js";
+import { combinedMarks, type Mark, timeOfChange } from "./marks.js";
 import type { Selection } from "./selection.js";
 
 const PAGE_KEYS = 1000;
@@ -11,11 +12,6 @@ const PAGE_KEYS = 1000;
 const PROGRESS_MS = 50;
 /** How long a watch may be silent. A member may have to scan its whole history before the first response. */
 const SILENCE_MS_MIN = 60_000;
-
-export interface Mark {
-  readonly revision: number;
-  readonly timeMs: number;
-}
 
 export interface Change {
   readonly revision: number;
@@ -106,10 +102,9 @@ export class ClusterHistory {
     }
   }
 
-  /** Returns the timeline that reaches back furthest among the endpoints. The Go etcd has none. */
+  /** Returns the timeline on which the endpoints agree. The Go etcd has none. */
   async marks(): Promise<readonly Mark[]> {
-    const all = (await this.timelines()).map(({ marks }) => marks);
-    return all.filter((marks) => marks.length > 0).sort((a, b) => a[0].timeMs - b[0].timeMs)[0] ?? [];
+    return combinedMarks((await this.timelines()).map(({ marks }) => marks));
   }
 
   /** Returns the cluster's history ID and those of its ancestors, or nothing if no endpoint has one. */
@@ -175,15 +170,4 @@ export class ClusterHistory {
 
 export function isCompacted(error: unknown): boolean {
   return error instanceof EtcdError && error.row === ErrCompacted;
-}
-
-/** Returns the time by which a revision was written; undefined if that was before the timeline starts. */
-export function timeOfChange(marks: readonly Mark[], revision: number): number | undefined {
-  let [low, high] = [0, marks.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (marks[middle].revision < revision) low = middle + 1;
-    else high = middle;
-  }
-  return low === 0 ? undefined : marks[low]?.timeMs;
 }

@@ -12,7 +12,8 @@ import { CLUSTER_ID, type Flag, flag, HISTORY, IDENTITY } from "../../flags/inde
 import type { Point } from "../../flags/points.js";
 import { hexId, quoteBytes } from "../../print/index.js";
 import type { Context } from "../context.js";
-import { type Change, ClusterHistory, type Gap, timeOfChange } from "./cluster-history.js";
+import { type Change, ClusterHistory, type Gap } from "./cluster-history.js";
+import { timeOfChange } from "./marks.js";
 import { type Keys, nameOf } from "./plan.js";
 import { contradiction } from "./same-history.js";
 import type { Selection } from "./selection.js";
@@ -107,15 +108,16 @@ export class Past {
   async inBackups(point: RestorePoint): Promise<Found> {
     const all = await this.open();
     const found = await orExit(ExitCode.IO, () => all.resolve(point));
-    const reader = found.history === undefined ? all : all.within(found.history);
+    const reader = all.within(found.history ?? found.backup);
     const result = ({ revision: end }: ResolvedPoint): Found => ({
       revision: found.revision,
       timeMs: found.timeMs,
       backups: { reader, end },
     });
-    if (found.history !== undefined && point !== "newest") {
+    let cause: string | undefined;
+    if (point !== "newest") {
       // Without history IDs, two histories can have this revision. The reader then asks the operator to choose.
-      if (found.historyId === undefined)
+      if (found.history !== undefined && found.historyId === undefined)
         await orExit(ExitCode.IO, () => all.resolve({ revision: found.revision }));
       try {
         const end = await orExit(ExitCode.IO, () => reader.resolve("newest"));
@@ -124,15 +126,16 @@ export class Past {
       } catch (error) {
         // The point can be good although a later file is not, or although the cluster left this history later.
         const [, ...ancestors] = await this.cluster.historyIds();
-        const isAncestor = found.historyId !== undefined && ancestors.includes(found.historyId);
-        if (!(error instanceof ExitError) || (error.code !== ExitCode.IO && !isAncestor)) throw error;
-        const cause = error.code === ExitCode.IO ? error.message : "the cluster was restored since";
-        this.context.streams.err(
-          `Warning: the backups are read only up to revision ${found.revision}: ${cause}\n`,
-        );
+        const mayHaveLeft = found.history === undefined || ancestors.some((id) => id === found.historyId);
+        if (!(error instanceof ExitError) || (error.code !== ExitCode.IO && !mayHaveLeft)) throw error;
+        cause = error.code === ExitCode.IO ? error.message : "the cluster was restored since";
       }
     }
     await this.checkSameHistory(reader, found);
+    if (cause !== undefined)
+      this.context.streams.err(
+        `Warning: the backups are read only up to revision ${found.revision}: ${cause}\n`,
+      );
     return result(found);
   }
 
@@ -186,8 +189,13 @@ export class Past {
     const backedUp = await collect(this.keysAt({ revision, backups: { reader, end: revision } }));
     const kv = contradiction(backedUp, revision, live, liveRevision);
     if (kv !== undefined) throw foreign(`they disagree about ${quoteBytes(kv.key)} at revision ${revision}`);
-    const isProven = historyId !== undefined && historyId === ids[0];
-    if (isProven || [...live.values()].some((one) => one.createRevision <= revision)) return;
+    const generation = ids.indexOf(historyId ?? "");
+    // An ancestor may have gone on after the state that was restored, and older keys do not show that.
+    const isWitness = (one: KeyValue): boolean =>
+      generation > 0 && liveRevision > revision
+        ? one.modRevision === revision
+        : one.createRevision <= revision;
+    if (generation === 0 || [...live.values()].some(isWitness)) return;
     this.context.streams.err(
       `Warning: neither a history ID nor the selected keys show that revision ${revision} in ${this.location} is one that this cluster had.\n`,
     );

@@ -16,7 +16,7 @@ export interface Facts {
   readonly current: Keys;
   /** The last revision of the mistake. */
   readonly until: number;
-  /** The revision of each key's last known deletion, indexed by `nameOf`. */
+  /** The revision of each key's last deletion, or the end of a gap after the mistake that has it. */
   readonly deletedAt: ReadonlyMap<string, number>;
   /** Whether the deletions after `until` are part of the mistake. */
   readonly includesLaterDeletions: boolean;

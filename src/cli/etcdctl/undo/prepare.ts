@@ -5,7 +5,7 @@ import type { CallOptions, Client } from "#client";
 import { NO_LEASE } from "#proto";
 import { badArgs } from "../../command/command.js";
 import type { Point } from "../../flags/points.js";
-import type { Gap } from "./cluster-history.js";
+import type { Change, Gap } from "./cluster-history.js";
 import { collect, type Found, type Past } from "./past.js";
 import { type Facts, type Keys, nameOf, type Plan, planUndo } from "./plan.js";
 
@@ -32,6 +32,8 @@ export interface Prepared {
   readonly plan: Plan;
 }
 
+type Mistake = Pick<Facts, "until" | "deletedAt" | "includesLaterDeletions"> & { readonly gaps: Gap[] };
+
 export async function prepare(
   past: Past,
   client: Client,
@@ -47,7 +49,11 @@ export async function prepare(
   const atTarget = await collect(past.keysAt(target));
   const { revision } = await past.cluster.header();
   const current = await collect(past.keysAt({ revision, backups: undefined }));
-  const mistake = await mistakeOf(past, target, atTarget, given, revision);
+  const mistakeAfter = (after: number): Promise<Mistake> =>
+    mistakeOf(past.changes(after, revision, target.backups), { atTarget, current }, target.revision, given);
+  let mistake = await mistakeAfter(given ?? target.revision);
+  // Whether a key was deleted in a gap shows only if the deletions before the gap are known.
+  if (given !== undefined && mistake.gaps.length > 0) mistake = await mistakeAfter(target.revision);
   const liveLeases = await liveLeasesOf(atTarget, current, client, options);
   const { overwritesConflicts } = request;
   const plan = planUndo({ ...mistake, atTarget, current, liveLeases, overwritesConflicts });
@@ -58,33 +64,42 @@ export async function prepare(
 
 /** Finds the end of the mistake, unless it is given, and the deletions after it. */
 async function mistakeOf(
-  past: Past,
-  target: Found,
-  atTarget: Keys,
+  changes: AsyncIterable<Change | Gap>,
+  { atTarget, current }: Pick<Facts, "atTarget" | "current">,
+  target: number,
   given: number | undefined,
-  revision: number,
-): Promise<Pick<Facts, "until" | "deletedAt" | "includesLaterDeletions"> & { gaps: Gap[] }> {
+): Promise<Mistake> {
   const deletedAt = new Map<string, number>();
   const gaps: Gap[] = [];
-  const firstKeys: string[] = [];
+  const firstKeys = new Set<string>();
+  let isDeletion = false;
   let until = given;
-  for await (const change of past.changes(given ?? target.revision, revision, target.backups)) {
+  for await (const change of changes) {
     if ("key" in change) {
       const name = nameOf(change.key);
       until ??= change.revision;
       if (!atTarget.has(name)) continue;
-      if (change.revision === until) firstKeys.push(name);
+      if (change.revision === until) firstKeys.add(name);
       if (change.after === undefined) deletedAt.set(name, change.revision);
+      else deletedAt.delete(name);
+      // A deletion can begin with a write, as when Kubernetes marks an object as terminating.
+      isDeletion ||= change.after === undefined && firstKeys.has(name);
     } else {
       gaps.push(change);
       // The first change may be in the gap, so no write can be assumed to be the mistake.
-      until ??= target.revision;
+      until ??= target;
     }
   }
-  until ??= target.revision;
-  // A deletion can begin with a write, as when Kubernetes marks an object as terminating.
-  const mayBeDeletion = until === target.revision || firstKeys.some((name) => deletedAt.has(name));
-  return { until, deletedAt, includesLaterDeletions: given === undefined && mayBeDeletion, gaps };
+  until ??= target;
+  if (gaps.length > 0 && target < until && until <= gaps[0].after) {
+    for (const name of atTarget.keys()) {
+      if (current.has(name) || deletedAt.has(name)) continue;
+      deletedAt.set(name, gaps[0].upTo);
+      isDeletion ||= firstKeys.has(name);
+    }
+  }
+  const includesLaterDeletions = given === undefined && (until === target || isDeletion);
+  return { until, deletedAt, includesLaterDeletions, gaps };
 }
 
 async function liveLeasesOf(

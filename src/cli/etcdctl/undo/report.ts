@@ -22,12 +22,17 @@ export function planText(prepared: Prepared, location: string): string {
       : []),
     ...gaps.map(
       ({ after, upTo }) =>
-        `The single changes of revisions ${after + 1} to ${upTo} are unknown. A key that one of them deleted is created again.`,
+        `The single changes of revisions ${after + 1} to ${upTo} are unknown.` +
+        (until > after || until === target.revision
+          ? " A key that one of them deleted is created again."
+          : ""),
     ),
     "",
-    ...plan.writes.map((step) => lineOf(step.action, step, step.changedAt > until ? laterChange(step) : "")),
+    ...plan.writes.map((step) =>
+      lineOf(step.action, step, step.changedAt > until ? laterChange(step, gaps) : ""),
+    ),
     ...plan.conflicts.map((step) =>
-      lineOf("conflict", step, `${CONFLICTS[step.action]} at revision ${step.changedAt}`),
+      lineOf("conflict", step, `${CONFLICTS[step.action]} ${whenOf(step, gaps)}`),
     ),
     ...plan.leaseGone.map(leaseGoneLine),
     summaryOf(plan),
@@ -48,8 +53,13 @@ export function planText(prepared: Prepared, location: string): string {
 
 const CONFLICTS = { create: "deleted", change: "changed", delete: "written" } as const;
 
-function laterChange({ action, changedAt }: Step): string {
-  return action === "create" ? `deleted later, at revision ${changedAt}` : "overwrites a conflict";
+function laterChange(step: Step, gaps: Prepared["gaps"]): string {
+  return step.action === "create" ? `deleted later, ${whenOf(step, gaps)}` : "overwrites a conflict";
+}
+
+function whenOf({ action, changedAt }: Step, gaps: Prepared["gaps"]): string {
+  const isInGap = action === "create" && gaps.some(({ upTo }) => upTo === changedAt);
+  return `${isInGap ? "by" : "at"} revision ${changedAt}`;
 }
 
 function summaryOf({ writes, conflicts, leaseGone }: Plan): string {
