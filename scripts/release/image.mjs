@@ -27,7 +27,8 @@ const digestOf = (data) => `sha256:${createHash("sha256").update(data).digest("h
  * behaviour we have. The time of the commit makes later builds sort higher.
  */
 export function imageName({ root, version, date }) {
-  const [, etcd] = /ETCD_VERSION = "(.+)"/.exec(fs.readFileSync(join(root, "src/proto/version.ts"), "utf8"));
+  const source = fs.readFileSync(join(root, "src/proto/version.ts"), "utf8");
+  const [, etcd] = /ETCD_VERSION: string = "(.+)"/.exec(source);
   const time = date.toISOString().replace(/\D/g, "").slice(0, 14);
   return `${REPOSITORY}:${etcd}-ts.${time}.g${version.split("+")[1]}`;
 }

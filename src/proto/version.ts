@@ -1,7 +1,7 @@
 // The etcd version whose behavior this project implements. Every place that reports a version takes it from
 // here, and test/reference-3.7/go.mod names the same release.
 
-export const ETCD_VERSION = "3.7.4";
+export const ETCD_VERSION: string = "3.7.5";
 /** The cluster version of that release. */
 export const CLUSTER_VERSION = "3.7.0";
 /** The API version of that release. */

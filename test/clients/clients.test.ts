@@ -32,7 +32,7 @@ const LANGUAGES: Readonly<Record<string, Language>> = {
     need: "go",
     build(folder) {
       const program = join(CACHE, "go");
-      run(folder, "go", ["build", "-buildvcs=false", "-o", program, "."]);
+      run(folder, "go", ["build", "-trimpath", "-buildvcs=false", "-o", program, "."]);
       return [program];
     },
     expected: `${STEPS}second lock: mutex: Locked by another session\nafter unlock: <nil>\n`,

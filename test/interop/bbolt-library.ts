@@ -22,7 +22,10 @@ export class BboltLibrary {
   constructor(folder: string) {
     const program = join(folder, "bbolt");
     const cwd = join(import.meta.dirname, "bbolt");
-    execFileSync("go", ["build", "-buildvcs=false", "-o", program, "."], { cwd, stdio: "inherit" });
+    execFileSync("go", ["build", "-trimpath", "-buildvcs=false", "-o", program, "."], {
+      cwd,
+      stdio: "inherit",
+    });
     this.child = spawn(program, [], { stdio: "pipe" });
     this.child.stderr.pipe(process.stderr);
     this.lines = createInterface(this.child.stdout)[Symbol.asyncIterator]();

@@ -41,7 +41,10 @@ test.runIf(have("go"))(`no chain that Go refuses is accepted, seed ${SEED}`, () 
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const program = join(folder, "verify");
   const cwd = join(import.meta.dirname, "certificates");
-  execFileSync("go", ["build", "-buildvcs=false", "-o", program, "."], { cwd, stdio: "inherit" });
+  execFileSync("go", ["build", "-trimpath", "-buildvcs=false", "-o", program, "."], {
+    cwd,
+    stdio: "inherit",
+  });
 
   const random = new RandomCertificates(new SeededRandom(SEED), readKeys(newKeys()));
   const chains = Array.from({ length: CHAINS }, () => random.chain());

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { ETCD_VERSION } from "#proto";
 import { copyDeclarations, exportsOf } from "./declarations.js";
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -43,6 +44,9 @@ test.each(["fafbd25b", "97b6ed83"])(
     const folder = mkdtempSync(join(tmpdir(), "declarations-"));
     try {
       execFileSync("tar", ["-xzf", join(FOLDER, `${release}.tar.gz`), "-C", folder]);
+      // The value follows etcd's patch releases, so its literal type is no part of the promise.
+      const versions = join(folder, "then/proto/version.d.ts");
+      writeFileSync(versions, readFileSync(versions, "utf8").replace(/(?<=ETCD_VERSION) = ".*"/, ": string"));
       copyDeclarations(join(ROOT, "dist"), join(folder, "today"));
       symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
       // Parameters are compared in both directions: the type of a class grows, and it is a parameter of others.
@@ -68,5 +72,6 @@ test.each(RELEASES)("a program for release %s has the results that it had there"
   const { results } = JSON.parse(await run(join(FOLDER, "program.mjs"), release, ROOT));
   const expected = { ...recorded.both, ...recorded[release] };
   for (const name of REPLACED[release]) delete expected[name];
+  if ("proto ETCD_VERSION" in expected) expected["proto ETCD_VERSION"] = ETCD_VERSION;
   expect(results).toMatchObject(expected);
 });

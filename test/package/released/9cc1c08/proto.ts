@@ -117,7 +117,7 @@ interface Values {
     new (): DeleteRangeRequest;
 
   };
-  ETCD_VERSION: "3.7.4";
+  ETCD_VERSION: string; // "3.7.4" there; it follows etcd's patch releases
   Entry: {
     readonly prototype: Entry;
     new (term?: number, index?: number, type?: EntryType, data?: Uint8Array): Entry;
