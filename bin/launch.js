@@ -2,11 +2,10 @@
 // and compiling take most of a cold start. It also makes the process behave like the Go programs towards
 // signals and `ps`, and sets a member's V8 flags.
 //
-// A code cache is valid for one Node version, one CPU architecture and one set of V8 flags. The build warms
-// the cache by running the programs (scripts/rehearse.mjs), which stores it for the build's Node in
-// dist/bundle/compiled. With any other Node, the first run saves its cache when it exits: in that directory
-// or, if the package is read-only, in the user's cache directory. Without a cache, the programs only start
-// more slowly.
+// A code cache is valid for one Node version, one CPU architecture and one set of V8 flags. The build writes
+// the cache for its own Node to dist/bundle/compiled (scripts/precompile.mjs). With any other Node, the first
+// run saves its cache when it exits: in that directory or, if the package is read-only, in the user's cache
+// directory. Without a cache, the programs only start more slowly.
 
 const fs = require("node:fs");
 const { basename, dirname, join, resolve } = require("node:path");
@@ -16,6 +15,8 @@ const { Script } = require("node:vm");
 const BUNDLE = join(__dirname, "../dist/bundle");
 /** Each file of the bundle begins with a comment of this length, which contains a hash of the file. */
 const NAME_CHARS = 19;
+/** Members and tools run the same threads with different flags, so each thread has a second cache. */
+const MEMBER_THREAD_SUFFIX = "-member";
 
 /**
  * Modules and bundle files that most runs need late or never. They are loaded when an export is first used.
@@ -29,8 +30,6 @@ const THREAD_SAVES_AFTER_MS = 2000;
 const modules = new Map();
 /** The scripts whose code cache must be saved, by the name of the cache file. */
 const uncompiled = new Map();
-/** True while the build warms the cache. It runs several commands, and each adds to the cache. */
-const isRehearsal = process.env.ETCD_TS_REHEARSAL !== undefined;
 
 /**
  * Signals that a Go program ignores. On SIGUSR1, Node would open its debugger to every local user, and the
@@ -68,6 +67,13 @@ module.exports = function launch(program, flagsOfProcess) {
   load(`./${program}.js`);
 };
 
+// For scripts/precompile.mjs.
+Object.assign(module.exports, { cacheNameOf, setMemberFlags, MEMBER_THREAD_SUFFIX });
+
+function cacheNameOf(source) {
+  return source.slice(3, NAME_CHARS);
+}
+
 /** Sets the process name and the signal handling that scripts and tools expect from etcd. */
 function becomeProgram(program) {
   for (const signal of IGNORED) process.on(signal, () => {});
@@ -92,7 +98,7 @@ function load(name) {
   const path = join(BUNDLE, name);
   const source = fs.readFileSync(path, "latin1"); // the bundle is ASCII
   const { href } = pathToFileURL(path);
-  const script = compile(source, href, source.slice(3, NAME_CHARS));
+  const script = compile(source, href, cacheNameOf(source));
   const module = { exports: {} };
   modules.set(name, module);
   script.runInThisContext()(module.exports, requireFrom, module, path, BUNDLE, href);
@@ -140,26 +146,12 @@ function setFlag(flag) {
 }
 
 function compile(source, filename, content) {
-  // Members and tools run the same threads with different flags. Only a member's threads have `gc`.
-  const name = isThread && globalThis.gc !== undefined ? `${content}-member` : content;
+  // Only a member's threads have `gc`.
+  const name = isThread && globalThis.gc !== undefined ? content + MEMBER_THREAD_SUFFIX : content;
   const cachedData = readCodeCache(name);
-  const script = withSparkplug(() => new Script(source, { filename, cachedData }));
-  if (cachedData === undefined || script.cachedDataRejected || isRehearsal) uncompiled.set(name, script);
+  const script = new Script(source, { filename, cachedData });
+  if (cachedData === undefined || script.cachedDataRejected) uncompiled.set(name, script);
   return script;
-}
-
-/**
- * Runs `work` with the V8 flags of a normal start. Otherwise, cache warming runs without Sparkplug, V8's
- * baseline compiler, because V8 would record the functions that Sparkplug compiled and compile them all at
- * every start, which would make a start about 8 % slower.
- */
-function withSparkplug(work) {
-  if (!isRehearsal) return work();
-  const { setFlagsFromString } = require("node:v8");
-  setFlagsFromString("--sparkplug");
-  const result = work();
-  setFlagsFromString("--no-sparkplug");
-  return result;
 }
 
 /** Returns the possible cache directories, in order of preference. */
@@ -220,7 +212,7 @@ function saveCodeCache() {
   // In the single executable, writes to the package succeed but are not persisted.
   const directories = require("node:sea").isSea() ? cacheDirectories().slice(1) : cacheDirectories();
   for (const [name, script] of uncompiled) {
-    const data = withSparkplug(() => script.createCachedData());
+    const data = script.createCachedData();
     directories.some((directory) => write(directory, name, data));
   }
 }

@@ -2,10 +2,10 @@
 // Builds the package if anything has changed since the last build: it compiles src into dist, and then runs
 // bundle.mjs and commonjs.mjs.
 //
-// usage: scripts/build.mjs [--rehearse] [--publish]
+// usage: scripts/build.mjs [--precompile] [--publish]
 //
-//   --rehearse   also warms V8's code cache (rehearse.mjs), so that the programs start fast
-//   --publish    builds from scratch, warms the cache, and omits source maps, whose sources are not published
+//   --precompile   also writes V8's code cache (precompile.mjs), so that the programs start fast
+//   --publish      builds from scratch, writes the cache, and omits source maps, whose sources are not published
 
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -15,9 +15,9 @@ import { fileURLToPath } from "node:url";
 const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");
 const built = join(dist, ".built");
-const rehearsed = join(dist, ".rehearsed");
+const precompiled = join(dist, ".precompiled");
 const isPublished = process.argv.includes("--publish");
-const isRehearsed = isPublished || process.argv.includes("--rehearse");
+const isPrecompiled = isPublished || process.argv.includes("--precompile");
 
 /** Returns the latest modification time of the build's inputs. Directories count, to detect deleted files. */
 function newestInput() {
@@ -59,13 +59,9 @@ function timeOf(stamp) {
   return statSync(stamp, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
 
-function succeeds(script, ...args) {
-  const options = { cwd: root, stdio: "inherit" };
-  return spawnSync(process.execPath, [join(root, script), ...args], options).status === 0;
-}
-
 function run(script, ...args) {
-  if (!succeeds(script, ...args)) process.exit(1);
+  const options = { cwd: root, stdio: "inherit" };
+  if (spawnSync(process.execPath, [join(root, script), ...args], options).status !== 0) process.exit(1);
 }
 
 if (isPublished) rmSync(dist, { recursive: true, force: true });
@@ -83,9 +79,7 @@ if (timeOf(built) <= newestInput() || readFileSync(built, "utf8") !== name) {
   run("scripts/commonjs.mjs");
   writeFileSync(built, name);
 }
-if (isRehearsed && timeOf(rehearsed) < timeOf(built)) {
-  // Warming the cache needs free ports and can time out on a busy machine. The build works without it.
-  if (!succeeds("scripts/rehearse.mjs"))
-    console.error("build: warming the code cache failed; the first start of each program will be slower");
-  writeFileSync(rehearsed, "");
+if (isPrecompiled && timeOf(precompiled) < timeOf(built)) {
+  run("scripts/precompile.mjs");
+  writeFileSync(precompiled, "");
 }

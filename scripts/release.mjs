@@ -8,12 +8,17 @@
 //   etcd-ts_VERSION_ARCH.deb        the Linux programs with a systemd unit, a user and /etc/default/etcd
 //   etcd-VERSION-linux.oci.tar      one container image for all Linux architectures
 //   etcd-VERSION-SYSTEM.oci.tar     the same image for one architecture, named etcd-ts:VERSION-COMMIT
+//   etcd-ts-VERSION.tgz             the npm package
+//   BUILDINFO                       the versions of this machine's tools and libraries
 //   SHA256SUMS                      the checksums of all files
 //
 // On Linux, the three programs are one executable and two symlinks to it. The executable is a Node single
 // executable application: Node's binary from npm, with the installed package appended as an archive. The
 // archive is read in place, so nothing is unpacked at startup. release/macos.mjs explains why macOS differs,
 // and release/needs.mjs lists the tools that a release needs.
+//
+// Two builds of one commit with the same BUILDINFO are byte-identical (test/package/reproducible.mjs), so no
+// time, path, random number or file mode of this machine may get into a file.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -21,9 +26,11 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { rolldown } from "rolldown";
+import { buildInfo } from "./release/build-info.mjs";
 import { writeDebian } from "./release/debian.mjs";
-import { copyGuide } from "./release/guide.mjs";
+import { copyFromCheckout, copyGuide } from "./release/guide.mjs";
 import { imageName, writeImage } from "./release/image.mjs";
+import { install, sbomOf } from "./release/install.mjs";
 import { copyLibatomic, LIBATOMIC_LICENSE, lookBeside } from "./release/libatomic.mjs";
 import { writeMacPrograms } from "./release/macos.mjs";
 import { missingFor } from "./release/needs.mjs";
@@ -39,7 +46,6 @@ const out = join(root, "release");
 const run = (program, args, cwd = root) => execFileSync(program, args, { cwd, encoding: "utf8" });
 const {
   version: number,
-  peerDependencies,
   // Single executables of this version can contain an archive, unlike those of Node 24.
   config: { node: NODE_VERSION },
 } = JSON.parse(fs.readFileSync(join(root, "package.json"), "utf8"));
@@ -64,6 +70,7 @@ const problems =
 for (const problem of problems) console.error(`release: ${problem}`);
 if (problems.length > 0) process.exit(1);
 
+process.umask(0o022);
 const work = fs.mkdtempSync(join(tmpdir(), "etcd-release-"));
 /** What the image contains for each CPU. */
 const imageContents = [];
@@ -74,26 +81,9 @@ const date = new Date(run("git", ["log", "-1", "--format=%cI"]).trim());
 /** The directory in which the package and Node are installed for a system. */
 const installed = (system) => join(work, system, "etcd");
 
-function npmInstall(system, ...what) {
-  const directory = installed(system);
-  fs.mkdirSync(directory, { recursive: true });
-  const manifest = join(directory, "package.json");
-  if (!fs.existsSync(manifest))
-    fs.writeFileSync(manifest, JSON.stringify({ name: "etcd-release", version: number }));
-  const [os, cpu] = system.split("-");
-  const target = ["--os", os, "--cpu", cpu, ...(os === "linux" ? ["--libc", "glibc"] : [])];
-  const quiet = ["--ignore-scripts", "--no-audit", "--no-fund", "--loglevel", "error"];
-  // --force is needed because Node's package may be for a different system than this one.
-  run(
-    "npm",
-    ["install", "--prefer-offline", "--omit", "dev", "--force", ...target, ...quiet, ...what],
-    directory,
-  );
-}
-
 /** @returns the path of Node's binary for a system */
 function installNode(system) {
-  npmInstall(system, NODES[system]);
+  install(installed(system), system, NODES[system]);
   return join(installed(system), "node_modules", NODES[system].split("@")[0], "bin/node");
 }
 
@@ -107,7 +97,12 @@ async function completeWorkers(dist) {
     .filter((name) => /^(?!bundle).*-worker\.js$/.test(name));
   for (const name of names) {
     const input = join(dist, name);
-    const made = await rolldown({ input, platform: "node", treeshake: { moduleSideEffects: false } });
+    const made = await rolldown({
+      cwd: dist,
+      input,
+      platform: "node",
+      treeshake: { moduleSideEffects: false },
+    });
     const { output } = await made.generate({ format: "cjs" });
     await made.close();
     if (output.length > 1) throw new Error(`${name} is more than one file`);
@@ -115,16 +110,12 @@ async function completeWorkers(dist) {
   }
 }
 
-/**
- * Installs the package and its dependencies for a system. Returns the paths of the files that the programs
- * need.
- */
+/** Adds our package to a system's installation. Returns the paths of the files that the programs need. */
 function installPackage(packed, system) {
   const directory = installed(system);
-  // The optional packages are included, because they cannot be added to an executable later.
-  npmInstall(system, packed, ...Object.entries(peerDependencies).map((dependency) => dependency.join("@")));
-  const sbom = run("npm", ["sbom", "--sbom-format", "cyclonedx"], directory);
-  fs.writeFileSync(join(out, `etcd-${number}-${system}.sbom.json`), sbom);
+  fs.writeFileSync(join(out, `etcd-${number}-${system}.sbom.json`), sbomOf(directory, date));
+  fs.mkdirSync(join(directory, "node_modules/etcd-ts"));
+  run("tar", ["-xzf", packed, "--strip-components=1"], join(directory, "node_modules/etcd-ts"));
   const manifest = join(directory, "node_modules/etcd-ts/package.json");
   const content = JSON.parse(fs.readFileSync(manifest, "utf8"));
   fs.writeFileSync(manifest, JSON.stringify({ ...content, version }));
@@ -138,8 +129,14 @@ function installPackage(packed, system) {
 
 function writeExecutable(node, archive, output) {
   const config = join(work, "sea.json");
-  const main = join(root, "scripts/release/main.cjs");
-  const settings = { main, output, executable: node, useVfs: true, vfsArchive: archive };
+  // The executable keeps the path of its main script, which must therefore be relative.
+  const settings = {
+    main: "scripts/release/main.cjs",
+    output,
+    executable: node,
+    useVfs: true,
+    vfsArchive: archive,
+  };
   fs.writeFileSync(config, JSON.stringify({ ...settings, disableExperimentalSEAWarning: true }));
   run(builder, [`--build-sea=${config}`]);
   fs.chmodSync(output, 0o755);
@@ -169,6 +166,22 @@ async function writeLinuxPrograms(system, files, programs, license) {
   imageContents.push({ ...content, work: join(work, `image-${arch}`) });
 }
 
+/** Builds the npm package with the release's Node, whose code cache it then contains. Returns its path. */
+function packForNpm() {
+  execFileSync(builder, [join(root, "scripts/build.mjs"), "--publish"], { stdio: "inherit" });
+  const [{ files, filename }] = [
+    JSON.parse(run("npm", ["pack", "--ignore-scripts", "--dry-run", "--json"])),
+  ].flat();
+  // npm's own archive would depend on the modes of the checkout, and on the zlib of this machine's Node.
+  copyFromCheckout(
+    root,
+    files.map(({ path }) => path),
+    join(work, "package"),
+  );
+  packFolder(work, ["package"], join(out, filename), date);
+  return join(out, filename);
+}
+
 async function release(packed, system) {
   const files = installPackage(packed, system);
   const name = `etcd-${number}-${system}`;
@@ -182,7 +195,7 @@ async function release(packed, system) {
   if (isLinux) await writeLinuxPrograms(system, files, programs, license);
   else writeMacPrograms(installed(system), files, node, programs);
   fs.writeFileSync(join(programs, "LICENSE"), license);
-  fs.copyFileSync(join(root, "CHANGELOG.md"), join(programs, "CHANGELOG.md"));
+  copyFromCheckout(root, ["CHANGELOG.md"], programs);
   copyGuide(root, programs);
   packFolder(work, [name], join(out, `${name}.tar.gz`), date);
 }
@@ -192,20 +205,19 @@ const builder = nodes.get(here);
 fs.rmSync(out, { recursive: true, force: true });
 fs.mkdirSync(out);
 try {
-  // Warms the code cache for the release's Node. The cache is stored in dist, and so becomes part of the
-  // package.
-  execFileSync(builder, [join(root, "scripts/rehearse.mjs")], { stdio: "inherit" });
-  const [{ filename }] = [
-    JSON.parse(run("npm", ["pack", "--ignore-scripts", "--json", "--pack-destination", work])),
-  ].flat();
-  for (const system of systems) await release(join(work, filename), system);
+  const packed = packForNpm();
+  for (const system of systems) await release(packed, system);
   const imagePath = (system) => join(out, `etcd-${number}-${system}.oci.tar`);
   if (imageContents.length > 0)
     writeImage(imageContents, imagePath("linux"), (arch) => imagePath(`linux-${arch}`));
-  const sums = fs.readdirSync(out).map((name) => {
-    const sum = createHash("sha256").update(fs.readFileSync(join(out, name)));
-    return `${sum.digest("hex")}  ${name}\n`;
-  });
+  fs.writeFileSync(join(out, "BUILDINFO"), buildInfo(version, systems));
+  const sums = fs
+    .readdirSync(out)
+    .sort()
+    .map((name) => {
+      const sum = createHash("sha256").update(fs.readFileSync(join(out, name)));
+      return `${sum.digest("hex")}  ${name}\n`;
+    });
   fs.writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
 } finally {
   fs.rmSync(work, { recursive: true, force: true });

@@ -1,12 +1,27 @@
 // Copies the manual into a release package, because findings and alerts link to its pages by relative path.
 
-import { cpSync } from "node:fs";
+import { chmodSync, cpSync, lstatSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
 const PATHS = ["docs", "contrib/grafana", "contrib/helm", "contrib/prometheus", "contrib/systemd"];
 
 export function copyGuide(root, directory) {
+  copyFromCheckout(root, PATHS, directory);
+}
+
+/** Copies files and directories, with the modes that they have in git, whatever the checkout's umask was. */
+export function copyFromCheckout(root, paths, directory) {
   // The chart has relative symlinks to the alerts and the dashboard, which must not become absolute.
   const options = { recursive: true, verbatimSymlinks: true };
-  for (const path of PATHS) cpSync(join(root, path), join(directory, path), options);
+  for (const path of paths) {
+    cpSync(join(root, path), join(directory, path), options);
+    resetModes(join(directory, path));
+  }
+}
+
+function resetModes(path) {
+  const stats = lstatSync(path);
+  if (stats.isSymbolicLink()) return;
+  chmodSync(path, stats.mode & 0o100 ? 0o755 : 0o644);
+  if (stats.isDirectory()) for (const name of readdirSync(path)) resetModes(join(path, name));
 }

@@ -3,7 +3,7 @@
 
 import { execFileSync } from "node:child_process";
 
-/** Packs `names` from `directory` into `path`. The archive is compressed if `path` ends in .gz. */
+/** Packs `names` from `directory` into `path`. The archive is compressed if `path` ends in .gz or .tgz. */
 export function packFolder(directory, names, path, date) {
   const owner = [
     "--sort=name",
@@ -12,6 +12,6 @@ export function packFolder(directory, names, path, date) {
     "--numeric-owner",
     `--mtime=@${date.getTime() / 1000}`,
   ];
-  const compress = path.endsWith(".gz") ? ["--use-compress-program", "gzip -n"] : [];
+  const compress = /\.t?gz$/.test(path) ? ["--use-compress-program", "gzip -n"] : [];
   execFileSync("tar", [...owner, ...compress, "-cf", path, "-C", directory, ...names]);
 }

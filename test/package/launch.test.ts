@@ -63,6 +63,35 @@ describe("a launched program", () => {
     writeFileSync(join(root, "bin/greet"), 'require("./launch.js")("etcd");');
   };
 
+  test.each(["a tool", "a member"])(
+    "as %s, accepts the build's cache, which every build writes alike",
+    (kind) => {
+      if (kind === "a member") {
+        becomeMember('console.log("hello");');
+        rmSync(join(root, "dist/bundle/greet.js"));
+      }
+      const other = join(root, "elsewhere");
+      cpSync(
+        resolve(import.meta.dirname, "../../scripts/precompile.mjs"),
+        join(root, "scripts/precompile.mjs"),
+      );
+      for (const name of ["bin", "dist", "scripts"])
+        cpSync(join(root, name), join(other, name), { recursive: true });
+      for (const copy of [root, other])
+        execFileSync(process.execPath, [join(copy, "scripts/precompile.mjs")]);
+      const cacheOf = (copy: string): [string, Buffer][] => {
+        const folder = join(copy, "dist/bundle/compiled");
+        return kept(folder)
+          .sort()
+          .map((file) => [file, readFileSync(join(folder, file))]);
+      };
+      // A program replaces a cache that V8 has rejected.
+      expect(run()).toBe("hello\n");
+      expect(cacheOf(root)).toHaveLength(2);
+      expect(cacheOf(root)).toEqual(cacheOf(other));
+    },
+  );
+
   test("as a member, sets only the V8 flags that the operator has not given", () => {
     becomeMember("");
     const spy = join(root, "spy.js");

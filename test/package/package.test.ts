@@ -73,7 +73,7 @@ describe("the published package", () => {
       ]),
     );
     expect(
-      files.filter((name) => /\.map$|\.built$|\.rehearsed$|^dist\/sim|\.test\.|testkit/.test(name)),
+      files.filter((name) => /\.map$|\.built$|\.precompiled$|^dist\/sim|\.test\.|testkit/.test(name)),
     ).toEqual([]);
   });
 

@@ -24,6 +24,19 @@ test.each([
   expect(stderr).not.toContain("    at ");
 });
 
+test("releases contain the versions of the dependencies that the tests use", () => {
+  const packagesOf = (path: string): Record<string, { version: string; dev?: boolean }> =>
+    JSON.parse(readFileSync(join(ROOT, path, "package-lock.json"), "utf8")).packages;
+  const released = packagesOf("scripts/release");
+  const outdated = Object.entries(packagesOf(".")).filter(
+    ([path, { version, dev }]) => path !== "" && !dev && released[path]?.version !== version,
+  );
+  expect(
+    outdated.map(([path]) => path),
+    "run node scripts/release/install.mjs",
+  ).toEqual([]);
+});
+
 test.runIf(have("patchelf"))(
   "the image has a tag that kubeadm reads as a version, and its short name in a second archive",
   async () => {
