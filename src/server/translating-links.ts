@@ -1,4 +1,4 @@
-// Keeps an entry that makes etcd 3.7 panic from reaching other members. Release 8d5462df published a member
+// Keeps an entry that makes etcd 3.7 panic from reaching other members. Release 0.4.0 published a member
 // by a wrapped v2 request (state/v2-request.ts), and a member that joins may be sent the log from its first
 // entry.
 //

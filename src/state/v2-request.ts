@@ -7,7 +7,7 @@
 //   PUT /0/version                       X.Y.0
 //   SYNC                                 expires v2 keys, of which there are none
 //
-// Our release 8d5462df wrapped the first kind in an InternalRaftRequest, on which etcd 3.7 panics. Logs may
+// Our release 0.4.0 wrapped the first kind in an InternalRaftRequest, on which etcd 3.7 panics. Logs may
 // still hold such entries, so we apply them, and translate them for other members (`translateWrappedV2`).
 
 import { EMPTY_BYTES, panic, utf8Text, WireReader, WireWriter } from "#base";

@@ -9,6 +9,7 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { BUILD } from "#proto";
 import { measureArchive } from "./archive.mjs";
 import { measureBadDay, SCENARIOS } from "./bad-day.mjs";
 import { measureCatchUp } from "./catch-up.mjs";
@@ -24,7 +25,7 @@ import { measureLoad } from "./load.mjs";
 import { Members } from "./members.mjs";
 import { measureQueue } from "./queue.mjs";
 import { measureRestore, measureUndo } from "./recovery.mjs";
-import { commit, Report } from "./report.mjs";
+import { Report } from "./report.mjs";
 import { measureRestarts } from "./restarts.mjs";
 import { measureScale } from "./scale.mjs";
 import { measureStreams } from "./streams.mjs";
@@ -209,14 +210,12 @@ async function main() {
     ...(process.argv.length > 2 ? ["--", ...process.argv.slice(2)] : []),
   ].join(" ");
   const report = new Report({ command, sizes: given.sizes, versions: { ours: "", other: "" } });
-  // Read this only once, because writing the figures into a document makes the checkout dirty.
-  const measured = commit(root);
   for (const section of given.sections) {
     pair = OF_CLUSTERS.includes(section) ? clustersOf(single) : single;
     // Each section starts on fresh members, so that none measures what another has left behind.
     for (const endpoint of pair.both) await endpoint.create(join(directory, section), ports);
     report.about.versions = {
-      ours: `etcd-ts ${measured}, etcd ${await pair.ours.version()}`,
+      ours: `etcd-ts ${BUILD}, etcd ${await pair.ours.version()}`,
       other: `etcd ${await pair.other.version()}`,
     };
     console.log(`\n(${await calmDisk(directory)})`);

@@ -2,7 +2,6 @@
 // as JSON, and written as a Markdown table for the docs. A ratio above 1 always means that etcd-ts is better,
 // whatever the unit.
 
-import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
 import { dirname } from "node:path";
@@ -166,17 +165,6 @@ function machine() {
     kernel: `Linux ${release()}`,
     node: process.version,
   };
-}
-
-/** The commit that is measured, or an empty string outside a checkout. */
-export function commit(directory) {
-  try {
-    return execFileSync("git", ["-C", directory, "describe", "--always", "--dirty"], {
-      encoding: "utf8",
-    }).trim();
-  } catch {
-    return ""; // an unpacked package has no history
-  }
 }
 
 function number(value, digits) {

@@ -9,7 +9,7 @@
 //    names belong to a network namespace, so two containers with a shared volume do not see each other's.
 // 2. flock(2) on the file (flock.ts), which all containers see.
 //
-// macOS and the BSDs use only the second lock, and Windows uses a named pipe. Releases up to 0.1.0 had a
+// macOS and the BSDs use only the second lock, and Windows uses a named pipe. Releases up to 0.2.0 had a
 // socket in place of the file, which counts as held if it accepts connections.
 
 import * as fs from "node:fs";
