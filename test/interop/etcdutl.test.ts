@@ -86,12 +86,17 @@ async function must(result: Promise<ToolResult>): Promise<void> {
   expect(code, stderr).toBe(0);
 }
 
-/**
- * Standard output, exit code and the error, without log lines, the usage that may follow it, and the command
- * that only ours has.
- */
+/** The lines of the help about the command and the flags that only ours has. */
+const OUR_ADDITIONS = /^ +(?:verify|--(?:at|at-index|at-revision|cluster-id|history|identity)) .*\n/gm;
+
+/** Standard output, exit code and the error, without log lines and the usage that may follow it. */
 function comparable({ code, stdout: text, stderr }: ToolResult): unknown {
-  const stdout = text.replace(/^ {2}verify +Proves .*\n/m, "");
+  const stdout = text
+    .replace(OUR_ADDITIONS, "")
+    // A longer flag widens the column.
+    .replace(/--help +/, "--help ")
+    // Ours can also migrate to etcd 3.4.
+    .replace("Minimal value 3.4", "Minimal value 3.5");
   return { code, stdout, error: /^Error: .*$/m.exec(stderr)?.[0] };
 }
 
@@ -158,7 +163,6 @@ describe.skipIf(!hasReference || !isNewest)("answers", () => {
     [["defrag", "--data-dir", "/nonexistent"]],
     [["migrate", "--data-dir", "/nonexistent"]],
     [["migrate", "--data-dir", "/nonexistent", "--target-version", "3"]],
-    [["migrate", "--data-dir", "/nonexistent", "--target-version", "3.4"]],
     [["migrate", "--data-dir", "/nonexistent", "--target-version", "3.a"]],
     [["migrate", "--data-dir", "/nonexistent", "--target-version", "3.6"]],
     [["snapshot", "restore"]],
