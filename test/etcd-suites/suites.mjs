@@ -5,7 +5,7 @@ export const SUITES = {
   common: {
     // It reads the server's log for a line that Go's HTTP/2 library prints under GODEBUG=http2debug=2.
     excluded: "^TestAuthority$",
-    short: "^Test(KV|Txn|Watch)",
+    short: "^Test(KVPut|TxnSucc|TxnFail|Watch)$",
   },
   robustness: {
     // These crash or delay the server at named lines of etcd's Go source, through gofail.
