@@ -83,9 +83,10 @@ export function namesLease(id: bigint): EntryTest {
 /** Selects the entries that can change users or roles. */
 export const CHANGES_AUTH: EntryTest = ofKind(/^Auth(?!enticate|Status)(?!.*(Get|List)$)/);
 
-export function namesAccount(name: string): EntryTest {
+export function namesAccount(kind: "user" | "role", name: string): EntryTest {
+  const isOfKind = ofKind(kind === "user" ? /^AuthUser/ : /^AuthRole/);
   return (entry) =>
-    CHANGES_AUTH(entry) && ["name", "user", "role"].some((key) => fieldsOf(entry)[key] === name);
+    isOfKind(entry) && CHANGES_AUTH(entry) && ["name", kind].some((key) => fieldsOf(entry)[key] === name);
 }
 
 export function namesMember(id: bigint): EntryTest {

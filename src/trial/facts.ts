@@ -79,7 +79,7 @@ export function accountListFacts(kind: "user" | "role", theirs: readonly string[
     name: `${kind} ${quoteText(name)}`,
     theirs: presence(isTheirs),
     ours: ({ auth }) => presence(auth[`${kind}s`].get(name) !== undefined),
-    concerns: namesAccount(name),
+    concerns: namesAccount(kind, name),
   }));
 }
 
@@ -87,7 +87,12 @@ export function userFact(name: string, theirs: readonly string[] | undefined): F
   const text = (roles: typeof theirs): string =>
     roles === undefined ? ABSENT : `in the roles ${listOf(roles.map(quoteText))}`;
   const ours = ({ auth }: State): string => text(auth.users.get(name)?.roles);
-  return { name: `user ${quoteText(name)}`, theirs: text(theirs), ours, concerns: namesAccount(name) };
+  return {
+    name: `user ${quoteText(name)}`,
+    theirs: text(theirs),
+    ours,
+    concerns: namesAccount("user", name),
+  };
 }
 
 export function roleFact(name: string, theirs: readonly Permission[] | undefined): Fact {
@@ -99,7 +104,12 @@ export function roleFact(name: string, theirs: readonly Permission[] | undefined
       ? presence(permissions !== undefined)
       : `allowed to ${listOf(permissions.map(one))}`;
   const ours = ({ auth }: State): string => text(auth.roles.get(name)?.permissions);
-  return { name: `role ${quoteText(name)}`, theirs: text(theirs), ours, concerns: namesAccount(name) };
+  return {
+    name: `role ${quoteText(name)}`,
+    theirs: text(theirs),
+    ours,
+    concerns: namesAccount("role", name),
+  };
 }
 
 export function memberFacts(theirs: readonly Member[], state: State): Fact[] {

@@ -15,6 +15,8 @@ import { LogLostError, MemberError, type Status, type TrialEnvironment } from ".
 import { type Difference, DifferenceFound } from "./report.js";
 
 const MISSED = "the member's watch did not deliver them in time, or they were compacted first";
+const NOT_WRITTEN =
+  "they did not appear in the WAL. Is the directory that of the running member, and not a copy?";
 const WENT_BACK = "the member went back to older data";
 
 /** Is called after each entry. It may return a promise, and the next entry then waits for that. */
@@ -171,7 +173,7 @@ export class Follower {
       throw new LogLostError("the member received a snapshot in their place, or purged their WAL segment");
     this.missingSinceMs ??= clock.now();
     if (clock.now() - this.missingSinceMs > WAL_WAIT_MS)
-      throw new LogLostError(typeof entries === "string" ? entries : "they did not appear in the WAL");
+      throw new LogLostError(typeof entries === "string" ? entries : NOT_WRITTEN);
     await sleep(clock, POLL_MS);
     return [];
   }

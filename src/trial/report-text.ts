@@ -48,17 +48,15 @@ export function progressText({ seconds, entries, revisionsEqual, gaps }: Report)
   return `${durationText(seconds)}: ${entries.total} entries applied, ${entries.behind} behind, ${revisionsEqual} revisions equal${missed}`;
 }
 
-function differenceLines({
-  description,
-  entry,
-  key,
-  revision,
-  afterIndex,
-  foundAtIndex,
-}: Difference): string[] {
+function differenceLines(difference: Difference): string[] {
+  const { subject, description, entry, key, revision, afterIndex, foundAtIndex } = difference;
+  const period = `between entries ${afterIndex} and ${foundAtIndex}`;
+  const isExact = subject === "writes" || subject === "applying";
+  const cause =
+    entry && `${entry.index} (${entry.kind})${isExact ? "" : `, the last that concerns it ${period}`}`;
   return [
     description,
-    `entry:    ${entry === undefined ? `unknown, found between ${afterIndex} and ${foundAtIndex}` : `${entry.index} (${entry.kind})`}`,
+    `entry:    ${cause ?? `unknown. The difference was found ${period}`}`,
     ...(key === undefined ? [] : [`key:      ${key}`]),
     ...(revision === undefined ? [] : [`revision: ${revision}`]),
   ];

@@ -11,7 +11,7 @@ export interface Difference {
   /** "applying" means that a member of etcd-ts would have stopped. */
   readonly subject: Subject | "writes" | "applying";
   readonly description: string;
-  /** The entry that caused it, if that is known. */
+  /** For "writes" and "applying" the entry that caused it, and otherwise the last one that concerns it. */
   readonly entry?: { readonly index: number; readonly kind: string };
   /** The key, quoted like a Go string. */
   readonly key?: string;

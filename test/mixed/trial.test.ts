@@ -92,7 +92,7 @@ describe.runIf(have("reference"))("etcdctl trial", () => {
       .filter((line) => line.includes(member.dataDir) && !/^\d+ +(execve\(|<\.\.\. )/.test(line));
     expect(calls.join("\n")).toMatch(/pread64\(\d+<.*\.wal>/);
     const reads =
-      /^\d+ +(openat\(.*O_RDONLY(\|O_(CLOEXEC|NONBLOCK|DIRECTORY))*[) ]|(access|close|pread64|getdents64|statx|newfstatat|fstat)\()/;
+      /^\d+ +(openat\(.*O_RDONLY(\|O_(CLOEXEC|NONBLOCK|DIRECTORY))*[) ]|(f?access(at2?)?|close|pread64|getdents64|statx|newfstatat|[fl]?stat)\()/;
     expect(calls.filter((line) => !reads.test(line))).toEqual([]);
   });
 

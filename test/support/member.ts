@@ -182,7 +182,7 @@ export class ProcessMember implements Target {
       });
       child.stderr!.setEncoding("utf8").on("data", (text: string) => {
         this.#log = (this.#log + text).slice(-LOG_KEPT_CHARS);
-        searched = (searched + text).slice(-10_000);
+        searched = searched.slice(-READY.length) + text;
         if (!searched.includes(READY)) return;
         clearTimeout(timer);
         searched = "";

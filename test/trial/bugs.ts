@@ -83,13 +83,7 @@ export const BUGS: readonly StateBug[] = [
     find: "withPermission(role.permissions, permission)",
     replace: "withPermission(role.permissions, { ...permission, type: 2 })",
     subjects: ["users"],
-    kinds: [
-      "AuthRoleGrantPermission",
-      "AuthRoleRevokePermission",
-      "AuthRoleAdd",
-      "AuthUserGrantRole",
-      "AuthUserRevokeRole",
-    ],
+    kinds: ["AuthRoleGrantPermission", "AuthRoleRevokePermission", "AuthRoleAdd"],
   },
   {
     name: "a removed member stays listed",

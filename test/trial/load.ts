@@ -107,7 +107,8 @@ export class Load {
       return kv.delete(this.key(n), { rangeEnd: this.key(n + random.below(6)), prevKv: true, ...OPTIONS });
     if (kind < 93) return lease.grant([1, 3, 100 + n][random.below(3)], { id: this.leaseId(), ...OPTIONS });
     if (kind < 97) return lease.revoke(this.leaseId(), OPTIONS);
-    return this.account();
+    // Each change of a user makes the cluster reject the requests in flight, so large loads have fewer.
+    return random.below(this.keys) < 300 ? this.account() : this.put();
   }
 
   private txn(n: number): Promise<unknown> {

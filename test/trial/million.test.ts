@@ -3,6 +3,7 @@
 //
 //   REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.7) TRIAL_SEED=7 npm run test:trial -- million
 
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { referenceRelease } from "../support/index.js";
@@ -80,8 +81,11 @@ test(`${ENTRIES} entries under faults show no difference, seed ${SEED}`, {
     isLoading = false;
     await loading;
   }
+  const peak = trial.hasExited
+    ? ""
+    : /^VmHWM.*/m.exec(readFileSync(`/proc/${trial.pid}/status`, "utf8"))?.[0];
   const report = await trial.finish();
-  console.log(trial.output);
+  console.log(`${trial.output}\n${peak}`);
   expect(report).toMatchObject({ difference: null, failure: null });
   expect(report.entries.total).toBeGreaterThanOrEqual(ENTRIES);
   for (const { notCompared } of Object.values(report.comparisons)) expect(notCompared).toBeNull();
