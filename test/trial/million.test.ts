@@ -69,7 +69,7 @@ test(`${ENTRIES} entries under faults show no difference, seed ${SEED}`, {
       const index = Math.ceil((n * ENTRIES) / FAULTS);
       await eventually(
         "entries",
-        async () => trial.hasExited || (await status(0)).raftIndex > index * 1.05,
+        async () => trial.hasExited || (await status(0)).raftIndex > index,
         HOUR_MS,
       );
       if (n >= FAULTS) break;
@@ -77,6 +77,9 @@ test(`${ENTRIES} entries under faults show no difference, seed ${SEED}`, {
       // Every other series of faults hits the member that the trial follows.
       await faults[n % faults.length](Math.floor(n / faults.length) % 2 === 0 ? 0 : random.below(3));
     }
+    // Entries for which the member received a snapshot were not applied, and do not count.
+    const applied = (): number => Number([...trial.output.matchAll(/(\d+) entries applied/g)].at(-1)?.[1]);
+    await eventually("applied entries", async () => trial.hasExited || applied() >= ENTRIES, HOUR_MS);
   } finally {
     isLoading = false;
     await loading;
