@@ -107,6 +107,12 @@ const CASES: readonly Case[] = [
     decision: "refuses: replace it, or force a new cluster",
   },
   {
+    title: "One has an old copy from when it was alone, and has led with it",
+    answers: { 2: answer(7, { term: 6, isPublished: false, hasLeader: true }), 3: answer(10) },
+    after: 1,
+    decision: "votes for logs with 5/10",
+  },
+  {
     title: "The others are without data, and have no leader yet",
     answers: { 2: answer(3, NEW), 3: answer(3, NEW) },
     after: 0,

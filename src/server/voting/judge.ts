@@ -88,7 +88,16 @@ export type Answers = ReadonlyMap<MemberId, Standing>;
 export function judge(own: Evidence, answers: Answers, timeouts: number): Decision {
   const refusal = refusalOf(own, answers, timeouts);
   if (refusal !== undefined) return refusal;
-  return isEnough(own, answers, timeouts) ? voteOf(own, answers) : { do: "wait" };
+  const witnesses = new Map([...answers].filter(([, answer]) => !hasDiverged(own, answer)));
+  return isEnough(own, witnesses, timeouts) ? voteOf(own, witnesses) : { do: "wait" };
+}
+
+/**
+ * Returns true if a peer has committed as much as this member had, but does not know that it has published.
+ * It then has another log, such as an old copy that has led alone, and no candidate could ever match that.
+ */
+function hasDiverged(own: Evidence, { isPublished, commit, commitTerm }: Standing): boolean {
+  return own.hadPublished && !isPublished && isUpToDate({ index: commit, term: commitTerm }, own.lastAtStart);
 }
 
 /**
