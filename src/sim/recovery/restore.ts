@@ -1,8 +1,8 @@
 // The incident in which all volumes are lost and the operator restores a backup. The production restore works on
 // real files, so it runs in a temporary directory while virtual time stands still.
 //
-//   restore   A point that the location offers can be restored on every machine, or the error says to copy the
-//             location. The members then serve this cluster's writes, exactly up to the reported revision.
+//   restore   A point that the location offers can be restored, and the printed arguments give every machine
+//             the same state. The members then serve this cluster's writes, exactly up to the reported revision.
 
 import {
   closeSync,
@@ -108,14 +108,16 @@ class Restorer {
       // The manual says to use the same file on every machine.
       if (point.pinned[0] === path) this.mount(machine.location!);
       const attempt = await this.attempt(machine, sourceOf(point.pinned));
-      if (typeof attempt !== "string") {
-        volumes.push(attempt.volume);
-        continue;
-      }
-      if (machine.location === first.location || !/copy/i.test(attempt))
-        site.fail("restore", `the printed arguments fail on m${machine.place}: ${attempt}`);
+      // Its own directory may lack the point. The manual then says to copy that of the first machine.
       this.mount(first.location!);
-      volumes.push((await this.insist(machine, sourceOf(point.pinned))).volume);
+      const restored =
+        typeof attempt === "string" ? await this.insist(machine, sourceOf(point.pinned)) : attempt;
+      if (restored.point.revision !== point.revision)
+        site.fail(
+          "restore",
+          `the printed arguments give m${machine.place} revision ${restored.point.revision}, not ${point.revision}`,
+        );
+      volumes.push(restored.volume);
     }
     return { revision: point.revision, volumes };
   }
@@ -214,7 +216,8 @@ async function pointOfFile(path: string): Promise<Restored["point"]> {
 function sourceOf([snapshotPath, ...flags]: readonly string[]): Source {
   const value = (flag: string): string => (flags.includes(flag) ? flags[flags.indexOf(flag) + 1] : "");
   const [revision, index] = [value("--at-revision"), value("--at-index")];
-  const point = revision ? { revision: Number(revision), ...(index && { index: Number(index) }) } : "newest";
+  const point =
+    revision === "" ? "newest" : { revision: Number(revision), ...(index && { index: Number(index) }) };
   return { snapshotPath, point, history: value("--history"), clusterId: value("--cluster-id") };
 }
 
