@@ -1,7 +1,6 @@
 // Carries out decide-stop.ts for a member with data, and keeps a sole voter from serving clients before it has
 // looked for the cluster that may have replaced it.
 
-import { DiskError } from "#base";
 import type { Environment } from "#config";
 import type { Replica } from "#replica";
 import { RemovedError } from "../tasks/removal.js";
@@ -68,14 +67,14 @@ export class Guard {
     else if (decision.do !== "continue") {
       const { rival } = decision;
       // The next start must find these members before it serves, although it may not list them.
-      await this.record([entryOf(rival) ?? [], rival.members].flat());
+      await joined.recordRivals([entryOf(rival) ?? [], rival.members].flat());
       failure.report(new RivalError(decision.do, rival));
     }
     if (decision.do !== "continue") return false;
     if (isServing || !isLeading) return true;
     if (replica.isOnlyVoter && this.mustWait(own, responses, uptimeMs)) return false;
     this.isServing = true;
-    if (joined.rivals.length > 0) await this.record([]);
+    if (joined.rivals.length > 0) await joined.recordRivals([]);
     return true;
   }
 
@@ -101,14 +100,5 @@ export class Guard {
       });
     this.hasWarned = true;
     return true;
-  }
-
-  private async record(rivals: readonly Address[]): Promise<void> {
-    try {
-      await this.joined.recordRivals(rivals.map(({ peerUrls }) => ({ peerUrls })));
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      this.environment.logger.warn("auto-join: failed to update its file", { error });
-    }
   }
 }

@@ -11,5 +11,6 @@ export interface Joined {
   readonly hasMoved: boolean;
   /** `JoinRecord.rivals` at the start. */
   readonly rivals: readonly Address[];
+  /** Makes the next start poll these addresses before it serves. A disk error is only logged. */
   readonly recordRivals: (rivals: readonly Address[]) => Promise<void>;
 }

@@ -140,16 +140,8 @@ export class Joiner {
     const { reservedId, founders } = this.record;
     const id = founders.find((founder) => founder.reservedId === reservedId)?.id ?? reservedId;
     if (id !== this.booted?.id) return;
-    try {
-      await this.update({
-        reservedId: this.freshRecord(true).reservedId,
-        wasAdded: false,
-        hasSeenCluster: true,
-      });
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      this.environment.logger.warn("auto-join: failed to update its file; the next start retries", { error });
-    }
+    const retired = { reservedId: this.freshRecord(true).reservedId, wasAdded: false, hasSeenCluster: true };
+    await this.tryUpdate(retired);
   }
 
   /** Returns the report that the peer port serves while the member waits. */
@@ -186,8 +178,18 @@ export class Joiner {
       isNew: booted.origin.peers.length > 0,
       hasMoved: ownership !== "own",
       rivals: this.record.rivals,
-      recordRivals: (rivals) => this.update({ rivals }),
+      recordRivals: (rivals) => this.tryUpdate({ rivals: rivals.map(({ peerUrls }) => ({ peerUrls })) }),
     };
+  }
+
+  /** For changes without which a running member can go on, as it must on a full disk. */
+  private async tryUpdate(changes: Partial<JoinRecord>): Promise<void> {
+    try {
+      await this.update(changes);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.environment.logger.warn("auto-join: failed to update its file", { error });
+    }
   }
 
   private get self(): Listed {

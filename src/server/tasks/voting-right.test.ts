@@ -7,6 +7,7 @@ import { type MemberId, Snapshot } from "#proto";
 import type { Replica } from "#replica";
 import { ManualClock } from "#testing";
 import { environmentOf } from "../../replica/testkit.js";
+import type { Joined } from "../auto-join/joined.js";
 import type { Questions } from "../peers.js";
 import { PROOF_TIMEOUTS } from "../voting/judge.js";
 import { VotingRight } from "./voting-right.js";
@@ -26,6 +27,8 @@ class PlayedMember {
    */
   listed: readonly [before: string[], after: string[]] = [[], []];
   readonly failures: string[] = [];
+  /** The peer URLs that --auto-join is told to poll at the next start. */
+  readonly rivals: string[] = [];
   required: unknown;
   /** Its place in the order in which members stand for election early; undefined if it does not. */
   rank: number | undefined;
@@ -87,8 +90,11 @@ class PlayedMember {
       },
     };
     const failure = { report: (error: unknown) => this.failures.push(String(error)) };
+    const recordRivals = async (rivals) => {
+      if (this.failures.length === 0) this.rivals.push(...rivals.flatMap(({ peerUrls }) => peerUrls));
+    };
     this.task = new VotingRight(
-      { clusterId: 7n, learned: [], origin: { snapshot } },
+      { clusterId: 7n, learned: [], joined: { recordRivals } as unknown as Joined, origin: { snapshot } },
       members as unknown as Membership,
       replica,
       ask as unknown as Questions,
@@ -300,4 +306,12 @@ test("a cluster of one is an old copy if a member that it does not know has more
   expect(await hear(REMOVED, 20)).toEqual([]);
   // A process that was forgotten somewhere.
   expect(await hear(KNOWING, 20, PATIENCE_MS)).toEqual([]);
+});
+
+test("before a cluster of one stops, it records the unknown member for its next start", async () => {
+  const member = new PlayedMember(undefined, undefined, [LOCAL], true);
+  member.answers.set(KNOWING, standing(20));
+  member.task.onSender({ id: KNOWING, peerUrls: ["http://m2"] });
+  await member.pass(250);
+  expect([member.rivals, member.failures.length]).toEqual([["http://m2"], 1]);
 });

@@ -59,7 +59,7 @@ export class VotingRight implements BackgroundTask {
   private leaderlessSince = 0;
 
   constructor(
-    private readonly booted: Pick<Booted, "clusterId" | "learned"> & {
+    private readonly booted: Pick<Booted, "clusterId" | "joined" | "learned"> & {
       readonly origin: Pick<Booted["origin"], "snapshot">;
     },
     private readonly members: Membership,
@@ -134,22 +134,31 @@ export class VotingRight implements BackgroundTask {
    * have no quorum without it and cannot overrule it.
    */
   private suspect({ id, peerUrls }: PeerAddress): void {
-    const { replica, ask } = this;
-    const { clock, config } = this.environment;
-    const isStranger = (): boolean => replica.readableNow && this.members.member(id) === undefined;
-    if (config.forceNewCluster || !isStranger() || this.timeouts >= PROOF_TIMEOUTS) return;
+    const { clock, config, failure } = this.environment;
+    if (config.forceNewCluster || !this.isStranger(id) || this.timeouts >= PROOF_TIMEOUTS) return;
     const now = clock.now();
     if (now - this.askedAt < ASK_AGAIN_MS) return;
     this.askedAt = now;
-    Promise.all([ask.standing(peerUrls, this.booted.clusterId, replica.localId), ask.members(peerUrls)]).then(
-      ([answer, list]) => {
-        if (answer === undefined || answer === "unsupported" || !isStranger()) return;
-        const decision = judge(this.evidence, new Map([[id, answer]]), this.timeouts);
-        const all = list.ok ? (parseMembers(list.value.json) ?? []) : [];
-        if (decision.do === "refuse") this.refuse(decision, all);
-      },
-      (error: unknown) => this.environment.failure.report(error),
-    );
+    this.askStranger({ id, peerUrls }).catch((error: unknown) => failure.report(error));
+  }
+
+  private isStranger(id: MemberId): boolean {
+    return this.replica.readableNow && this.members.member(id) === undefined;
+  }
+
+  private async askStranger({ id, peerUrls }: PeerAddress): Promise<void> {
+    const { ask, booted, replica } = this;
+    const [standing, list] = await Promise.all([
+      ask.standing(peerUrls, booted.clusterId, replica.localId),
+      ask.members(peerUrls),
+    ]);
+    if (standing === undefined || standing === "unsupported" || !this.isStranger(id)) return;
+    const decision = judge(this.evidence, new Map([[id, standing]]), this.timeouts);
+    if (decision.do !== "refuse") return;
+    const all = list.ok ? (parseMembers(list.value.json) ?? []) : [];
+    // Otherwise each restart would serve again until the others have reconnected.
+    if (booted.joined !== undefined) await booted.joined.recordRivals([{ peerUrls }, ...all]);
+    this.refuse(decision, all);
   }
 
   /** The number of election timeouts since the start. */
