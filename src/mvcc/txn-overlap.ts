@@ -11,7 +11,9 @@
 //
 // As a result, a put in one nested transaction followed by a delete in a later one is accepted, but the
 // reverse order is not. Another etcd quirk is preserved too: an open-ended delete (range_end "\0") is
-// interpreted literally, as an empty range, and conflicts with nothing.
+// interpreted literally, as an empty range, and conflicts with nothing. The one exception is ours: a later put
+// may not keep the value or lease of a key that such a delete removes, because etcd's members exit when they
+// apply that.
 //
 // Keys are compared as Latin-1 strings, which sort like their bytes. The smaller set is always merged into
 // the larger one, because deep nesting would otherwise take quadratic time.
@@ -28,9 +30,36 @@ import {
 
 /** Checks both branches of a transaction. */
 export function checkOverlaps(req: TxnRequest): RpcError | undefined {
-  if (mayOverlap(req.success) && footprint(req.success) === undefined) return ErrDuplicateKey;
-  if (mayOverlap(req.failure) && footprint(req.failure) === undefined) return ErrDuplicateKey;
-  return undefined;
+  return hasConflict(req.success) || hasConflict(req.failure) ? ErrDuplicateKey : undefined;
+}
+
+function hasConflict(ops: readonly RequestOp[]): boolean {
+  return mayOverlap(ops) && (footprint(ops) === undefined || deletedFrom(ops, NO_KEY) === undefined);
+}
+
+/** Sorts after every Latin-1 string. */
+const NO_KEY = "\u0100";
+
+/**
+ * Returns the key from which open-ended deletes may have removed everything after `ops`, or undefined if a put
+ * needs one of those keys.
+ * @param before the same key for the operations before `ops`
+ */
+function deletedFrom(ops: readonly RequestOp[], before: string): string | undefined {
+  let from = before;
+  for (const op of ops) {
+    if (op instanceof TxnRequest) {
+      const [success, failure] = [deletedFrom(op.success, from), deletedFrom(op.failure, from)];
+      if (success === undefined || failure === undefined) return undefined;
+      from = success < failure ? success : failure;
+    } else if (op instanceof PutRequest) {
+      if ((op.ignoreValue || op.ignoreLease) && latin1Text(op.key) >= from) return undefined;
+    } else if (op instanceof DeleteRangeRequest && op.rangeEnd.length === 1 && op.rangeEnd[0] === 0) {
+      const start = latin1Text(op.key);
+      if (start < from) from = start;
+    }
+  }
+  return from;
 }
 
 /**
