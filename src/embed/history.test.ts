@@ -171,6 +171,17 @@ test("a --wal-dir from another bootstrap, or from before a restore, is not appli
   await expect(on("restored", "old")).rejects.toThrow("but the database");
 });
 
+test("a member that has lost its data volume keeps the history of its --wal-dir", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const walDir = join(root, "wal");
+  const first = await start("first", 0, { walDir });
+  const history = await historyOf([first]);
+  await first.client().kv.put("kept", "v");
+  await stop([first]);
+  const second = await start("second", 0, { walDir });
+  expect([await historyOf([second]), await keysOf(second)]).toEqual([history, ["kept"]]);
+});
+
 test("a member whose file is lost or corrupt takes the ID of its cluster again", async () => {
   const members = await startAll("d");
   const history = await historyOf(members);

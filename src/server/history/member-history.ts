@@ -7,7 +7,7 @@ import { type History, hexId, type Member, type Membership } from "#cluster";
 import type { Environment } from "#config";
 import type { Standing } from "#peer";
 import type { MemberId } from "#proto";
-import type { Replica } from "#replica";
+import { type Replica, readApplied } from "#replica";
 import type { State } from "#state";
 import type { Booted } from "../boot/boot.js";
 import type { Questions } from "../peers.js";
@@ -68,16 +68,19 @@ export class MemberHistory implements BackgroundTask {
   /** Must have resolved before the member exchanges any message. */
   async open(): Promise<void> {
     const { clusterId, localId: memberId, historyFile, origin } = this.booted;
+    const stored = await historyFile.read();
+    // If only the data volume was lost, the log in a --wal-dir is all the data, and keeps its history.
+    const hasOnlyLog = stored === "missing" && readApplied(origin.backend).index === 0;
     const facts = {
       clusterId,
       memberId,
-      stored: await historyFile.read(),
+      stored: (hasOnlyLog ? await historyFile.readCopy() : undefined) ?? stored,
       inDatabase: historyOfDatabase(origin.backend),
       blankBase: this.blankBase(),
       isForced: this.environment.config.forceNewCluster && origin.contents !== undefined,
     };
     const { record, isNew } = decideAtStart(facts, this.fresh());
-    await (isNew ? historyFile.write(record) : historyFile.refreshCopy(record));
+    await (isNew || facts.stored !== stored ? historyFile.write(record) : historyFile.refreshCopy(record));
     this.take(record);
   }
 
