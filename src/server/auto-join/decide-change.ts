@@ -105,7 +105,7 @@ function update({ own, reports, voters, running }: Survey): Change | undefined {
     const member = own.members.find(({ id }) => id === report.id)!;
     const respondsAt = ({ peerUrls }: Listed): boolean => {
       const there = reports.get(peerUrls.join());
-      return there?.state === "running" && there.clusterId === own.clusterId && there.id === member.id;
+      return there?.state === "running" && isKin(own, there) && there.id === member.id;
     };
     if (respondsAt(entry) && !respondsAt(member))
       return { do: "update", member: { ...member, peerUrls: entry.peerUrls } };

@@ -51,6 +51,8 @@ function isOriginalOf(own: RunningReport, other: RunningReport): boolean {
   const self = own.members.find(({ id }) => id === own.id);
   const [here, there] = [entryOf(own), entryOf(other)];
   if (!own.hasMoved || other.clusterId !== own.clusterId || other.id !== own.id) return false;
+  // An operator has made this copy a cluster of its own.
+  if (descendsFrom(own, other)) return false;
   if (self === undefined || here === undefined || there === undefined || sharesUrl(here, there)) return false;
   // The copy of a cluster of one is a separate cluster, unless it lists the original.
   return sharesUrl(there, self) && (own.members.length > 1 || own.list.some((one) => sharesUrl(one, there)));

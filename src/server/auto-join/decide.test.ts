@@ -136,6 +136,7 @@ const CHANGE_CASES: readonly ChangeCase[] = [
   ["m3 has moved to m4's address with its data", three, SWAPPED, [...lists(SWAPPED, 2), moved], "update m4"],
   ["The same, but a quorum does not list that address yet", three, THREE, [running(2), moved], "nothing"],
   ["The same, but m3 also responds at its former address", three, SWAPPED, [...lists(SWAPPED, 2), moved, running(3)], "wait"],
+  ["The same, but what responds there has another history", three, SWAPPED, [...lists(SWAPPED, 2), moved, running(3, { claim: OTHER })], "update m4"],
   ["An operator has updated m3's URL, and has not restarted it yet", [...without(3), member(3, listed(4))], THREE, lists(THREE, 2, 3), "wait"],
   ["m3's former identity has been removed", without(3), THREE, [running(2), empty(3)], "add m3"],
   ["m3 has been added, and has not started", [...without(3), added(3)], THREE, [running(2), empty(3)], "wait"],
@@ -214,7 +215,8 @@ const STOP_CASES: readonly StopCase[] = [
   ["It has started alone, and a stale DNS record leads another cluster here", mistaken, running(4, { members: [member(4)] }, [4, 5]), "continue"],
   ["It has started alone and has grown, and another cluster lists it", { ...mistaken, members: [member(1), member(4)] }, running(2), "continue"],
   ["It has run on a clone of m2's data since an older release", copy, running(2, { claim: OTHER }), "duplicate"],
-  ["The same, but it lists only itself", { ...copy, list: [listed(1)] }, running(2, { members: [member(2)] }, [2]), "continue"],
+  ["It was forced from a clone of m2's data, and has grown", { ...copy, claim: FORCED }, running(2), "continue"],
+  ["It runs on a clone of m2's data, and lists only itself", { ...copy, list: [listed(1)] }, running(2, { members: [member(2)] }, [2]), "continue"],
   ["A clone of its data runs at m2's address", alone, running(2, { id: 1n, hasMoved: true, members: [member(1)] }), "continue"],
 ];
 

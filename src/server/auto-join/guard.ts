@@ -81,9 +81,8 @@ export class Guard {
   /** A sole voter that lists others is either about to grow, or an old copy from before it has grown. */
   private mustWait(own: RunningReport, responses: ReadonlyMap<string, Response>, uptimeMs: number): boolean {
     const { config, logger } = this.environment;
-    // After --force-new-cluster, the members that it has removed are expected to be silent.
-    const isNeverForced = ["bootstrap", "restore"].includes(own.claim?.history?.cause ?? "");
-    const listed = (own.removed.length > 0 && !isNeverForced) || config.forceNewCluster ? [] : own.list;
+    // With --force-new-cluster, the operator has declared the others lost.
+    const listed = config.forceNewCluster ? [] : own.list;
     const expected = new Set([...listed, ...this.joined.rivals].map(({ peerUrls }) => peerUrls.join()));
     const silent = [...expected].filter((address) => mayBePartitioned(responses.get(address)));
     if (silent.length === 0) return false;
