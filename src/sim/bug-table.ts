@@ -1,6 +1,6 @@
 // Measures how well the simulation finds each planted bug: how many seeds it takes, and which checker reports
-// it. The results are the table in LEDGER.md. After a change to the simulation, every bug must be found
-// again.
+// it. The results are the table in PLANTED-BUGS.md. After a change to the simulation, every bug must be
+// found again.
 
 import { bugNamed } from "./bugs/all.js";
 import { buildWith } from "./bugs/build.js";

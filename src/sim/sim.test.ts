@@ -47,6 +47,10 @@ test.each([3, 9])("members with --auto-join keep all promises: seed %i of their 
   await expectPromisesKept(FIRST_AUTO_JOIN_SEED + offset);
 });
 
+test.each([4, 180])("a cluster recovers from the wrong volumes: seed %i of that range", async (offset) => {
+  await expectPromisesKept(FIRST_RECOVERY_SEED + offset);
+});
+
 // It takes most of a minute, so only CI does it.
 describe("a planted bug", () => {
   test.runIf(process.env["CI"])(

@@ -6,6 +6,7 @@ import type { PlantedBug } from "./bug.js";
 import { LEASE_BUGS } from "./lease.js";
 import { MVCC_BUGS } from "./mvcc.js";
 import { RAFT_BUGS } from "./raft.js";
+import { RECOVERY_BUGS } from "./recovery.js";
 import { SERVER_BUGS } from "./server.js";
 import { STORAGE_BUGS } from "./storage.js";
 
@@ -16,6 +17,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...LEASE_BUGS,
   ...STORAGE_BUGS,
   ...AUTO_JOIN_BUGS,
+  ...RECOVERY_BUGS,
 ];
 
 /**

@@ -1,0 +1,86 @@
+// Bugs in the history ID, in the checks of a member's volume, and in retention. Only the seeds of sim/recovery can
+// find them.
+
+import { FIRST_RECOVERY_SEED } from "../recovery/plan.js";
+import type { PlantedBug } from "./bug.js";
+
+export const RECOVERY_BUGS: readonly PlantedBug[] = [
+  {
+    name: "historyIgnored",
+    breaks: "members of different histories exchange Raft messages",
+    firstSeed: FIRST_RECOVERY_SEED,
+    patches: [
+      { file: "server/history/decide.js", find: "own.clusterId !== peer.clusterId", replace: "true" },
+    ],
+  },
+  {
+    name: "volumeOwnerIgnored",
+    breaks: "a member starts on the volume of another member",
+    firstSeed: FIRST_RECOVERY_SEED,
+    patches: [
+      {
+        file: "server/auto-join/owner.js",
+        find: "owner === undefined || sharesUrl(owner, self)",
+        replace: "true",
+      },
+    ],
+  },
+  {
+    name: "soleVoterNeverStops",
+    breaks: "a member that started alone keeps serving after its cluster has reached it",
+    firstSeed: FIRST_RECOVERY_SEED,
+    patches: [
+      { file: "server/auto-join/decide-stop.js", find: "isOnlyVoter && isLeading", replace: "false" },
+    ],
+  },
+  {
+    name: "stoppedByAnyStranger",
+    breaks: "a healthy member stops as soon as a listed machine has other data",
+    firstSeed: FIRST_RECOVERY_SEED,
+    patches: [
+      {
+        file: "server/auto-join/decide-stop.js",
+        find: "isOriginalOf(own, report)",
+        replace: "!isKin(own, report)",
+      },
+    ],
+  },
+  {
+    name: "strayRequestsAsData",
+    breaks: "requests for another host name prevent a bootstrap for good",
+    firstSeed: FIRST_RECOVERY_SEED,
+    patches: [{ file: "server/auto-join/joiner.js", find: "if (isAddressed)", replace: "if (true)" }],
+  },
+  {
+    name: "outdatedDataDeleted",
+    breaks: "outdated data is deleted instead of being moved aside",
+    firstSeed: FIRST_RECOVERY_SEED,
+    patches: [
+      {
+        file: "server/auto-join/join-file.js",
+        find: "disk.rename(from, to)",
+        replace: "disk.removeTree(from)",
+      },
+    ],
+  },
+  {
+    name: "retentionByCount",
+    breaks: "every backup ages the others by a whole interval",
+    firstSeed: FIRST_RECOVERY_SEED,
+    patches: [
+      {
+        file: "backup/retention.js",
+        find: "Math.min(next.madeAt - timeMs, this.policy.intervalMs)",
+        replace: "this.policy.intervalMs",
+      },
+    ],
+  },
+  {
+    name: "backupsOwnedByClusterId",
+    breaks: "retention deletes the backups of any history with the same cluster ID",
+    firstSeed: FIRST_RECOVERY_SEED,
+    patches: [
+      { file: "backup/ownership.js", find: "id === this.ownId || this.inherited.has(id)", replace: "true" },
+    ],
+  },
+];
