@@ -51,12 +51,11 @@ function deletedFrom(ops: readonly RequestOp[], before: string): string | undefi
     if (op instanceof TxnRequest) {
       const [success, failure] = [deletedFrom(op.success, from), deletedFrom(op.failure, from)];
       if (success === undefined || failure === undefined) return undefined;
-      from = success < failure ? success : failure;
+      from = [success, failure].sort()[0];
     } else if (op instanceof PutRequest) {
       if ((op.ignoreValue || op.ignoreLease) && latin1Text(op.key) >= from) return undefined;
     } else if (op instanceof DeleteRangeRequest && op.rangeEnd.length === 1 && op.rangeEnd[0] === 0) {
-      const start = latin1Text(op.key);
-      if (start < from) from = start;
+      from = [from, latin1Text(op.key)].sort()[0];
     }
   }
   return from;
