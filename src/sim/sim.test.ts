@@ -5,6 +5,7 @@ import { describe, expect, test } from "vitest";
 import { FIRST_AUTO_JOIN_SEED } from "./auto-join/plan.js";
 import { findBug } from "./bug-table.js";
 import { CANARY } from "./bugs/all.js";
+import { FIRST_RECOVERY_SEED } from "./recovery/plan.js";
 import { describeFailure, replayCommand } from "./report.js";
 import { planOf, runPlan } from "./run.js";
 

@@ -90,7 +90,7 @@ class PlayedMember {
       },
     };
     const failure = { report: (error: unknown) => this.failures.push(String(error)) };
-    const recordRivals = async (rivals) => {
+    const recordRivals: Joined["recordRivals"] = async (rivals) => {
       if (this.failures.length === 0) this.rivals.push(...rivals.flatMap(({ peerUrls }) => peerUrls));
     };
     this.task = new VotingRight(
