@@ -14,7 +14,7 @@ async function* chunks(): AsyncGenerator<Uint8Array, void> {
   for (let at = 0; at < BYTES.length; at += 3_000_000) yield BYTES.subarray(at, at + 3_000_000);
 }
 
-test("backups have their sum behind them, and the oldest of this cluster are deleted", async () => {
+test("backups end with their checksum, and only this cluster's oldest are deleted", async () => {
   const played = new FakeBucket();
   played.objects.set("a/b/etcd-d-20010909T014640Z.db", Buffer.alloc(1));
   played.objects.set("a/b/etcd-notes.txt", Buffer.alloc(1));
@@ -51,7 +51,7 @@ test("of two members that write at the same time only the first to finish leaves
   expect(played.uploads.size).toBe(0);
 });
 
-test("what breaks off leaves nothing", async () => {
+test("an interrupted backup leaves nothing behind", async () => {
   const played = new FakeBucket();
   const bucket = new BackupBucket("s3://store", "c", played.library);
   const written = bucket.write({ size: BYTES.length, chunks: chunks() }, 0, () => played.uploads.size > 0);
@@ -59,7 +59,7 @@ test("what breaks off leaves nothing", async () => {
   expect([played.objects.size, played.uploads.size]).toEqual([0, 0]);
 });
 
-test("a server that does not answer any more holds up no end", async () => {
+test("an unresponsive server does not delay a shutdown", async () => {
   const played = new FakeBucket();
   const bucket = new BackupBucket("s3://store", "c", played.library);
   const isStopped = (): boolean => {
@@ -82,7 +82,7 @@ test.each([
   { IsTruncated: false, NextContinuationToken: "" },
   { IsTruncated: false, NextContinuationToken: "2" },
   { NextContinuationToken: "" },
-])("a listing ends with a page that says %o", async (lastPage) => {
+])("a listing ends at a page with %o", async (lastPage) => {
   const { played, bucket } = bucketOfTwoPages(lastPage);
   expect([(await bucket.list()).length, played.pagesListed]).toEqual([3, 2]);
 });

@@ -58,7 +58,7 @@ async function metric(url: string, name: string): Promise<number> {
   return Number(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1]);
 }
 
-test("a member saves whole backups, keeps the newest, and tells their age", async () => {
+test("a member saves complete backups, keeps the newest, and reports their age", async () => {
   const url = await start(root);
   const client = new Client({ endpoints: [url] });
   await client.kv.put("k", "v");
@@ -89,7 +89,7 @@ test("a backup from a clock that was ahead neither delays the next one nor takes
   expect(await metric(url, "etcd_backup_last_success_timestamp_seconds")).toBeLessThan(Date.now() / 1000);
 });
 
-test("without its folder the member goes on and says so; once the folder is there, so is a backup", async () => {
+test("a member keeps running and warns while its directory is missing, and saves a backup once it exists", async () => {
   const folder = join(root, "later");
   const url = await start(folder);
   await expect.poll(() => lines.join()).toContain("failed to save a backup");
@@ -99,7 +99,7 @@ test("without its folder the member goes on and says so; once the folder is ther
   await expect.poll(() => backupsIn(folder)).not.toEqual([]);
 });
 
-test("a member that is cut off saves no backup: the others may have gone on", async () => {
+test("a partitioned member saves no backup, because the others may have moved on", async () => {
   const timing = { heartbeatIntervalMs: 20, electionTimeoutMs: 200 };
   const settings = { ...timing, backupDir: root, backupIntervalMs: 1000, logLevel: "fatal" } as const;
   await using cluster = await Etcd.cluster(2, { memory: true, settings });
@@ -130,7 +130,7 @@ function image(between: () => Promise<void> = async () => {}): DatabaseSnapshot 
   return { size: BYTES.length, chunks: chunks() };
 }
 
-test("members that share a folder write one after the other", async () => {
+test("members that share a directory write one after the other", async () => {
   const [one, two] = [new BackupDirectory(root, 0xcn, 1n), new BackupDirectory(root, 0xcn, 2n)];
   const seen: (string | undefined)[] = [];
   const name = await one.write(
@@ -164,13 +164,13 @@ test("members that share a folder write one after the other", async () => {
   expect(await often.write(image(), 3e12, goesOn)).toBe("etcd-c-20650124T052000Z.db");
 });
 
-test("a backup that no member could start on gets no name", async () => {
+test("a backup that no member could start from does not get its final name", async () => {
   const folder = new BackupDirectory(root, 0xcn, 1n, tryToLoad);
   await expect(folder.write(image(), 0, goesOn)).rejects.toThrow("damaged");
   expect(readdirSync(root)).toEqual([]);
 });
 
-test("a backup of an image that ends early gets no name", async () => {
+test("a backup of a truncated snapshot does not get its final name", async () => {
   const folder = new BackupDirectory(root, 0xcn, 1n);
   await expect(folder.write({ ...image(), size: BYTES.length + 4096 }, 0, goesOn)).rejects.toThrow(
     "the backup ends after",
@@ -178,7 +178,7 @@ test("a backup of an image that ends early gets no name", async () => {
   expect(readdirSync(root)).toEqual([]);
 });
 
-test("a member that stops does not wait until its backup was read back", async () => {
+test("a stopping member does not wait for its backup to be read back", async () => {
   const folder = new BackupDirectory(root, 0xcn, 1n);
   let asked = 0;
   // Three pieces and the sum are written before.
@@ -186,7 +186,7 @@ test("a member that stops does not wait until its backup was read back", async (
   expect(readdirSync(root)).toEqual([]);
 });
 
-test("what breaks off leaves nothing, and only this cluster's backups are deleted", async () => {
+test("an interrupted backup leaves nothing behind, and only this cluster's backups are deleted", async () => {
   const folder = new BackupDirectory(root, 0xcn, 1n);
   await expect(folder.write(image(), 0, () => true)).rejects.toThrow("the member is stopping");
   expect(readdirSync(root)).toEqual([]);

@@ -237,7 +237,7 @@ describe("with a full window", () => {
     return { gate, flow, events, work };
   }
 
-  test("abandoned work is dropped and takes no room", () => {
+  test("abandoned work is dropped and takes no space", () => {
     const { gate, flow, events, work } = blocked();
     for (const name of ["abandoned", "a", "b"]) gate.enqueue(flow, work(name), 0);
     gate.abort(2 * WINDOW_MIN, 1);
@@ -270,7 +270,7 @@ describe("with a full window", () => {
     expect([gate.waiting, gate.inFlight]).toEqual([0, 0]);
   });
 
-  test("a full backlog rejects those who filled it, and nobody else", () => {
+  test("a full backlog rejects only the clients that filled it", () => {
     const { gate, flow, work } = blocked();
     expect(gate.enqueue(flow, work("a", WAITING_COST_MAX), 0)).toBe(true);
     expect(gate.enqueue(flow, work("b"), 0)).toBe(false);

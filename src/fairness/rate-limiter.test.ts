@@ -61,7 +61,7 @@ test("a large response delays the next call", () => {
   expect([limiter.tryStart(1, 4000), limiter.tryStart(1, 5000)]).toEqual([false, true]);
 });
 
-test("only a full queue rejects, and calls that were given up make room", () => {
+test("only a full queue rejects calls, and abandoned calls free their space", () => {
   const limiter = new RateLimiter({ requestsPerSecond: 1, bytesPerSecond: 0 });
   const calls = Array.from({ length: THROTTLE_QUEUE_CALLS + 1 }, () => ({
     bytes: 1,

@@ -35,7 +35,7 @@ beforeEach(() => {
   book = new AddressBook(system, servers, clock);
 });
 
-test("one look-up answers all who ask, and the next one asks again", async () => {
+test("concurrent callers share one lookup, and a later caller starts a new one", async () => {
   const answers = [book.find("a"), book.find("a"), book.find("b")];
   expect(asked.map(({ name }) => name)).toEqual(["a", "b"]);
   asked[0].answer(OLD);
@@ -46,7 +46,7 @@ test("one look-up answers all who ask, and the next one asks again", async () =>
   expect(await next).toBe(NEW);
 });
 
-test("while a look-up hangs or fails, the last addresses count", async () => {
+test("the last known addresses are used while a lookup hangs or fails", async () => {
   const first = book.find("a");
   asked[0].answer(OLD);
   await first;
@@ -75,7 +75,7 @@ test("the addresses of a name that is gone are forgotten", async () => {
   await expect(unsure).rejects.toThrow("EAI_AGAIN");
 });
 
-test("a name that was never found: the name servers are asked past the thread pool, and the system has the last word", async () => {
+test("a name that was never resolved is queried without the thread pool, but only the system resolver can fail it", async () => {
   const found = book.find("a");
   const unknown = book.find("unknown");
   clock.advance(500);
@@ -86,7 +86,7 @@ test("a name that was never found: the name servers are asked past the thread po
   expect(clock.pending).toBe(0);
 });
 
-test("name servers are asked for what the system would ask: a short name is not the host of that name elsewhere", async () => {
+test("name servers get the queries that the system would send, so a short name does not resolve to a foreign host", async () => {
   const tried: string[] = [];
   const ask = async (address: string, name: string): Promise<string[]> => {
     if (name.startsWith("silent")) throw Object.assign(new Error("timeout"), { code: "ETIMEOUT" });
@@ -106,7 +106,7 @@ test("name servers are asked for what the system would ask: a short name is not 
   expect(tried).toEqual(["etcd.dev.app.svc.local", "etcd.dev.svc.local", "silent.dev.app.svc.local"]);
 });
 
-test("sockets get the addresses of the family that they want", async () => {
+test("sockets get the addresses of the family that they ask for", async () => {
   const lookup = (options: object) => {
     const result = new Promise((resolve) => book.lookup("a", options, (...answer) => resolve(answer)));
     asked.at(-1)?.answer(NEW);

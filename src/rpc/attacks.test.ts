@@ -129,7 +129,7 @@ async function pass(seconds: number): Promise<void> {
   }
 }
 
-test("rapid reset (CVE-2023-44487)", async () => {
+test("a rapid reset attack is disconnected (CVE-2023-44487)", async () => {
   const client = await open();
   await flood(client, 20_000, (i) =>
     Buffer.concat([call(1 + 2 * i, "x", "/test.Service/Hang"), rstStream(1 + 2 * i, 8)]),
@@ -139,7 +139,7 @@ test("rapid reset (CVE-2023-44487)", async () => {
   expect(dispatched.every((rpc) => rpc.cancelled)).toBe(true);
 });
 
-test("clients that cancel now and then are not cut", async () => {
+test("clients that cancel now and then are not disconnected", async () => {
   const client = await open();
   for (let second = 0; second < 20; second++) {
     await flood(client, 90, (i) => {
@@ -153,7 +153,7 @@ test("clients that cancel now and then are not cut", async () => {
   expect(client.closed).toBe(false);
 });
 
-test.each([0, 1])("a client may give up all of its calls after %i s", async (seconds) => {
+test.each([0, 1])("a client may cancel all of its calls after %i s", async (seconds) => {
   const client = await open();
   server.register("test.Service", "Lock", "unary", (rpc) => void dispatched.push(rpc), true);
   await flood(client, 20_000, (i) => call(1 + 2 * i, "x", "/test.Service/Lock"));
@@ -166,7 +166,7 @@ test.each([0, 1])("a client may give up all of its calls after %i s", async (sec
   expect(logLines).toEqual([]);
 });
 
-test("rapid reset beside streams that stay open", async () => {
+test("a rapid reset attack beside open streams is disconnected", async () => {
   const client = await open();
   await flood(client, 1_000, (i) => headers(1 + 2 * i, requestFields("/test.Service/Feed")));
   await flood(client, 20_000, (i) => {
@@ -176,7 +176,7 @@ test("rapid reset beside streams that stay open", async () => {
   await expectCut(client, "stream-resets");
 });
 
-test("a client may give up many calls whose answers it has not seen", async () => {
+test("a client may cancel many calls whose responses it has not seen", async () => {
   const client = await open();
   client.send(windowUpdate(0, MIB));
   await flood(client, 15_000, (i) => call(1 + 2 * i));
@@ -187,7 +187,7 @@ test("a client may give up many calls whose answers it has not seen", async () =
   expect(logLines).toEqual([]);
 });
 
-test("answered calls may be reset without limit", async () => {
+test("completed calls may be reset without limit", async () => {
   const client = await open();
   for (let i = 0; i < 3_000; i++) {
     const stream = 1 + 2 * i;
@@ -209,7 +209,7 @@ for (const [how, provoke] of [
   ["a stream that depends on itself", (stream: number) => priority(stream, stream)],
   ["PRIORITY of wrong size", (stream: number) => frame(2, 0, stream, Buffer.alloc(4))],
 ] as const) {
-  test(`MadeYouReset (CVE-2025-8671) by ${how}`, async () => {
+  test(`MadeYouReset (CVE-2025-8671) by ${how} is disconnected`, async () => {
     const client = await open();
     await flood(client, 5_000, (i) => {
       const stream = 1 + 2 * i;
@@ -221,21 +221,21 @@ for (const [how, provoke] of [
   });
 }
 
-test("CONTINUATION flood: bytes", async () => {
+test("a CONTINUATION flood of large frames is disconnected", async () => {
   const client = await open();
   client.send(frame(HEADERS, 0, 1, block(requestFields())));
   await flood(client, 100, () => frame(CONTINUATION, 0, 1, Buffer.alloc(16 * KIB)));
   await expectCut(client, "header-block");
 });
 
-test("CONTINUATION flood: empty frames", async () => {
+test("a CONTINUATION flood of empty frames is disconnected", async () => {
   const client = await open();
   client.send(frame(HEADERS, 0, 1, block(requestFields())));
   await flood(client, 1_000, () => frame(CONTINUATION, 0, 1));
   await expectCut(client, "header-block");
 });
 
-test("a header block that is never finished", async () => {
+test("a client that never finishes a header block is disconnected", async () => {
   const client = await open();
   client.send(frame(HEADERS, 0, 1, block(requestFields())));
   await turns();
@@ -252,7 +252,7 @@ test("a connection lost inside a header block leaves nothing behind", async () =
   await expect.poll(() => server.group.members.size).toBe(1);
 });
 
-test("a frame that is never finished", async () => {
+test("a client that never finishes a frame is disconnected", async () => {
   const client = await open();
   client.send(data(1, Buffer.alloc(100)).subarray(0, 50));
   await turns();
@@ -260,13 +260,13 @@ test("a frame that is never finished", async () => {
   await expectCut(client, "partial-frame");
 });
 
-test("SETTINGS flood (CVE-2019-9515)", async () => {
+test("a SETTINGS flood is disconnected (CVE-2019-9515)", async () => {
   const client = await open();
   await flood(client, 5_000, () => settings([4, 65_535]));
   await expectCut(client, "idle-frames");
 });
 
-test("SETTINGS that change the windows of many streams, over and over", async () => {
+test("a flood of SETTINGS that change the windows of many streams is disconnected after bounded work", async () => {
   const client = await open();
   const streams = 10_000;
   await flood(client, streams, (i) => headers(1 + 2 * i, requestFields("/test.Service/Feed")));
@@ -280,20 +280,20 @@ test("SETTINGS that change the windows of many streams, over and over", async ()
   expect(looks).toBeLessThan(2 * BUDGETS.idleFrameBurst * BUDGETS.streamsPerIdleFrame);
 });
 
-test("large SETTINGS (CVE-2020-11080)", async () => {
+test("a client that sends a large SETTINGS frame is disconnected (CVE-2020-11080)", async () => {
   const client = await open();
   const pairs = Array.from({ length: 2_000 }, (_, i): [number, number] => [100 + i, 1]);
   client.send(settings(...pairs));
   await expectCut(client, "idle-frames");
 });
 
-test("PING flood (CVE-2019-9512): an idle client is cut by the keepalive policy", async () => {
+test("a PING flood from an idle client is disconnected by the keepalive policy (CVE-2019-9512)", async () => {
   const client = await open();
   await flood(client, 1_000, () => ping());
   await expectCut(client, "too-many-pings");
 });
 
-test("PING flood between calls: the answers wipe out strikes, the budget does not", async () => {
+test("a PING flood between calls exhausts the budget, although the responses reset its strikes", async () => {
   const client = await open();
   await flood(client, 2_000, (i) =>
     Buffer.concat([call(1 + 2 * i), ...Array.from({ length: 40 }, () => ping())]),
@@ -302,7 +302,7 @@ test("PING flood between calls: the answers wipe out strikes, the budget does no
   expect(await client.untilClosed()).toBe(true);
 });
 
-test("PING flood with unread answers: output stays bounded", async () => {
+test("output stays bounded under a PING flood whose acknowledgements are not read", async () => {
   const client = await open();
   client.stopReading();
   await flood(client, 20_000, () => ping());
@@ -320,7 +320,7 @@ for (const [what, make] of [
   ["PING ACK", () => frame(6, 1, 0, Buffer.alloc(8))],
   ["GOAWAY", () => frame(GOAWAY, 0, 0, uint32(0, 0))],
 ] as const) {
-  test(`flood of ${what}`, async () => {
+  test(`a flood of ${what} is disconnected`, async () => {
     const client = await open();
     // A call stays open, so that GOAWAY does not end the connection by itself.
     client.send(call(1), call(3, "x", "/test.Service/Hang"));
@@ -333,7 +333,7 @@ for (const [what, payload] of [
   ["empty", Buffer.alloc(0)],
   ["one-byte", Buffer.alloc(1)],
 ] as const) {
-  test(`flood of ${what} DATA frames (CVE-2019-9511, CVE-2019-9518)`, async () => {
+  test(`a flood of ${what} DATA frames is disconnected (CVE-2019-9511, CVE-2019-9518)`, async () => {
     const client = await open();
     client.send(
       headers(1, requestFields("/test.Service/Feed")),
@@ -344,13 +344,13 @@ for (const [what, payload] of [
   });
 }
 
-test("empty HEADERS (CVE-2019-9516)", async () => {
+test("a flood of empty HEADERS is disconnected (CVE-2019-9516)", async () => {
   const client = await open();
   await flood(client, 3_000, (i) => frame(HEADERS, END_HEADERS | END_STREAM, 1 + 2 * i));
   await expectCut(client, "stream-resets");
 });
 
-test("HPACK bomb: a small block that refers to a large entry many times", async () => {
+test("an HPACK bomb resets its stream, takes bounded memory, and leaves the connection usable", async () => {
   const client = await open();
   const entry = Buffer.concat([
     Buffer.from([0x40, 0x01, 0x78]),
@@ -368,7 +368,7 @@ test("HPACK bomb: a small block that refers to a large entry many times", async 
   expect(await client.until((f) => f.type === DATA && f.streamId === 41)).toBeDefined();
 });
 
-test("open streams with large headers: beyond the budget new ones are refused", async () => {
+test("new streams are rejected once the headers of open streams exceed the budget", async () => {
   const client = await open();
   // 1,400 times accept-charset, of HPACK's static table: few bytes to send, many to hold.
   const large = Buffer.concat([block(requestFields("/test.Service/Feed")), Buffer.alloc(1_400, 0x80 | 15)]);
@@ -392,7 +392,7 @@ test("the headers of a stream whose message is too large are released once", asy
   expect(server.group.headBytes).toBe(headBytes);
 });
 
-test("large headers on other connections do not keep a client from its calls", async () => {
+test("large headers on other connections do not block a client's calls", async () => {
   const client = await open();
   server.group.headBytes += BUDGETS.headBytesTotal;
   const large = (stream: number): Buffer =>
@@ -404,7 +404,7 @@ test("large headers on other connections do not keep a client from its calls", a
   server.group.headBytes -= BUDGETS.headBytesTotal;
 });
 
-test("100,000 open streams with the same token of 2 kB are no abuse", async () => {
+test("100,000 open streams with the same token of 2 kB are not treated as abuse", async () => {
   const client = await open();
   const token = Buffer.concat([
     Buffer.from([0x40, 1, 0x74]),
@@ -422,7 +422,7 @@ test("100,000 open streams with the same token of 2 kB are no abuse", async () =
   expect(dispatched[99_999].metadata.get("t")).toHaveLength(2_048);
 });
 
-test("100,000 open streams whose headers differ by some hundred bytes are no abuse", async () => {
+test("100,000 open streams whose headers differ by some hundred bytes are not treated as abuse", async () => {
   const client = await open();
   await flood(client, 100_000, (i) =>
     headers(1 + 2 * i, [...requestFields("/test.Service/Feed"), ["token", `${i}`.padEnd(500, "t")]]),
@@ -430,7 +430,7 @@ test("100,000 open streams whose headers differ by some hundred bytes are no abu
   await expect.poll(() => dispatched.length).toBe(100_000);
 });
 
-test("HPACK bombs without end", async () => {
+test("a flood of HPACK bombs is disconnected", async () => {
   const client = await open();
   const entry = Buffer.concat([
     Buffer.from([0x40, 0x01, 0x78]),
@@ -442,7 +442,7 @@ test("HPACK bombs without end", async () => {
   await expectCut(client, "stream-resets");
 });
 
-test("a header list larger than announced", async () => {
+test("a client whose header list exceeds the announced limit is disconnected", async () => {
   const client = await open();
   const fields = requestFields();
   for (let i = 0; i < 10; i++) fields.push([`x-${i}`, "v".repeat(7_000)]);
@@ -457,7 +457,7 @@ test("a header list larger than announced", async () => {
   await expectCut(client, "header-block");
 });
 
-test("a huge dynamic table: the peer's offer changes nothing, its own use is an error", async () => {
+test("a peer's offer of a huge dynamic table changes nothing, and its use of one is an error", async () => {
   const client = await open([1, 0xffff_ffff]);
   client.send(call(1));
   expect(await client.until((f) => f.type === DATA)).toBeDefined();
@@ -465,7 +465,7 @@ test("a huge dynamic table: the peer's offer changes nothing, its own use is an 
   await expectCut(client, "protocol-error", 9);
 });
 
-test("never-read responses: bytes held stay bounded, and the connection is cut", async () => {
+test("a client that never reads its responses holds bounded memory, and is disconnected", async () => {
   const client = await open([4, 0x7fff_ffff]);
   client.send(windowUpdate(0, 0x7fff_0000));
   client.stopReading();
@@ -480,7 +480,7 @@ test("never-read responses: bytes held stay bounded, and the connection is cut",
   expect(server.group.queuedBytes).toBe(0);
 });
 
-test("a client that reads nothing and ends its side leaves no socket behind", async () => {
+test("a client that reads nothing and half-closes its connection leaves no socket behind", async () => {
   const sockets = new Set<Socket>();
   const accept = server.accept.bind(server);
   server.accept = (socket, ...rest) => {
@@ -501,7 +501,7 @@ test("a client that reads nothing and ends its side leaves no socket behind", as
   client.destroy();
 });
 
-test("windows that stay shut (CVE-2019-9517): calls wait their turn, stalled streams are reset", async () => {
+test("with windows that stay closed, calls wait their turn and stalled streams are reset (CVE-2019-9517)", async () => {
   const client = await open([4, 0]);
   await flood(client, 500, (i) => call(1 + 2 * i, "x", "/test.Service/Large"));
   await expect.poll(() => server.group.queuedBytes).toBeGreaterThan(BUDGETS.parkCallsBytes);
@@ -510,7 +510,7 @@ test("windows that stay shut (CVE-2019-9517): calls wait their turn, stalled str
   expect(await client.until((f) => f.type === RST_STREAM)).toBeDefined();
 });
 
-test("many calls whose answers wait for a window are no abuse", async () => {
+test("many calls whose responses wait for a window are not treated as abuse", async () => {
   const client = await open([4, 0]);
   await flood(client, 20_000, (i) => call(1 + 2 * i, "x", "/test.Service/Large"));
   client.send(ping());
@@ -533,7 +533,7 @@ test("parked calls are served when the reader comes back", async () => {
   expect(server.group.queuedBytes).toBe(0);
 });
 
-test("calls that are given up while the connection's window is shut leave nothing behind", async () => {
+test("calls that are cancelled while the connection's window is closed leave nothing behind", async () => {
   const client = await open();
   client.send(call(1, "x", "/test.Service/Large"));
   await expect.poll(() => server.group.queuedBytes).toBeGreaterThan(0);
@@ -551,7 +551,7 @@ test("calls that are given up while the connection's window is shut leave nothin
   expect(logLines).toEqual([]);
 });
 
-test("a stream that is fed faster than it is read: send says when to wait", async () => {
+test("send signals backpressure on a stream that is written faster than it is read", async () => {
   const client = await open([4, 0]);
   client.send(headers(1, requestFields("/test.Service/Feed")));
   await expect.poll(() => dispatched.length).toBe(1);
@@ -569,7 +569,7 @@ test("a stream that is fed faster than it is read: send says when to wait", asyn
   expect(server.group.queuedBytes).toBe(0);
 });
 
-test("window overflow on the connection, over and over (CVE-2026-21714)", async () => {
+test("repeated connection window overflows leak no connections (CVE-2026-21714)", async () => {
   for (let i = 0; i < 200; i++) {
     const client = await open();
     client.send(windowUpdate(0, 0x7fff_ffff));
@@ -583,7 +583,7 @@ test("window overflow on the connection, over and over (CVE-2026-21714)", async 
   expect(logLines.length).toBeLessThan(200);
 });
 
-test("GOAWAY and gone, over and over (CVE-2025-23085)", async () => {
+test("clients that send GOAWAY and leave leak no connections (CVE-2025-23085)", async () => {
   for (let i = 0; i < 200; i++) {
     const client = await open();
     client.send(call(1), frame(GOAWAY, 0, 0, uint32(0, 0)));
@@ -592,7 +592,7 @@ test("GOAWAY and gone, over and over (CVE-2025-23085)", async () => {
   await expect.poll(() => server.group.members.size).toBe(1);
 });
 
-test("a length that lies: memory follows the bytes, not the claim", async () => {
+test("memory is allocated for the bytes received, not for the claimed length", async () => {
   const client = await open();
   const lie = Buffer.concat([Buffer.from([0]), uint32(2 * MIB), Buffer.alloc(80)]);
   await flood(client, 2_000, (i) => Buffer.concat([headers(1 + 2 * i), data(1 + 2 * i, lie)]));
@@ -603,7 +603,7 @@ test("a length that lies: memory follows the bytes, not the claim", async () => 
   expect(server.group.assemblyBytes).toBe(0);
 });
 
-test("half-sent messages beyond the budget", async () => {
+test("streams are rejected once half-sent messages exceed the budget", async () => {
   const client = await open();
   const part = message(Buffer.alloc(2 * MIB)).subarray(0, 2 * MIB - 10);
   const streams = Math.ceil(BUDGETS.assemblyBytesPerConnection / part.length) + 2;
@@ -620,7 +620,7 @@ test("half-sent messages beyond the budget", async () => {
   expect(server.group.assemblyBytes).toBeLessThanOrEqual(BUDGETS.assemblyBytesPerConnection + 2 * MIB);
 });
 
-test("a unary request that is never finished", async () => {
+test("a unary request that is never finished is reset", async () => {
   const client = await open();
   client.send(headers(1));
   await turns();
@@ -637,7 +637,7 @@ function gzipCall(stream: number, body: Buffer, path?: string): Buffer {
   ]);
 }
 
-test("a message that a handler cannot read: it learns that its stream is over", async () => {
+test("a handler that cannot read a message learns that its stream has ended", async () => {
   const onMessage = (): void => {
     throw new WireError("no message");
   };
@@ -649,7 +649,7 @@ test("a message that a handler cannot read: it learns that its stream is over", 
   expect(onCancel).toHaveBeenCalledOnce();
 });
 
-test("gzip: a message within the limit is unpacked, a bomb is refused", async () => {
+test("a gzip message within the limit is decompressed, and a bomb is rejected", async () => {
   const client = await open();
   client.send(gzipCall(1, Buffer.from("packed")));
   const reply = await client.until((f) => f.type === DATA && f.streamId === 1);
@@ -658,14 +658,14 @@ test("gzip: a message within the limit is unpacked, a bomb is refused", async ()
   expect(await client.until((f) => f.type === HEADERS && f.streamId === 3)).toMatchObject({ flags: 5 });
 });
 
-test("gzip bombs without end", async () => {
+test("a flood of gzip bombs is disconnected", async () => {
   const client = await open();
   const body = Buffer.alloc(2 * MIB - 1);
   await flood(client, 60, (i) => gzipCall(1 + 2 * i, body, "/test.Service/Hang"));
   await expectCut(client, "compression-bombs");
 });
 
-test("more streams than allowed, without end", async () => {
+test("a client that keeps exceeding the stream limit is disconnected", async () => {
   const few = new RpcServer({ clock, maxConcurrentStreams: 10 });
   few.register("test.Service", "Hang", "unary", () => {});
   const door = new RpcListener({ rpc: few, clock });
@@ -679,7 +679,7 @@ test("more streams than allowed, without end", async () => {
   await door.close();
 });
 
-test("connections that say nothing, or not enough, are dropped in time", async () => {
+test("connections that send nothing, or too little, time out", async () => {
   const target = { host: "127.0.0.1", port: listener.port };
   const silent = await Promise.all(Array.from({ length: 200 }, () => RawClient.connect(target)));
   const teasing = await RawClient.connect(target);

@@ -68,7 +68,7 @@ afterAll(async () => {
   await listener.close();
 });
 
-test("unary calls, at once and many in flight", async () => {
+test("unary calls succeed singly and with many in flight", async () => {
   const calls = Array.from({ length: 500 }, (_, i) =>
     connection.unary(i % 2 === 0 ? "/t.S/Echo" : "/t.S/Late", Buffer.from(`message ${i}`)),
   );
@@ -84,7 +84,7 @@ test("a call whose metadata cannot be sent leaves nothing behind", async () => {
   expect(await connection.unary("/t.S/Echo", Buffer.from("x"))).toHaveLength(1);
 });
 
-test("many calls may be given up while their answers are on the way", async () => {
+test("many calls may be cancelled while their responses are in flight", async () => {
   const giveUp = new AbortController();
   const waiting: ServerCall[] = [];
   const answerLate = (call: ServerCall): void => {
@@ -102,14 +102,14 @@ test("many calls may be given up while their answers are on the way", async () =
   expect(connection.usable).toBe(true);
 });
 
-test("large messages cross the windows both ways", async () => {
+test("messages larger than the windows arrive in both directions", async () => {
   const message = Buffer.alloc(3_000_000);
   for (let i = 0; i < message.length; i++) message[i] = i * 31;
   const reply = await connection.unary("/t.S/Echo", message);
   expect(Buffer.compare(reply, message)).toBe(0);
 });
 
-test("many large messages cross both ways at once", async () => {
+test("many large messages arrive in both directions at once", async () => {
   // The kernel holds little for a unix socket, so both sides have to wait for each other.
   const path = join(mkdtempSync(join(tmpdir(), "rpc-")), "socket");
   const local = new RpcListener({ rpc: server });
@@ -147,14 +147,14 @@ test("an aborted call is cancelled at the server", async () => {
   hanging[0].reply(Buffer.from("too late"));
 });
 
-test("a bug in a handler fails the call and nothing else", async () => {
+test("a bug in a handler fails only its call", async () => {
   await expect(connection.unary("/t.S/Throw", Buffer.alloc(0))).rejects.toMatchObject({
     code: StatusCode.Internal,
   });
   expect((await connection.unary("/t.S/Echo", Buffer.from("x"))).length).toBe(1);
 });
 
-test("a slow reader holds the server back", async () => {
+test("a slow reader applies backpressure to the server", async () => {
   let bytes = 0;
   for await (const message of floodOf(200)) {
     bytes += message.length;
@@ -170,7 +170,7 @@ function floodOf(count: number): AsyncIterable<Uint8Array> {
   return stream;
 }
 
-test("bidirectional stream, and leaving it early", async () => {
+test("a bidirectional stream works, and can be left early", async () => {
   const stream = streamOn(connection, "/t.S/Chat");
   let sent = 0;
   await stream.send(Buffer.from([sent++]));
@@ -187,7 +187,9 @@ test("a refused connection is Unavailable", async () => {
   await expect(refused).rejects.toMatchObject({ code: StatusCode.Unavailable });
 });
 
-test("a program that is busy while it connects reaches a name with two addresses", { retry: 3 }, async () => {
+test("an application that is busy while it connects reaches a name with two addresses", {
+  retry: 3,
+}, async () => {
   const found = [
     { address: "127.0.0.1", family: 4 },
     { address: "::1", family: 6 },
@@ -204,7 +206,7 @@ function burn(ms: number): void {
   while (performance.now() < end);
 }
 
-test("graceful stop lets open calls finish, and none begin", async () => {
+test("a graceful stop lets open calls finish, and accepts no new ones", async () => {
   const path = join(mkdtempSync(join(tmpdir(), "rpc-")), "socket");
   const first = new RpcServer();
   let open: ServerCall | undefined;
@@ -227,7 +229,7 @@ test("graceful stop lets open calls finish, and none begin", async () => {
   });
 });
 
-test("a connection that has used all of its stream ids ends with its last call", async () => {
+test("a connection that has used all of its stream ids closes after its last call", async () => {
   const client = await dial({ address: { host: "127.0.0.1", port: listener.port } });
   let reason = "";
   client.onUnusable = (text) => {
@@ -241,7 +243,7 @@ test("a connection that has used all of its stream ids ends with its last call",
   await expect.poll(() => client.group.members.size).toBe(0);
 });
 
-test("a server that breaks the protocol is left at once", async () => {
+test("the client disconnects at once from a server that violates the protocol", async () => {
   const broken = createServer((socket) => {
     const settings = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
     const dataOnStream0 = Buffer.from([0, 0, 0, 0, 0, 0, 0, 0, 0]);
@@ -258,7 +260,7 @@ test("a server that breaks the protocol is left at once", async () => {
   broken.close();
 });
 
-test("a call that is refused after GOAWAY may be repeated", async () => {
+test("a call that is rejected after GOAWAY may be retried", async () => {
   const goaway = frame(GOAWAY, 0, 0, Buffer.concat([uint32(0x7fff_ffff), uint32(0)]));
   const refusal = Buffer.concat([goaway, rstStream(1, ErrorCode.RefusedStream)]);
   const leaving = createServer((socket) => {
@@ -289,7 +291,7 @@ async function narrowServer() {
   return { narrow, port, open, client, call, first };
 }
 
-test("calls beyond the server's limit of streams wait, and one that is given up does not take another's place", async () => {
+test("calls beyond the server's stream limit wait, and a cancelled one does not take another's slot", async () => {
   const { narrow, port, open, client, call, first } = await narrowServer();
   const abort = new AbortController();
   const givenUp = Promise.allSettled([call({ timeoutMs: 10 }), call({ signal: abort.signal })]);
@@ -309,7 +311,7 @@ test("calls beyond the server's limit of streams wait, and one that is given up 
   await port.close();
 });
 
-test("a waiting call whose metadata cannot be sent leaves its place to the next one", async () => {
+test("a waiting call whose metadata cannot be sent leaves its slot to the next one", async () => {
   const { narrow, port, open, client, call, first } = await narrowServer();
   const metadata = [["token", undefined as unknown as string]] as const;
   const unsendable = expect(call({ metadata })).rejects.toThrow(TypeError);
@@ -324,7 +326,7 @@ test("a waiting call whose metadata cannot be sent leaves its place to the next 
   await port.close();
 });
 
-test("calls that wait for a place end with the connection, whatever the server does", async () => {
+test("calls that wait for a slot fail when the connection closes, whatever the server does", async () => {
   const silent = createServer({ allowHalfOpen: true }, (socket) => {
     socket.on("error", () => {});
     socket.on("data", () => {});
@@ -341,7 +343,7 @@ test("calls that wait for a place end with the connection, whatever the server d
   silent.close();
 });
 
-test("a server that stands still while a client sends much is waited for", async () => {
+test("the client waits for a server that pauses during a large upload", async () => {
   const clock = new ManualClock();
   const slow = new RpcServer();
   const open: ServerCall[] = [];
@@ -371,7 +373,7 @@ test("a server that stands still while a client sends much is waited for", async
   }
 });
 
-test("a server that stands still while a client connects is waited for", async () => {
+test("the client waits for a server that pauses while it connects", async () => {
   const clock = new ManualClock();
   const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
   const socket = openSocket({ address: { host: "127.0.0.1", port: bound.port } });
@@ -388,7 +390,7 @@ test.each([
   ["etcd.sock", "etcd.sock"],
   ["localhost:2379", "localhost:2379"],
   ["my socket", "localhost"],
-])("the authority of the unix socket %s", async (name, authority) => {
+])("a call to the unix socket %s has a valid :authority", async (name, authority) => {
   const folder = mkdtempSync(join(tmpdir(), "authority-"));
   const path = join(folder, name);
   const server = http2.createServer();

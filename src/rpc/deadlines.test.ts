@@ -18,7 +18,7 @@ class Probe implements Deadline {
   }
 }
 
-test("fires never early and at most a slot late, over many turns of the wheel", () => {
+test("a deadline fires never early and at most one slot late, over many turns of the wheel", () => {
   fc.assert(
     fc.property(
       fc.array(fc.record({ delay: fc.nat(30_000), disarmAfter: fc.nat(60_000) }), {
@@ -51,7 +51,7 @@ test("fires never early and at most a slot late, over many turns of the wheel", 
   );
 });
 
-test("no timer runs while nothing is armed, and one however much is", () => {
+test("no timer runs while nothing is armed, and only one however many deadlines are", () => {
   const clock = new ManualClock();
   const wheel = new DeadlineWheel(clock);
   expect(clock.pending).toBe(0);
@@ -114,7 +114,7 @@ test("after a pause longer than a turn of the wheel everything due fires once", 
   expect(fired).toBe(100);
 });
 
-test("many deadlines that are due at once, in the slot of many that are not", () => {
+test("firing many deadlines does not rescan the later ones in the same slot for each", () => {
   const clock = new ManualClock();
   const wheel = new DeadlineWheel(clock);
   const start = clock.now();
@@ -135,7 +135,7 @@ test("many deadlines that are due at once, in the slot of many that are not", ()
   expect(looks).toBeLessThanOrEqual(2_000);
 });
 
-test("a deadline that disarms others, or puts them off", () => {
+test("a firing deadline can disarm or postpone others", () => {
   const clock = new ManualClock();
   const wheel = new DeadlineWheel(clock);
   const [disarmed, late] = [new Probe(clock), new Probe(clock)];

@@ -101,7 +101,7 @@ async function answered(client: RawClient, stream: number): Promise<boolean> {
   return (await client.until((f) => f.type === DATA && f.streamId === stream)) !== undefined;
 }
 
-test("calls that are reset in the bytes behind them never reach a handler", async () => {
+test("calls whose reset arrives in the same read never reach a handler", async () => {
   const client = await open();
   client.send(
     all(50, (stream) => Buffer.concat([call(stream, "x", "/t.S/Costly"), rstStream(stream, 8)])),
@@ -151,7 +151,7 @@ test("a waiting call can still be reset", async () => {
   expect(costly).toBeLessThan(50);
 });
 
-test("a connection has a bounded number of calls with the handlers, and the others wait", async () => {
+test("a connection has a bounded number of calls in progress, and the others wait", async () => {
   const client = await open();
   client.send(windowUpdate(0, 1_000_000));
   const count = BUDGETS.callsInFlight + BUDGETS.queuedCalls + 3_000;
@@ -173,7 +173,7 @@ test("a connection has a bounded number of calls with the handlers, and the othe
   expect(server.group.counters.cuts.size).toBe(0);
 });
 
-test("all connections together have a bounded number, and one with few calls may always send another", async () => {
+test("all connections together have a bounded number of calls, but one with few calls may always send another", async () => {
   const flooders = await Promise.all(Array.from({ length: 5 }, open));
   for (const client of flooders) client.send(all(1_500, (stream) => call(stream, "x", "/t.S/Hold")));
   await expect.poll(() => held.length).toBeGreaterThanOrEqual(BUDGETS.callsInFlightTotal);
@@ -201,7 +201,7 @@ test("an urgent call overtakes the calls that wait on its connection", async () 
   expect(held.length).toBeLessThanOrEqual(BUDGETS.callsInFlight);
 });
 
-test("large messages with the handlers are bounded by their bytes", async () => {
+test("large messages in progress are bounded by their total size", async () => {
   const client = await open();
   client.send(all(1_000, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));
   await expect.poll(() => server.group.callBytesInFlight).toBeGreaterThanOrEqual(BUDGETS.callBytesInFlight);
@@ -210,7 +210,7 @@ test("large messages with the handlers are bounded by their bytes", async () => 
   expect(server.group.counters.cuts.size).toBe(0);
 });
 
-test("calls that wait for other calls do not keep those from their handler", async () => {
+test("calls that wait for other calls do not block those from their handler", async () => {
   const client = await open();
   const locks = BUDGETS.callsInFlight + 100;
   client.send(all(locks, (stream) => call(stream, "x", "/t.S/Lock")));
@@ -219,7 +219,7 @@ test("calls that wait for other calls do not keep those from their handler", asy
   expect(await answered(client, 2 * locks + 1)).toBe(true);
 });
 
-test("calls that the client gives up when their time is up are no abuse", async () => {
+test("calls that the client cancels at their deadline are not treated as abuse", async () => {
   const client = await open();
   for (let round = 0; round < 3; round++) {
     const first = 1 + round * 2_000;
@@ -236,7 +236,7 @@ test("calls that the client gives up when their time is up are no abuse", async 
   expect(server.group.counters.cuts.size).toBe(0);
 });
 
-test("calls and their resets that come together after a pause are no abuse", async () => {
+test("calls and their resets that arrive together after a pause are not treated as abuse", async () => {
   const client = await open();
   client.send(
     all(3_000, (stream) => callWithTimeout(stream, "/t.S/Hold", "5S")),

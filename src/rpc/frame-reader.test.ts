@@ -76,7 +76,7 @@ test("any chunking yields the same frames", () => {
   );
 });
 
-test("a wrong preface and a frame too large are told", () => {
+test("an invalid preface and an oversized frame are reported", () => {
   const wrong = new Collector();
   new FrameReader(wrong, true).feed(Buffer.from("GET / HTTP/1.1\r\n"));
   expect(wrong.unreadable).toBe("preface");
@@ -91,7 +91,7 @@ test("a wrong preface and a frame too large are told", () => {
   }
 });
 
-test("a request divided between chunks, without END_STREAM, next to the beginning of another frame", async () => {
+test("a request without END_STREAM is served when it is split across chunks next to another frame", async () => {
   const server = new RpcServer();
   server.register("test.Service", "Echo", "unary", (call, bytes) => call.reply(bytes));
   const listener = new RpcListener({ rpc: server });
@@ -115,7 +115,7 @@ test("a request divided between chunks, without END_STREAM, next to the beginnin
 });
 
 test.each([1, 30])(
-  "a request of HTTP/1 on a connection of HTTP/2 ends it without a word, cut after %i bytes",
+  "an HTTP/1 request on an HTTP/2 connection closes it without GOAWAY, split after %i bytes",
   async (cut) => {
     const server = new RpcServer();
     const listener = new RpcListener({ rpc: server });

@@ -185,7 +185,7 @@ function deliver(random: Random, bytes: Buffer, onData: (chunk: Buffer) => void)
   }
 }
 
-test(`the server survives ${SESSIONS} damaged sessions`, () => {
+test(`the server survives ${SESSIONS} corrupt sessions`, () => {
   const clock = new ManualClock();
   const server = new RpcServer({ clock, maxReceiveBytes: 100_000 });
   server.register("test.Service", "Echo", "unary", (rpc, bytes) => rpc.reply(bytes));
@@ -218,7 +218,7 @@ test(`the server survives ${SESSIONS} damaged sessions`, () => {
   expect(server.group.counters.streamsOpened).toBeGreaterThan(SESSIONS / 2);
 });
 
-test("... and those that go on to an HTTP server", async () => {
+test("the server survives corrupt sessions that are forwarded to an HTTP server", async () => {
   const clock = new ManualClock();
   const server = new RpcServer({ clock });
   const web = createServer((request, response) => request.pipe(response));
@@ -256,7 +256,7 @@ test("... and those that go on to an HTTP server", async () => {
   web.closeAllConnections();
 });
 
-test(`the client survives ${SESSIONS} damaged sessions, and every call ends once`, () => {
+test(`the client survives ${SESSIONS} corrupt sessions, and every call ends once`, () => {
   const clock = new ManualClock();
   const group = new ConnectionGroup(clock, SILENT);
   const options = {

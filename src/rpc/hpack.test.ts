@@ -22,7 +22,7 @@ function decode(decoder: HpackDecoder, block: Buffer): string[] | undefined {
 }
 
 describe("RFC 7541 Appendix C", () => {
-  test("C.2: one field in each form", () => {
+  test("C.2: a field in each representation is decoded", () => {
     const decoder = new HpackDecoder();
     expect(
       decode(decoder, bytes("400a 6375 7374 6f6d 2d6b 6579 0d63 7573 746f 6d2d 6865 6164 6572")),
@@ -81,7 +81,7 @@ describe("RFC 7541 Appendix C", () => {
     });
   }
 
-  test("C.6: responses with Huffman and eviction, in a table of 256 bytes", () => {
+  test("C.6: responses with Huffman coding and eviction are decoded with a table of 256 bytes", () => {
     const decoder = new HpackDecoder();
     decoder.table.resize(256);
     const first = decode(
@@ -116,7 +116,7 @@ function huffmanEncode(input: Uint8Array): Buffer {
   return Buffer.from((whole.match(/.{8}/g) ?? []).map((byte) => Number.parseInt(byte, 2)));
 }
 
-test("Huffman: all bytes there and back", () => {
+test("Huffman: every byte value survives a round trip", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (input) => {
       const text = Buffer.from(input).toString("latin1");
@@ -127,7 +127,7 @@ test("Huffman: all bytes there and back", () => {
   );
 });
 
-test("Huffman: any bytes decode to something that encodes to the same, or to nothing", () => {
+test("Huffman: any input is either rejected, or decodes to something that encodes to the same bytes", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (input) => {
       const out = Buffer.alloc(huffmanDecodedMax(input.length) + 8);
@@ -142,7 +142,7 @@ test("Huffman: any bytes decode to something that encodes to the same, or to not
 const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,30}$/);
 const value = fc.string({ maxLength: 200 }).map((text) => text.replaceAll(/[^\x20-\x7e]/g, "x"));
 
-test("what the encoder writes the decoder reads", () => {
+test("the decoder reads what the encoder writes", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(name, value), { maxLength: 20 }), (fields) => {
       expect(decode(new HpackDecoder(), literalBlock(fields))).toEqual(fields.map(([n, v]) => `${n}: ${v}`));
@@ -151,7 +151,7 @@ test("what the encoder writes the decoder reads", () => {
   );
 });
 
-test("a block is recognised by its bytes only while the table stands still", () => {
+test("a block is recognised by its bytes only while the table is unchanged", () => {
   const decoder = new HpackDecoder();
   const inserts = Buffer.concat([bytes("40 01 61 01 31")]);
   const refers = bytes("be");
@@ -178,7 +178,7 @@ test("literal blocks leave the table alone", () => {
   expect(decoder.table.count).toBe(0);
 });
 
-test("any bytes are decoded or refused, and nothing else", () => {
+test("any input is either decoded or rejected", () => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 10 }), (blocks) => {
       const decoder = new HpackDecoder();
@@ -236,7 +236,7 @@ test("nghttp2 and we read each other's blocks", async () => {
   await listener.close();
 });
 
-test("a lower limit for the table is answered with an update, by server and client", async () => {
+test("server and client respond to a lower table limit with a size update", async () => {
   const server = new RpcServer();
   server.register("t.S", "M", "unary", (call, message) => call.reply(message));
   const listener = new RpcListener({ rpc: server });

@@ -95,7 +95,7 @@ afterAll(async () => {
   server.close();
 });
 
-test("unary: small, empty and larger than a window", async () => {
+test("small, empty and larger-than-window unary messages arrive", async () => {
   for (const size of [0, 5, 70_000, 1_500_000]) {
     const message = Buffer.alloc(size, 7);
     expect((await unary("Echo", message)).equals(message)).toBe(true);
@@ -109,35 +109,35 @@ test("an error's code and text survive", async () => {
   });
 });
 
-test("unknown methods and services in the words of Go's gRPC", async () => {
+test("unknown methods and services are reported in the wording of Go's gRPC", async () => {
   await expect(unary("Missing", Buffer.alloc(0))).rejects.toMatchObject({
     code: 12,
     details: "unknown method Missing for service test.Service",
   });
 });
 
-test("a message over the limit is refused with both sizes", async () => {
+test("a message over the limit is rejected with both sizes", async () => {
   await expect(unary("Echo", Buffer.alloc(2 * 1024 * 1024 + 1))).rejects.toMatchObject({
     code: 8,
     details: "grpc: received message larger than max (2097153 vs. 2097152)",
   });
 });
 
-test("a deadline ends a call without an answer", async () => {
+test("a deadline ends a call that gets no response", async () => {
   const started = Date.now();
   await expect(unary("Hang", Buffer.alloc(0), { deadline: started + 150 })).rejects.toMatchObject({
     code: 4,
   });
 });
 
-test("server streaming", async () => {
+test("a server stream delivers its messages", async () => {
   const stream = client.makeServerStreamRequest("/test.Service/Count", asIs, asIs, Buffer.from([200]));
   let count = 0;
   for await (const message of stream) expect((message as Buffer)[0]).toBe(count++);
   expect(count).toBe(200);
 });
 
-test("client streaming", async () => {
+test("a client stream delivers its messages", async () => {
   const text = await new Promise<string>((resolve, reject) => {
     const call = client.makeClientStreamRequest("/test.Service/Join", asIs, asIs, (error, value) =>
       error === null ? resolve((value as Buffer).toString()) : reject(error),
@@ -148,7 +148,7 @@ test("client streaming", async () => {
   expect(text).toBe("abc");
 });
 
-test("bidirectional streaming", async () => {
+test("a bidirectional stream delivers messages both ways", async () => {
   const call = client.makeBidiStreamRequest("/test.Service/Chat", asIs, asIs);
   for (let i = 0; i < 50; i++) call.write(Buffer.alloc(i * 1000, i));
   call.end();

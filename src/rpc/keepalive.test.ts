@@ -62,7 +62,7 @@ async function pingOnce(client: RawClient, text: string): Promise<void> {
   await client.until((f) => f.type === PING && f.payload.toString() === text.padEnd(8), 500);
 }
 
-test("pings as often as allowed, with a stream open, are answered for ever", async () => {
+test("pings at the permitted rate are acknowledged indefinitely while a stream is open", async () => {
   const client = await open();
   client.send(call(1, "x", "/test.Service/Hang"));
   for (let i = 0; i < 20; i++) {
@@ -73,7 +73,7 @@ test("pings as often as allowed, with a stream open, are answered for ever", asy
   client.destroy();
 });
 
-test("pings too often: the third strike is one too many", async () => {
+test("a client that pings too often is disconnected at the third strike", async () => {
   const client = await open();
   client.send(call(1, "x", "/test.Service/Hang"));
   // The first ping is never too soon.
@@ -95,7 +95,7 @@ test("pings without a stream are strikes even when they are rare", async () => {
   expect(await client.until((f) => f.type === GOAWAY)).toBeDefined();
 });
 
-test("... unless the server permits them", async () => {
+test("pings without a stream are not strikes if the server permits them", async () => {
   server.close();
   await listener.close();
   await start({ keepalivePermitWithoutStream: true });
@@ -108,7 +108,7 @@ test("... unless the server permits them", async () => {
   client.destroy();
 });
 
-test("an answer in between wipes the strikes out", async () => {
+test("a response between pings resets the strikes", async () => {
   const client = await open();
   for (let i = 0; i < 20; i++) {
     client.send(call(1 + 2 * i));
@@ -118,7 +118,7 @@ test("an answer in between wipes the strikes out", async () => {
   client.destroy();
 });
 
-test("the server's own pings: an answer keeps the connection, silence ends it", async () => {
+test("the server keeps a connection that acknowledges its pings, and closes a silent one", async () => {
   server.close();
   await listener.close();
   await start({ keepaliveIntervalMs: 10_000, keepaliveTimeoutMs: 3_000 });
@@ -134,7 +134,7 @@ test("the server's own pings: an answer keeps the connection, silence ends it", 
   expect(server.group.counters.cuts.get("keepalive-timeout")).toBe(1);
 });
 
-test("the client's pings: a server that does not answer is given up", async () => {
+test("the client disconnects from a server that does not acknowledge its pings", async () => {
   const { createServer } = await import("node:net");
   const mute = createServer((socket) => {
     socket.on("error", () => {});
@@ -159,7 +159,7 @@ test("the client's pings: a server that does not answer is given up", async () =
   await new Promise((resolve) => mute.close(resolve));
 });
 
-test("graceful stop: GOAWAY without a line, PING, GOAWAY with the line, and the end with the last call", async () => {
+test("a graceful stop sends an open GOAWAY, a PING and a final GOAWAY, and closes after the last call", async () => {
   const client = await open();
   client.send(call(1, "x", "/test.Service/Hang"));
   await expect.poll(() => held.length).toBe(1);
@@ -182,7 +182,7 @@ test("graceful stop: GOAWAY without a line, PING, GOAWAY with the line, and the 
   await stopped;
 });
 
-test("graceful stop: a client that does not answer the PING is waited for only shortly, and none for ever", async () => {
+test("a graceful stop waits only briefly for a PING acknowledgement, and never indefinitely for a client", async () => {
   const client = await open();
   client.send(call(1, "x", "/test.Service/Hang"));
   await expect.poll(() => held.length).toBe(1);
@@ -196,7 +196,7 @@ test("graceful stop: a client that does not answer the PING is waited for only s
   expect(held[0].cancelled).toBe(true);
 });
 
-test("graceful stop: a slow reader gets the whole of the last answer, also if it has not ended its request", async () => {
+test("a graceful stop delivers the whole last response to a slow reader, even if its request has not ended", async () => {
   server.register("test.Service", "Open", "bidi", (rpc) => void held.push(rpc));
   const client = await RawClient.open({ host: "127.0.0.1", port: listener.port }, [4, 0x7fff_ffff]);
   client.send(windowUpdate(0, 0x7000_0000), headers(1, requestFields("/test.Service/Open")));

@@ -104,7 +104,7 @@ function lengthOf(bytes: number): Buffer {
   return message;
 }
 
-test("a client that keeps reading gets more than the server may hold", async () => {
+test("a client that keeps reading receives more than the server may buffer", async () => {
   const messages = Math.ceil(BUDGETS.queuedBytesTotal / BODY.length) + 4;
   const stream = streamOn(connection, "/t.S/Hoard");
   await stream.send(Buffer.alloc(messages));
@@ -119,7 +119,7 @@ test("a client that keeps reading gets more than the server may hold", async () 
   expect(server.group.counters.cuts.size).toBe(0);
 });
 
-test("a client that has stopped reading is cut when the server holds too much, its neighbours are not", async () => {
+test("when the server buffers too much, only the client that has stopped reading is disconnected", async () => {
   const idle = await RawClient.open({ host: "127.0.0.1", port: listener.port }, [4, 0]);
   const messages = Buffer.alloc(Math.ceil(BUDGETS.queuedBytesTotal / BODY.length) + 1);
   const stream = streamOn(connection, "/t.S/Hoard");
@@ -135,7 +135,7 @@ test("a client that has stopped reading is cut when the server holds too much, i
   expect(received).toBe(2);
 });
 
-test("a reply in pieces arrives whole, and the server holds little of it", async () => {
+test("a chunked response arrives complete, and the server buffers little of it", async () => {
   for (const length of [0, 1, 99_999, 100_001, 20 * MIB]) {
     const reply = await connection.unary("/t.S/Pieces", lengthOf(length));
     expect(reply.length).toBe(length);
@@ -144,7 +144,7 @@ test("a reply in pieces arrives whole, and the server holds little of it", async
   expect(heldMax).toBeLessThan(MIB);
 });
 
-test("replies in pieces on one connection take turns", async () => {
+test("chunked responses on one connection take turns", async () => {
   const lengths = Array.from({ length: 20 }, (_, i) => i * 100_000);
   const replies = await Promise.all(
     lengths.map((length) => connection.unary("/t.S/Pieces", lengthOf(length))),
@@ -155,7 +155,7 @@ test("replies in pieces on one connection take turns", async () => {
   }
 });
 
-test("an answer whose memory is lent arrives whole, and the memory comes back", async () => {
+test("a response in a borrowed buffer arrives complete, and the buffer is returned", async () => {
   for (let round = 0; round < 5; round++) {
     const marks = [1, 2, 3, 4].map((n) => n + 10 * round);
     const answers = await Promise.all(marks.map((mark) => connection.unary("/t.S/Lent", Buffer.of(mark))));

@@ -13,23 +13,26 @@ test.runIf(hasIpv6).each([
   ["the IPv6 address of a name that has no other", "localhost", [V6], "::1"],
   ["a wildcard of IPv4 for both families", "0.0.0.0", [], "::"],
   ["a wildcard of IPv6 for both families", "::", [], "::"],
-])("takes %s", async (_, host, found, expected) => {
+])("listens on %s", async (_, host, found, expected) => {
   const server = createServer();
   await listenOn(server, { host, port: 0 }, () => Promise.resolve(found));
   expect((server.address() as AddressInfo).address).toBe(expected);
   server.close();
 });
 
-test.runIf(hasIpv6).each(["127.0.0.1", "::1"])("a listener on 0.0.0.0 answers at %s", async (host) => {
-  const server = createServer((socket) => socket.end());
-  await listenOn(server, { host: "0.0.0.0", port: 0 });
-  const client = connect({ host, port: (server.address() as AddressInfo).port });
-  await once(client, "connect");
-  client.destroy();
-  server.close();
-});
+test.runIf(hasIpv6).each(["127.0.0.1", "::1"])(
+  "a listener on 0.0.0.0 accepts connections at %s",
+  async (host) => {
+    const server = createServer((socket) => socket.end());
+    await listenOn(server, { host: "0.0.0.0", port: 0 });
+    const client = connect({ host, port: (server.address() as AddressInfo).port });
+    await once(client, "connect");
+    client.destroy();
+    server.close();
+  },
+);
 
-test("rejects when the address cannot be had", async () => {
+test("rejects when the address cannot be bound", async () => {
   const server = createServer();
   await listenOn(server, { host: "127.0.0.1", port: 0 });
   const { port } = server.address() as AddressInfo;

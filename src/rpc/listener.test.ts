@@ -101,7 +101,7 @@ function speak(port: number, pieces: string[], alpn?: string[]): Promise<string>
 
 const GET = ["GET /version HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"];
 
-test("in the clear: gRPC and HTTP/1.1 on one port", async () => {
+test("gRPC and HTTP/1.1 share one plaintext port", async () => {
   const { port } = await listen({ rpc: rpcServer(), http: httpServer() });
   expect(await echo(port)).toBe("hello");
   expect(await speak(port, GET)).toContain("GET /version");
@@ -118,7 +118,7 @@ test("in the clear: gRPC and HTTP/1.1 on one port", async () => {
   );
 });
 
-test("the preface in pieces", async () => {
+test("a preface that arrives in several chunks is accepted", async () => {
   const { port } = await listen({ rpc: rpcServer(), http: httpServer() });
   const client = await RawClient.connect({ host: "127.0.0.1", port });
   for (const piece of ["PRI *", " HTTP/2.0\r", "\n\r\nSM\r\n\r", "\n\0\0\0\x04\0\0\0\0\0"]) {
@@ -129,7 +129,7 @@ test("the preface in pieces", async () => {
   client.destroy();
 });
 
-test("a request whose lines end in a line feed alone, as Go's server takes it", async () => {
+test("a request whose lines end in a bare line feed is accepted, as by Go's server", async () => {
   const { port } = await listen({ http: httpServer(), tls: tlsServer, alsoPlain: true });
   const request = "POST /v3/kv/range HTTP/1.1\nHost: a\nContent-Length: 3\n\n\r\n\n";
   for (const alpn of [undefined, []])
@@ -140,14 +140,14 @@ test("a request whose lines end in a line feed alone, as Go's server takes it", 
     }
 });
 
-test("TLS: ALPN decides, and without it the first bytes", async () => {
+test("with TLS, ALPN selects the protocol, and without ALPN the first bytes do", async () => {
   const { port } = await listen({ rpc: rpcServer(), http: httpServer(), tls: tlsServer });
   expect(await echo(port, true)).toBe("hello");
   expect(await speak(port, GET, ["http/1.1"])).toContain("GET /version");
   expect(await speak(port, GET, [])).toContain("GET /version");
 });
 
-test("TLS and clear text on one port", async () => {
+test("TLS and plaintext share one port", async () => {
   const { port } = await listen({ rpc: rpcServer(), http: httpServer(), tls: tlsServer, alsoPlain: true });
   expect(await echo(port, true)).toBe("hello");
   expect(await echo(port)).toBe("hello");
@@ -155,12 +155,12 @@ test("TLS and clear text on one port", async () => {
   expect(await speak(port, GET)).toContain("GET /version");
 });
 
-test("TLS on a port without it is refused at once, in HTTP", async () => {
+test("TLS on a plaintext port is rejected at once with an HTTP response", async () => {
   const { port } = await listen({ rpc: rpcServer(), http: httpServer() });
   expect(await speak(port, ["\x16\x03\x01\x02\x00\x01"])).toContain("400 Bad Request");
 });
 
-test("an HTTP/1.1 request that drips is timed out by its server", async () => {
+test("an HTTP/1.1 request that trickles in times out", async () => {
   const slow = httpServer({ headersTimeout: 300, requestTimeout: 400, connectionsCheckingInterval: 50 });
   const { port } = await listen({ rpc: rpcServer(), http: slow });
   expect(await speak(port, ["GET /version HTTP/1.1\r\nHost: a\r\n"])).toContain("408");
@@ -185,7 +185,7 @@ async function get2(session: http2.ClientHttp2Session, path: string, body?: Buff
   return `${headers[":status"]} ${text}`;
 }
 
-test("TLS: requests of HTTP/2 that are not gRPC's reach the HTTP server", async () => {
+test("with TLS, HTTP/2 requests other than gRPC reach the HTTP server", async () => {
   const web = httpServer();
   web.on("request", (request) => expect(request.socket.remoteAddress).toBe("127.0.0.1"));
   const { port } = await listen({ rpc: rpcServer(), http: web, tls: tlsServer });
@@ -198,7 +198,7 @@ test("TLS: requests of HTTP/2 that are not gRPC's reach the HTTP server", async 
   session.close();
 });
 
-test("... but not what only HTTP/2 can say, and no body passes for a request", async () => {
+test("what only HTTP/2 can express does not reach the HTTP server, and no body is taken for a request", async () => {
   const web = httpServer();
   const seen: (string | undefined)[] = [];
   web.on("request", (request) => seen.push(request.url));
@@ -225,7 +225,7 @@ test("... but not what only HTTP/2 can say, and no body passes for a request", a
   client.destroy();
 });
 
-test("... and a server that hangs up is a bad gateway", async () => {
+test("an HTTP server that closes the connection causes a bad gateway response", async () => {
   const web = http.createServer((request) => request.socket.destroy());
   const { port } = await listen({ rpc: rpcServer(), http: web, tls: tlsServer });
   const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
@@ -233,7 +233,7 @@ test("... and a server that hangs up is a bad gateway", async () => {
   session.close();
 });
 
-test("... and the answer to half a body is not followed by a reset at once", async () => {
+test("the response to a half-sent body is not followed by an immediate reset", async () => {
   const web = http.createServer((request, response) => {
     request.resume();
     response.writeHead(404).end("not here");
@@ -259,7 +259,7 @@ test("... and the answer to half a body is not followed by a reset at once", asy
   client.destroy();
 });
 
-test("headers of 60 KB, over HTTP/1.1 and HTTP/2", async () => {
+test("headers of 60 KB are accepted over HTTP/1.1 and HTTP/2", async () => {
   const web = httpServer(HTTP_LIMITS);
   const { port } = await listen({ rpc: rpcServer(), http: web, tls: tlsServer, alsoPlain: true });
   const cookie = "c".repeat(60_000);
@@ -273,7 +273,7 @@ test("headers of 60 KB, over HTTP/1.1 and HTTP/2", async () => {
   session.close();
 });
 
-test("gRPC only, HTTP only", async () => {
+test("a listener for only gRPC or only HTTP does not serve the other", async () => {
   const rpcOnly = await listen({ rpc: rpcServer() });
   expect(await speak(rpcOnly.port, GET)).toBe("");
   const httpOnly = await listen({ http: httpServer() });
@@ -281,7 +281,7 @@ test("gRPC only, HTTP only", async () => {
   expect(await speak(httpOnly.port, GET)).toContain("GET /version");
 });
 
-test("hostile TLS: garbage, strange ALPN, and hanging up in the middle do no harm", async () => {
+test("garbage, unknown ALPN and a disconnect during the TLS handshake do no harm", async () => {
   const { port } = await listen({ rpc: rpcServer(), http: httpServer(), tls: tlsServer });
   for (let i = 0; i < 50; i++) {
     const socket = connect(port, "127.0.0.1");
@@ -305,7 +305,7 @@ test("hostile TLS: garbage, strange ALPN, and hanging up in the middle do no har
   expect(await echo(port, true)).toBe("hello");
 });
 
-test("a client that comes before the port is served waits for its answer", async () => {
+test("a client that connects before the port is served waits for its response", async () => {
   const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
   const answer = echo(bound.port);
   const gone = connect(bound.port, "127.0.0.1");
@@ -317,7 +317,7 @@ test("a client that comes before the port is served waits for its answer", async
   expect(await answer).toBe("hello");
 });
 
-test("clients that give up before the port is served take no one's place", async () => {
+test("clients that disconnect before the port is served free their slots", async () => {
   const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
   for (let i = 0; i < BUDGETS.earlyConnections; i++) {
     const gone = connect(bound.port, "127.0.0.1");
@@ -332,7 +332,7 @@ test("clients that give up before the port is served take no one's place", async
   expect(await answer).toBe("hello");
 });
 
-test("a port in use is an error of listen", async () => {
+test("listen fails if the port is in use", async () => {
   const { port } = await listen({ rpc: rpcServer() });
   const second = new RpcListener({ rpc: rpcServer() });
   await expect(second.listen({ host: "127.0.0.1", port })).rejects.toMatchObject({ code: "EADDRINUSE" });

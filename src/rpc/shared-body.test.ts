@@ -98,11 +98,11 @@ async function take(method = "Give"): Promise<void> {
   expect(at).toBe(SIZES.length * ROUNDS);
 }
 
-test("one stream", () => take());
+test("the messages of one stream arrive intact", () => take());
 
-test("messages that are written over at once", () => take("Lend"));
+test("messages arrive intact although their buffer is overwritten at once", () => take("Lend"));
 
-test("many streams whose messages are written over at once", async () => {
+test("the messages of many streams arrive intact although their buffer is overwritten at once", async () => {
   await Promise.all(Array.from({ length: 6 }, () => take("Lend")));
 });
 
@@ -113,7 +113,7 @@ test("many streams of one connection share the same bytes", async () => {
   }
 });
 
-test("the sizes lie around the bounds", () => {
+test("the tested sizes cover the frame and turn limits", () => {
   const largestInOneFrame = BUDGETS.frameBytes - 5;
   expect(SIZES).toContain(largestInOneFrame);
   expect(Math.max(...SIZES)).toBeGreaterThan(BUDGETS.turnBytes);

@@ -29,7 +29,7 @@ test("is a map from ids to streams", () => {
   );
 });
 
-test("gives its memory back", () => {
+test("frees its memory", () => {
   const table = new StreamTable();
   for (let id = 1; id < 20_000; id += 2) table.add({ id } as Http2Stream);
   for (let id = 1; id < 20_000; id += 2) table.delete(id);

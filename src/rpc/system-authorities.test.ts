@@ -21,7 +21,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-test("one file, a list of folders, and what Node adds", () => {
+test("CAs are read from a file, a list of directories and NODE_EXTRA_CA_CERTS", () => {
   const file = { SSL_CERT_FILE: join(root, "bundle.pem") };
   expect(readAuthorities(file)).toEqual([pem("AA"), pem("BB")]);
   const both = { ...file, SSL_CERT_DIR: `${join(root, "none")}:${join(root, "certs")}` };
@@ -29,7 +29,7 @@ test("one file, a list of folders, and what Node adds", () => {
   expect(readAuthorities({ ...file, NODE_EXTRA_CA_CERTS: join(root, "extra.pem") })).toContain(pem("DD"));
 });
 
-test("without files there are none", () => {
+test("without files there are no system CAs", () => {
   const none = { SSL_CERT_FILE: join(root, "none"), SSL_CERT_DIR: join(root, "none") };
   expect(readAuthorities({ ...none, NODE_EXTRA_CA_CERTS: join(root, "extra.pem") })).toEqual([]);
 });

@@ -96,13 +96,13 @@ function reasonIn({ message }: Error): string {
   return /GOAWAY: INADEQUATE_SECURITY: (.*?)"?$/.exec(message)?.[1] ?? message;
 }
 
-test("without an authority clients need no certificate", async () => {
+test("without a CA, clients need no certificate", async () => {
   await listen(rules());
   expect(await call()).toBe("hello ");
   expect(await call(alice)).toBe("hello ");
 });
 
-test("with an authority they need one that it has signed", async () => {
+test("with a CA, clients need a certificate that it has signed", async () => {
   await listen(mutual());
   expect(await call(alice)).toBe("hello alice");
   expect(await call()).toMatch(/certificate required|handshake failure|closed|reset/i);
@@ -116,7 +116,7 @@ test("with an authority they need one that it has signed", async () => {
   expect(rejected).toEqual(["tls: client didn't provide a certificate", ...reasons]);
 });
 
-test("a certificate is refused for a reason that node:tls has no code for: both sides say which", async () => {
+test("both sides report why a certificate is rejected, even if node:tls has no code for the reason", async () => {
   const strange = await authority.issue({ ips: ["127.0.0.1"], isPrivate: true });
   const reason = "tls: failed to verify certificate: x509: unhandled critical extension";
   const tls = mutual();
@@ -130,7 +130,7 @@ test("a certificate is refused for a reason that node:tls has no code for: both 
   await until(() => rejected.length === 2);
 });
 
-test("the connection of a client that is refused fails, so that balancers use other members", async () => {
+test("the connection of a rejected client fails, so that balancers use other members", async () => {
   await listen(mutual({ allowedCn: ["carol"] }));
   const ask = async (ALPNProtocols: string[], first: string): Promise<string> => {
     const socket = dialTls({ host: "127.0.0.1", port, ca: authority.cert, ...alice, ALPNProtocols });
@@ -148,14 +148,14 @@ test("the connection of a client that is refused fails, so that balancers use ot
   expect(rejected).toEqual([reason, reason, reason]);
 });
 
-test("each authority of files that were joined without a line end between them", async () => {
+test("every CA is trusted in files that were joined without a newline", async () => {
   const joined = Buffer.from(authority.cert.trimEnd() + stranger.cert);
   await listen(mutual({ ca: tidyPem(joined) }));
   expect(await call(alice)).toBe("hello alice");
   expect(await call(await stranger.issue({ commonName: "eve" }))).toBe("hello eve");
 });
 
-test("what Go's verifier lets in: key usage does not count, and any extended usage will do", async () => {
+test("as in Go's verifier, key usage is ignored and the extended usage 'any' is accepted", async () => {
   await listen(mutual());
   const outcome = async (names: Parameters<Authority["issue"]>[0]) => call(await authority.issue(names));
   expect(await outcome({ encryptsOnly: true })).toBe("hello test");
@@ -167,7 +167,7 @@ test("what Go's verifier lets in: key usage does not count, and any extended usa
   expect(await call(foreign)).toBe(WRONG_USAGE);
 });
 
-test("the same for a certificate of an intermediate authority that the client sends along", async () => {
+test("the same usage rules apply to a certificate whose intermediate CA the client sends along", async () => {
   await listen(mutual());
   const outcome = async (issuer: Authority, names: Parameters<Authority["issue"]>[0]) => {
     const { cert, key } = await issuer.issue(names);
@@ -181,7 +181,7 @@ test("the same for a certificate of an intermediate authority that the client se
   expect(await outcome(user, { encryptsOnly: true })).toBe(WRONG_USAGE);
 });
 
-test("an authority that two others have signed, of which the first has expired", async () => {
+test("a cross-signed CA is accepted although its first signer has expired", async () => {
   const expired = await Authority.create("expired", -1);
   await listen(mutual({ ca: tidyPem(Buffer.from(expired.cert + authority.cert)) }));
   const old = await expired.subordinate("middle");
@@ -192,7 +192,7 @@ test("an authority that two others have signed, of which the first has expired",
   expect(await call({ key, cert: chain(cert, old.cert) })).toBe(EXPIRED);
 });
 
-test("the log says in Go's words why a handshake has failed", async () => {
+test("the log says in Go's wording why a handshake has failed", async () => {
   await listen(rules({ maxVersion: "TLS1.2" }));
   await call({ minVersion: "TLSv1.3" });
   await call({ maxVersion: "TLSv1.2", ciphers: "ECDHE-RSA-AES128-GCM-SHA256" });
@@ -222,7 +222,7 @@ test.each([
   },
 );
 
-test("authorities of one name, in any order: the one that has signed counts, in both directions", async () => {
+test("among CAs with the same name the signer is found, in any order and in both directions", async () => {
   const next = await Authority.create();
   const shown = await next.issue({ ips: ["127.0.0.1"] });
   const bob = await next.issue({ commonName: "bob" });
@@ -245,7 +245,7 @@ test("authorities of one name, in any order: the one that has signed counts, in 
   expect(await call(await next.issue({ days: -1 }))).toBe(EXPIRED);
 });
 
-test("a renewed authority with the same key, for certificates that name the serial number of the old one", async () => {
+test("a renewed CA with the same key is accepted for certificates that name the old one's serial number", async () => {
   const tls = rules(
     { ca: Buffer.from((await authority.renewed()).cert) },
     await authority.issue({ ips: ["127.0.0.1"], namesIssuer: true }),
@@ -254,7 +254,7 @@ test("a renewed authority with the same key, for certificates that name the seri
   expect(await call(tls.clientOptions)).toBe("hello test");
 });
 
-test("certificates that have the name of their authority, in both directions", async () => {
+test("certificates with the same name as their CA are verified, in both directions", async () => {
   const name = { commonName: "test authority", ips: ["127.0.0.1"] };
   const tls = rules({ ca: Buffer.from(authority.cert) }, await authority.issue(name));
   await listen(tls);
@@ -265,7 +265,7 @@ test("certificates that have the name of their authority, in both directions", a
     expect(await call({ ...trust, ...identity })).toBe(UNKNOWN_AUTHORITY);
 });
 
-test("a server's certificate for any usage, and none for clients only", async () => {
+test("a server certificate for any usage is accepted, and one for clients only is rejected", async () => {
   const outcome = async (names: Parameters<Authority["issue"]>[0]) => {
     const tls = rules({}, await authority.issue({ ips: ["127.0.0.1"], ...names }));
     await listen(tls);
@@ -276,14 +276,14 @@ test("a server's certificate for any usage, and none for clients only", async ()
   expect(await outcome({ usage: "client" })).toContain("unsuitable certificate purpose");
 });
 
-test("who is trusted, and is no authority, cannot vouch for others", async () => {
+test("a trusted certificate that is not a CA cannot sign others", async () => {
   const user = await authority.subordinate("a user", false);
   await listen(mutual({ ca: Buffer.from(user.cert) }));
   expect(await call(await user.issue({ usage: "any" }))).not.toContain("hello");
   expect(await call(await user.issue({}))).not.toContain("hello");
 });
 
-test("an intermediate authority alone is trusted, in both directions, and not sent along", async () => {
+test("an intermediate CA alone can be trusted, in both directions, and is not sent along", async () => {
   const middle = await authority.subordinate("middle");
   const shown = await middle.issue({ ips: ["127.0.0.1"] });
   const tls = rules({ ca: Buffer.from(middle.cert) }, shown);
@@ -303,7 +303,7 @@ test("an intermediate authority alone is trusted, in both directions, and not se
   expect(chain).toEqual(["test", undefined]);
 });
 
-test("a server is known by the names in its certificate, not by its common name", async () => {
+test("a server is identified by the SANs in its certificate, not by its common name", async () => {
   await listen(rules({}, await authority.issue({ commonName: "localhost" })));
   const fault = "x509: certificate relies on legacy Common Name field, use SANs instead";
   expect(
@@ -311,7 +311,7 @@ test("a server is known by the names in its certificate, not by its common name"
   ).toContain(fault);
 });
 
-test("a certificate and a key that do not belong together, and authorities that are no certificates", () => {
+test("a mismatched certificate and key are rejected, and so are invalid CA files", () => {
   expect(() => rules({ key: Buffer.from(alice.key) })).toThrow("tls: private key does not match public key");
   expect(() => rules({ cert: Buffer.from(server.cert.slice(0, 100)) })).toThrow(/^tls: /);
   expect(() => rules({ cert: Buffer.alloc(0) })).toThrow("tls: failed to find any PEM data");
@@ -319,7 +319,7 @@ test("a certificate and a key that do not belong together, and authorities that 
     expect(() => rules({ ca: Buffer.from(ca) })).toThrow();
 });
 
-test("whether one port accepts the clients of another", async () => {
+test("acceptsClientsOf reports whether one port accepts the clients of another", async () => {
   const intermediate = await authority.subordinate("intermediate");
   const trusting = (...cas: Authority[]) =>
     rules({ ca: Buffer.from(cas.map(({ cert }) => cert).join("\n")) });
@@ -334,7 +334,7 @@ test("whether one port accepts the clients of another", async () => {
   expect(mutual().acceptsClientsOf(rules())).toBe(false);
 });
 
-test("common names", async () => {
+test("only the allowed common names are accepted", async () => {
   await listen(mutual({ allowedCn: ["carol", "alice"] }));
   expect(await call(alice)).toBe("hello alice");
   expect(await call(await authority.issue({ commonName: "bob", dns: ["alice"] }))).toContain(
@@ -342,7 +342,7 @@ test("common names", async () => {
   );
 });
 
-test("host names and addresses", async () => {
+test("only the allowed host names and addresses are accepted", async () => {
   await listen(mutual({ allowedHostnames: ["a.members.test.", "10.0.0.1"] }));
   const outcome = async (names: Parameters<Authority["issue"]>[0]) => call(await authority.issue(names));
   expect(await outcome({ dns: ["*.members.test"] })).toBe("hello test");
@@ -353,7 +353,7 @@ test("host names and addresses", async () => {
   expect(await outcome({ dns: ["*.a.members.test"] })).toContain(refusal);
 });
 
-test("the names must belong to the address that the client comes from", async () => {
+test("a client's SANs must match the address that it connects from", async () => {
   const resolver = {
     reverse: async () => ["host.members.test."],
     lookup: async (name: string) => {
@@ -384,7 +384,7 @@ test("the names must belong to the address that the client comes from", async ()
   expect(await outcome({ dns: ["unknown.test", "known.test"] })).toBe("hello test");
 });
 
-test.each(["pem", "raw"] as const)("revoked certificates, from a list in %s", async (format) => {
+test.each(["pem", "raw"] as const)("certificates that a CRL in %s revokes are rejected", async (format) => {
   const bob = await authority.issue({ commonName: "bob" });
   await listen(mutual({ crl: await authority.revocationList([bob], format) }));
   expect(await call(alice)).toBe("hello alice");
@@ -393,7 +393,7 @@ test.each(["pem", "raw"] as const)("revoked certificates, from a list in %s", as
   expect(await call(bob)).toBe("hello bob");
 });
 
-test("a file that is no revocation list is refused", () => {
+test("a file that is not a CRL is rejected", () => {
   for (const crl of [server.cert, "", "garbage", "0\x82"]) {
     expect(() => mutual({ crl: Buffer.from(crl, "latin1") })).toThrow("x509: malformed crl");
   }
@@ -437,7 +437,7 @@ function get(
   });
 }
 
-test("certificate and authority are replaced without a restart; open connections stay", async () => {
+test("the certificate and the CA are replaced without a restart, and open connections stay", async () => {
   await listen(mutual());
   const early = await dial({
     address: { host: "127.0.0.1", port },
@@ -455,7 +455,7 @@ test("certificate and authority are replaced without a restart; open connections
   early.close();
 });
 
-test("connections to other servers: their names, and the common names that are allowed", async () => {
+test("outgoing connections verify the server's names and the allowed common names", async () => {
   await listen(mutual());
   const toMember = (settings: Partial<TlsSettings>) => call(mutual(settings).clientOptions);
   expect(await toMember({})).toBe("hello test");
@@ -470,7 +470,7 @@ test("connections to other servers: their names, and the common names that are a
   expect(await toMember({ selfSigned: true })).toBe("hello test");
 });
 
-test("clients that do not speak TLS are told so", async () => {
+test("clients that do not use TLS get an error that says so", async () => {
   await listen(rules());
   const client = await RawClient.connect({ host: "127.0.0.1", port });
   client.send(Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
@@ -484,7 +484,7 @@ test("clients that do not speak TLS are told so", async () => {
   expect(rejected).toEqual(Array(2).fill("tls: first record does not look like a TLS handshake"));
 });
 
-test("unix sockets", async () => {
+test("mTLS works over a unix socket", async () => {
   const path = join(tmpdir(), `rpc-tls-${process.pid}-${Math.random().toString(36).slice(2)}.sock`);
   listener = new RpcListener({ rpc, tls: mutual({ checkAddress: true }), logger });
   await listener.listen({ path });
@@ -496,7 +496,7 @@ test("unix sockets", async () => {
   connection.close();
 });
 
-test("versions and cipher suites", async () => {
+test("the configured TLS versions and cipher suites are enforced", async () => {
   const suite = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384";
   await listen(rules({ cipherSuites: [suite], maxVersion: "TLS1.2" }));
   const agreed = await new Promise((resolve) => {
@@ -511,7 +511,7 @@ test("versions and cipher suites", async () => {
   expect(await call({ minVersion: "TLSv1.3" })).toBe("hello ");
 });
 
-test("settings that exclude each other", () => {
+test("invalid and conflicting settings are rejected", () => {
   for (const [settings, text] of [
     [{ minVersion: "TLS1.1" }, 'unexpected TLS version "TLS1.1" (must be one of: TLS1.2, TLS1.3)'],
     [

@@ -71,7 +71,7 @@ async function echo(): Promise<string> {
 test.each([
   ["silent clients", Buffer.alloc(0)],
   ["handshakes that are never finished", HELLO],
-])("%s are dropped in time, and others are served", async (_, bytes) => {
+])("%s time out, and other clients are served", async (_, bytes) => {
   const stalled = await stall(50, bytes);
   expect(await echo()).toBe("hello");
   await turns();
@@ -80,7 +80,7 @@ test.each([
   await expect.poll(() => stalled.every((socket) => socket.destroyed)).toBe(true);
 });
 
-test("after a pause of this process the requests that wait are answered first", async () => {
+test("after a pause of this process, the waiting requests are served first", async () => {
   const [socket] = await stall(1, Buffer.alloc(0));
   clock.standStill(10 * BUDGETS.handshakeMs);
   const closed = new Promise((resolve) => socket.once("close", resolve));
@@ -93,7 +93,7 @@ test("after a pause of this process the requests that wait are answered first", 
 test.each([
   ["silent clients", Buffer.alloc(0)],
   ["unfinished handshakes", HELLO],
-])("too many %s: the oldest make room", async (_, bytes) => {
+])("with too many %s, the oldest are dropped", async (_, bytes) => {
   const first = await stall(100, bytes);
   const next = await stall(30, bytes);
   expect(await echo()).toBe("hello");
@@ -101,7 +101,7 @@ test.each([
   expect(next.filter((socket) => socket.destroyed)).toEqual([]);
 });
 
-test("a connection that has decided itself does not count", async () => {
+test("a connection whose protocol is known is not dropped with the undecided ones", async () => {
   const connection = await dial({ address: { host: "127.0.0.1", port: listener.port }, tls: { ca } });
   await connection.unary("/t.S/Echo", Buffer.alloc(1));
   await stall(130, Buffer.alloc(0));

@@ -16,12 +16,12 @@ test.each([
   ["2M", 120_000],
   ["0m", 0],
   ["99999999H", 9_223_372_036_854.775],
-])("timeout %s", (text, ms) => {
+])("timeout %s is parsed", (text, ms) => {
   expect(parseTimeout(text)).toBeCloseTo(ms, 6);
 });
 
 test.each(["", "m", "5", "5x", "-5m", "5.5S", "123456789m", " 5m", "5 m"])(
-  "timeout %j is refused",
+  "timeout %j is rejected",
   (text) => {
     expect(parseTimeout(text)).toBeUndefined();
   },
@@ -57,20 +57,20 @@ test("a status message survives its header, whatever is in it", () => {
   expect(decodeStatusMessage("bad %zz %4")).toBe("bad %zz %4");
 });
 
-test("an overlong status message is cut at a character", () => {
+test("an overlong status message is truncated at a character boundary", () => {
   const coded = encodeStatusMessage("ü".repeat(BUDGETS.statusMessageChars * 2));
   expect(coded.length).toBeLessThanOrEqual(BUDGETS.statusMessageChars * 9);
   expect(decodeStatusMessage(coded)).toMatch(/^ü+$/);
 });
 
-test("names and values", () => {
+test("header names and values are validated", () => {
   for (const name of ["a", ":path", "x-y_z.1", "grpc-status"]) expect(isFieldName(name)).toBe(true);
   for (const name of ["", ":", "A", "x y", "ü", "a:b", "a\0"]) expect(isFieldName(name)).toBe(false);
   for (const value of ["", "a b", "\xff", "tab\there"]) expect(isFieldValue(value)).toBe(true);
   for (const value of ["\0", "a\nb", "\r", "\x7f"]) expect(isFieldValue(value)).toBe(false);
 });
 
-test("metadata lookup", () => {
+test("a metadata lookup returns the first value", () => {
   const metadata = new Metadata([new HeaderField("token", "a"), new HeaderField("token", "b")]);
   expect(metadata.get("token")).toBe("a");
   expect(metadata.get("none")).toBeUndefined();

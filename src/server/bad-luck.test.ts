@@ -28,7 +28,7 @@ describe("a disk that fails", () => {
     ["write", "EIO"],
     ["write", "ENOSPC"],
   ])(
-    "a %s of the log that fails with %s ends the member, and loses nothing acknowledged",
+    "a %s of the WAL that fails with %s stops the member, and loses nothing acknowledged",
     async (kind, code) => {
       const disk = new FaultyDisk();
       const life = await Life.begin(disk);
@@ -58,7 +58,7 @@ describe("a disk that fails", () => {
     },
   );
 
-  test("a commit of the database that fails ends the member; the log has everything", async () => {
+  test("a failed database commit stops the member, and the WAL has everything", async () => {
     const disk = new FaultyDisk();
     const life = await Life.begin(disk);
     const acknowledged: string[] = [];
@@ -76,7 +76,7 @@ describe("a disk that fails", () => {
   });
 });
 
-test("half of a transaction, applied when the disk refused a read, is not committed by a view", async () => {
+test("a transaction that a failed disk read left half applied is not committed by a view", async () => {
   const disk = new FaultyDisk();
   const first = await Life.begin(disk);
   await first.put("old");
@@ -101,7 +101,7 @@ test("half of a transaction, applied when the disk refused a read, is not commit
   await again.server.stop();
 });
 
-test("no room for the next segment of the log raises NOSPACE: no more growth, but reads and deletions", async () => {
+test("no space for the next WAL segment raises NOSPACE, which stops growth but allows reads and deletions", async () => {
   const disk = new FaultyDisk();
   let isFull = false;
   disk.plan = (operation) =>
@@ -127,7 +127,7 @@ test("no room for the next segment of the log raises NOSPACE: no more growth, bu
   await again.server.stop();
 });
 
-test("no room for the database raises NOSPACE; nothing is lost, and writes go on once there is room", async () => {
+test("no space for the database raises NOSPACE; nothing is lost, and writes resume once there is space", async () => {
   const disk = new FaultyDisk();
   const life = await Life.begin(disk);
   const { alarms } = life.server.state;
@@ -176,7 +176,7 @@ test("a start that fails at any operation of the disk leaves a directory that th
   expect(failures).toBeGreaterThan(5);
 });
 
-test("a loss of power in the first write of the log leaves a first start to be made again", async () => {
+test("after a power loss in the first WAL write, the next start bootstraps again", async () => {
   const disk = new FaultyDisk();
   // With this name the state that follows the entry begins the second sector.
   const name = "n".repeat(308);
@@ -194,7 +194,7 @@ test("a loss of power in the first write of the log leaves a first start to be m
   await later.server.stop();
 });
 
-test("a member that fails before it is ready says so", async () => {
+test("a member that fails before it is ready reports the failure", async () => {
   const disk = new FaultyDisk();
   disk.plan = (operation) =>
     operation.kind === "datasync" && operation.path.startsWith("/d/member/wal/") ? { fail: "EIO" } : {};

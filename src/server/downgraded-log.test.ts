@@ -8,7 +8,7 @@ import { Life } from "./testkit.js";
 
 const WAL = "/d/member/wal";
 
-test("no start reads the entry that had raised the cluster", async () => {
+test("after a downgrade, a snapshot covers the entry that had raised the cluster version", async () => {
   const disk = new MemoryDisk();
   const life = await Life.begin(disk);
   const { server } = life;

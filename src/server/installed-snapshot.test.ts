@@ -28,7 +28,7 @@ function read({ server }: Life): string {
   }
 }
 
-test("a read while the snapshot takes the place of the database finds the old state or the new one", async () => {
+test("a read during a snapshot installation sees the old state or the new one", async () => {
   const disk = new MemoryDisk();
   const first = await Life.begin(disk);
   await first.put("k");
@@ -70,7 +70,7 @@ test("a read while the snapshot takes the place of the database finds the old st
   await Promise.all([ahead.server.stop(), behind.server.stop()]);
 });
 
-test("a snapshot that is arriving leaves nothing behind the stop: then another start may have the directory", async () => {
+test("an arriving snapshot leaves nothing behind after a stop, so another start can use the directory", async () => {
   const disk = new MemoryDisk();
   const life = await Life.begin(disk);
   let disconnect = (): void => {};
@@ -126,7 +126,7 @@ async function behindLargeSnapshot(): Promise<{
   return { disk, life, install };
 }
 
-test("the member does not read the values of a large snapshot itself, as it answers nothing meanwhile", async () => {
+test("the member does not read the values of a large snapshot on its own thread, which would block requests", async () => {
   const { life, install } = await behindLargeSnapshot();
   const { backend } = life;
   const walk = backend.walkRevisions.bind(backend);
@@ -142,7 +142,7 @@ test("the member does not read the values of a large snapshot itself, as it answ
   await life.server.stop();
 });
 
-test("a large snapshot is installed also if the disk refuses the file without its values", async () => {
+test("a large snapshot is installed even if the file without its values cannot be written", async () => {
   const { disk, life, install } = await behindLargeSnapshot();
   let refused = 0;
   disk.plan = ({ kind, path }) => {

@@ -116,7 +116,7 @@ function countFound(backend: StorageBackend): number {
   return found;
 }
 
-test("a start with the file makes the same index as one from all records", async () => {
+test("a start from the file builds the same index as one from all records", async () => {
   let found = 0;
   for (const seed of seeds(1, 6)) {
     const member = new Member(new SeededRandom(seed));
@@ -140,7 +140,7 @@ async function filled(disk: Disk, path = "/db", first = 0): Promise<BboltBackend
   return backend;
 }
 
-test("a damaged file, half of one, and one of another database are no danger", async () => {
+test("a corrupt file, a truncated one and one of another database do no harm", async () => {
   const disk = new FaultyDisk();
   const backend = await filled(disk);
   const heads = new KeptHeads(disk, "/heads", SILENT);
@@ -174,7 +174,7 @@ test("a damaged file, half of one, and one of another database are no danger", a
   await expectWhole(elsewhere, "another database with the same pages and revisions");
 });
 
-test("a full disk keeps the file that is there, and no part of a new one", async () => {
+test("on a full disk the existing file stays, and no partial new one does", async () => {
   const disk = new FaultyDisk();
   const backend = await filled(disk);
   const heads = new KeptHeads(disk, "/heads", SILENT);
@@ -206,7 +206,7 @@ test("a thread writes the file, and a member that stops does not wait for it", a
   rmSync(directory, { recursive: true });
 });
 
-test("a member keeps the file while it runs, and starts with it after a crash", async () => {
+test("a member maintains the file while it runs, and starts from it after a crash", async () => {
   let disk = new FaultyDisk();
   let life = await Life.begin(disk, { keptHeadsBytes: 100_000 });
   for (let i = 0; i < 60; i++) {

@@ -43,7 +43,7 @@ async function expectWhole(life: Life): Promise<void> {
   await life.server.stop();
 }
 
-test("a start takes the index and removes the file", async () => {
+test("a start loads the saved index and removes the file", async () => {
   const life = await Life.begin(disk);
   expect(walk).not.toHaveBeenCalled();
   expect(await disk.stat(FILE)).toBeUndefined();
@@ -53,7 +53,7 @@ test("a start takes the index and removes the file", async () => {
   await again.server.stop();
 });
 
-test("an index of another database, a damaged one and half of one are made again", async () => {
+test("an index that is corrupt, truncated or from another database is rebuilt", async () => {
   const kept = disk.clone();
   const changed = await BboltBackend.open({ disk, path: "/d/member/snap/db", inProcess: true });
   changed.put("meta", new Uint8Array([1]), new Uint8Array([1]));
@@ -77,20 +77,20 @@ test("an index of another database, a damaged one and half of one are made again
   expect(walk).toHaveBeenCalledTimes(9);
 });
 
-test.each(["open", "read"])("an index that the disk refuses to %s is made again", async (call) => {
+test.each(["open", "read"])("an index that the disk fails to %s is rebuilt", async (call) => {
   disk.plan = ({ kind, path }) => (kind === call && path === FILE ? { fail: "EIO" } : {});
   await expectWhole(await Life.begin(disk));
   expect(walk).toHaveBeenCalledTimes(1);
 });
 
-test("a full disk keeps no index and does not hold up the stop", async () => {
+test("on a full disk no index is saved, and the stop is not delayed", async () => {
   const life = await Life.begin(disk);
   disk.plan = ({ kind, path }) => (kind === "write" && path === FILE ? { fail: "ENOSPC" } : {});
   await life.server.stop();
   expect(await disk.stat(FILE)).toBeUndefined();
 });
 
-test("no index is kept of writes that the database had no room for: the next start applies them again", async () => {
+test("no index is saved with writes that the database had no space for, since the next start applies them again", async () => {
   const life = await Life.begin(disk);
   disk.plan = ({ kind, path }) =>
     kind === "write" && path === "/d/member/snap/db" ? { fail: "ENOSPC" } : {};
@@ -104,7 +104,7 @@ test("no index is kept of writes that the database had no room for: the next sta
   await again.server.stop();
 });
 
-test("an index with the memory of many deleted keys is made again", async () => {
+test("an index that holds memory for many deleted keys is rebuilt", async () => {
   const life = await Life.begin(disk);
   for (let i = 5; i < 250; i++)
     await life.propose(Operation.DeleteRange, Operation.DeleteRange.encode({ key: utf8(keyOf(i)) }));
@@ -119,7 +119,7 @@ test("an index with the memory of many deleted keys is made again", async () => 
   expect(await disk.stat(FILE)).toBeUndefined();
 });
 
-test("a stop waits for a database snapshot that is being installed, and keeps the index of the snapshot", async () => {
+test("a stop waits for a database snapshot that is being installed, and saves the snapshot's index", async () => {
   const ahead = disk.clone();
   const source = await Life.begin(ahead);
   for (let i = 0; i < 20; i++) await source.put(`ahead${i}`);

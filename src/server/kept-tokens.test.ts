@@ -44,12 +44,12 @@ test("a token is valid after a restart, and after another one", async () => {
   expect(await userAfter()).toBe("root");
 });
 
-test("the time that a member was down counts", async () => {
+test("a member's downtime counts towards a token's expiry", async () => {
   const later = Object.create(NODE_CLOCK, { wallTime: { value: () => Date.now() + 400_000 } });
   expect(await userAfter(later)).toBeUndefined();
 });
 
-test("a change of users that was made without this member's memory ends them", async () => {
+test("a change of users that this member did not see in memory invalidates the saved tokens", async () => {
   const kept = disk.clone();
   const { server } = await Life.begin(disk);
   server.state.auth.changePassword("root", PASSWORD);
@@ -60,7 +60,7 @@ test("a change of users that was made without this member's memory ends them", a
   expect(await userAfter()).toBeUndefined();
 });
 
-test("half a file is none", async () => {
+test("a truncated token file is ignored", async () => {
   const file = await disk.open(FILE, "w+");
   await file.write(0, utf8('{"authRevision":'));
   expect(await userAfter()).toBeUndefined();

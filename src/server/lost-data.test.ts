@@ -24,7 +24,7 @@ function reported(error: unknown): unknown {
   return reports[0];
 }
 
-test("what raft notices comes with the commands that help", () => {
+test("data loss that raft detects is reported with the recovery commands", () => {
   for (const [error, further] of [
     [new LostEntries(7, 3), "the log up to entry 7, but its log ends at 3"],
     [new ForgottenEntries(7, 2, 3), "start this one with --force-new-cluster"],
@@ -39,7 +39,7 @@ test("what raft notices comes with the commands that help", () => {
   expect(reported(other)).toBe(other);
 });
 
-test("the commands are those that its cluster can carry out", () => {
+test("the recovery commands are those that the member's cluster can carry out", () => {
   const learner = { ...MEMBER, isLearner: true };
   expect(new LostDataError("Lost", learner, [learner, OTHERS[0], OTHERS[1]]).message).toContain(
     "`etcdctl member remove a1`, then `etcdctl member add m1 --peer-urls=http://10.0.0.1:2380 --learner`",

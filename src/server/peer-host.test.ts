@@ -57,7 +57,7 @@ test.each([
   expect(host.standingOf(SILENT).isPublished).toBe(false);
 });
 
-test("a learner does not name entries that are not committed as far as it knows", () => {
+test("a learner does not report entries that it does not know to be committed", () => {
   const storage = new MemoryLogStorage();
   storage.append([new Entry(2, 1), new Entry(2, 2)]);
   expect(hostOf(storage, false).standingOf(SILENT).last).toBe(2);

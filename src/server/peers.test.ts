@@ -17,12 +17,12 @@ function known(present: readonly bigint[], removed: readonly bigint[] = []): big
   return knownMembers(membership, [1n, 2n, 3n, 4n].map(member)).map(({ id }) => id);
 }
 
-test("a member that joins knows the others before its log names them", () => {
+test("a joining member knows its peers before its log names them", () => {
   expect(known([])).toEqual([1n, 2n, 3n, 4n]);
   expect(known([1n, 2n, 3n])).toEqual([1n, 2n, 3n, 4n]);
 });
 
-test("it follows the log from then on, also to fewer members than it was told of", () => {
+test("a joining member then follows its log, even to fewer members than it was told of", () => {
   expect(known([2n, 3n, 4n], [1n])).toEqual([2n, 3n, 4n]);
   expect(known([3n, 4n, 5n], [1n, 2n])).toEqual([3n, 4n, 5n]);
 });

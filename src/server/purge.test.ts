@@ -31,7 +31,7 @@ async function filesAfterWrites(limits: {
   return async () => [await count("/d/member/wal", ".wal"), await count("/d/member/snap", ".snap")];
 }
 
-test("--max-wals and --max-snapshots", async () => {
+test("--max-wals and --max-snapshots limit the files, and 0 keeps them all", async () => {
   const counted = await filesAfterWrites({ maxWals: 3, maxSnapshots: 2 });
   let files: number[] = [];
   await until(() => {
@@ -45,7 +45,7 @@ test("--max-wals and --max-snapshots", async () => {
   expect(snapshots).toBeGreaterThan(10);
 });
 
-test("a snapshot that raft refused goes; one behind the applied index may still be installed", async () => {
+test("a snapshot that raft rejected is removed, and one beyond the applied index is kept for installation", async () => {
   const disk = new MemoryDisk();
   const { server } = await Life.begin(disk, { config: { maxSnapshots: 1 }, clock: HURRIED });
   for (const index of [1, 1000, 1001]) {

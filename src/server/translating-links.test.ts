@@ -39,7 +39,7 @@ test("a wrapped v2 request is sent as the v3 request with its id, and the log is
   expect(message.entries[0]).toBe(WRAPPED);
 });
 
-test("members of etcd 3.4 get it as it is", () => {
+test("members of etcd 3.4 get the wrapped request unchanged", () => {
   const message = append([WRAPPED]);
   expect(send(message, true)).toBe(message);
 });

@@ -46,7 +46,7 @@ async function expectComplete(cluster: FakeCluster): Promise<void> {
   expect(wrong).toEqual([]);
 }
 
-test("one member writes, and the others stay out of its way", async () => {
+test("one member writes the archive, and the others do not interfere", async () => {
   const cluster = await started(3);
   await cluster.run(60_000, () => cluster.commit());
   await expectComplete(cluster);

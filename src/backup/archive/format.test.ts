@@ -105,13 +105,13 @@ test.each<[string, number[], [number, number][], string, string]>([
   ["a deleted backup", [-5, 12], [[4, 20]], "12-20", ""],
   ["a backup that is ahead of the segments", [5, 12], [[4, 9]], "5-9 12-12", ""],
   ["no backup yet", [], [[4, 9]], "", ""],
-])("the catalog of %s", (_, bases, segments, spans, gaps) => {
+])("the catalog lists the right spans and gaps for %s", (_, bases, segments, spans, gaps) => {
   const history = historyOf(bases, segments);
   const shown = [history.spans, history.gaps].map((list) => list.map(({ from, to }) => `${from.index}-${to.index}`));
   expect(shown.map((list) => list.join(" "))).toEqual([spans, gaps]);
 });
 
-test("a chain passes a hole by a segment that covers it", () => {
+test("a chain crosses a hole through a segment that covers it", () => {
   const history = historyOf(
     [5],
     [

@@ -67,11 +67,11 @@ beforeAll(async () => {
 });
 afterAll(() => life?.server.stop());
 
-test("a long range is given out if nothing has changed", async () => {
+test("a long range is returned if nothing has changed", async () => {
   expect(await call("/etcdserverpb.KV/Range", rpcpb.RangeRequestSchema, everything)).toBe("permitted");
 });
 
-test("a long range is not given out after a change of users", async () => {
+test("a long range is not returned after a change of users", async () => {
   const { auth } = life.server.state;
   const { revision } = auth;
   const changed = call("/etcdserverpb.Auth/RoleAdd", rpcpb.AuthRoleAddRequestSchema, { name: "r" });
@@ -83,12 +83,12 @@ test("a long range is not given out after a change of users", async () => {
   expect(outcome).toBe("etcdserver: revision of auth store is old");
 });
 
-test("an entry without a user is refused when it is applied", async () => {
+test("an entry without a user is rejected when it is applied", async () => {
   const request = messageBytes(rpcpb.PutRequestSchema, { key: utf8("k") });
   expect(await life.propose(Operation.Put, request)).toHaveProperty("name", "UserEmpty");
 });
 
-test("a watcher gets nothing from after the loss of its right, however much a turn brings", async () => {
+test("a watcher gets no event from after the loss of its permission, however large the batch", async () => {
   const { auth } = life.server.state;
   const own = (ahead = 0): Uint8Array => new Identity("root", auth.revision + ahead).caller;
   const change = (operation: LogOperation, body: Uint8Array, caller = own()): Promise<RpcError | undefined> =>

@@ -120,7 +120,7 @@ describe("KeepAliveStream", () => {
   /** Lets what waits for the server go on. */
   const settled = (): Promise<void> => new Promise(setImmediate);
 
-  test("renews at once while the member leads for certain", async () => {
+  test("renews at once while the member is certain to be the leader", async () => {
     ask(1);
     expect([answers, server.reads.length]).toEqual([["1: 10"], 0]);
   });
@@ -135,7 +135,7 @@ describe("KeepAliveStream", () => {
     expect([answers, server.reads.length]).toEqual([["1: 10"], 1]);
   });
 
-  test("does not acknowledge when another member leads by now", async () => {
+  test("does not acknowledge a renewal if another member has become the leader", async () => {
     server.leadsForCertain = false;
     ask(1);
     const before = server.lessor.lookup(1n)?.expiryMs;
@@ -149,7 +149,7 @@ describe("KeepAliveStream", () => {
     expect([answers.length, forgotten > 0]).toEqual([1, true]);
   });
 
-  test("gives up when the confirmation took so long that it is worth nothing", async () => {
+  test("gives up if the confirmation took so long that it is stale", async () => {
     server.leadsForCertain = false;
     ask(1);
     server.reads[0].onReady(0);
@@ -157,7 +157,7 @@ describe("KeepAliveStream", () => {
     expect(answers).toEqual(["etcdserver: request timed out"]);
   });
 
-  test("asks the leader when another member leads, and a slow answer delays no other one", async () => {
+  test("forwards to the leader if another member leads, and a slow response delays no other", async () => {
     server.isLeader = false;
     server.leadsForCertain = false;
     ask(SLOW, 1, 2, 1);
@@ -171,7 +171,7 @@ describe("KeepAliveStream", () => {
     expect(answers[3]).toBe("etcdserver: no leader");
   });
 
-  test("answers the renewals before one that is refused", async () => {
+  test("responds to the renewals that precede a rejected one", async () => {
     server.isLeader = false;
     server.leadsForCertain = false;
     ask(SLOW, DENIED, 1);
@@ -182,7 +182,7 @@ describe("KeepAliveStream", () => {
     expect(answers).toEqual(["5: 7", "etcdserver: permission denied"]);
   });
 
-  test("shows the revision from before it asked the leader: the lease may be revoked at a later one", async () => {
+  test("reports the revision from before it asked the leader, since the lease may be revoked at a later one", async () => {
     server.isLeader = false;
     server.leadsForCertain = false;
     ask(SLOW);
@@ -193,7 +193,7 @@ describe("KeepAliveStream", () => {
     expect([answers, shown]).toEqual([["5: 7"], [3]]);
   });
 
-  test("waits for what earlier leaders left before it denies a lease", async () => {
+  test("waits for the entries of earlier leaders before it reports a lease as missing", async () => {
     ask(2);
     expect([answers, server.reads.length, server.reads[0].wantsApplied]).toEqual([[], 1, true]);
     server.lessor.grant(2n, 30, server.clock.now());
@@ -222,7 +222,7 @@ describe("KeepAliveStream", () => {
     expect(answers).toEqual(["1: 10"]);
   });
 
-  test("renews other leases while one that has expired waits for its end", async () => {
+  test("renews other leases while an expired one waits for its revocation", async () => {
     server.readableNow = true;
     server.lessor.grant(2n, 30, server.clock.now());
     server.clock.advance(10_000);
@@ -233,7 +233,7 @@ describe("KeepAliveStream", () => {
     expect(answers).toEqual(["2: 30", "1: gone"]);
   });
 
-  test("answers thousands of requests that waited", async () => {
+  test("responds to thousands of waiting requests", async () => {
     server.readableNow = true;
     server.clock.advance(10_000);
     ask(...new Array<number>(9_000).fill(1));
@@ -245,7 +245,7 @@ describe("KeepAliveStream", () => {
     expect([answers.length, answers[0], answers[8999]]).toEqual([9000, "1: gone", "1: gone"]);
   });
 
-  test("ends after the last answer when the client has finished asking", async () => {
+  test("ends after the last response once the client has half-closed the stream", async () => {
     server.leadsForCertain = false;
     ask(1);
     stream.onHalfClose();
@@ -256,7 +256,7 @@ describe("KeepAliveStream", () => {
     expect([answers, forgotten]).toEqual([["1: 10", "end"], 1]);
   });
 
-  test("tells nothing after the client has gone", async () => {
+  test("sends nothing after the client has gone", async () => {
     server.leadsForCertain = false;
     ask(1);
     stream.onCancel();

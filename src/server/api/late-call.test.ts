@@ -23,7 +23,7 @@ function take(): string[] {
   return received.splice(0);
 }
 
-test("begins once the member has caught up, with all that its client has sent", () => {
+test("starts once the member has caught up, with everything that its client has sent", () => {
   const late = new LateCall(call, () => observer);
   const reused = utf8("a");
   late.onMessage(reused);
@@ -36,7 +36,7 @@ test("begins once the member has caught up, with all that its client has sent", 
   expect(take()).toEqual(["a", "half-closed", "b", "cancelled"]);
 });
 
-test("does not begin when its client has gone, or when the member cannot catch up", () => {
+test("does not start if its client has gone, or if the member cannot catch up", () => {
   const gone = new LateCall(call, () => observer);
   gone.onMessage(utf8("a"));
   gone.onCancel();
@@ -46,7 +46,7 @@ test("does not begin when its client has gone, or when the member cannot catch u
   expect(take()).toEqual([`failed with 14: ${ErrTimeout.message}`]);
 });
 
-test("keeps a bounded number of messages, and a bad one ends this call alone", () => {
+test("buffers a bounded number of messages, and an invalid one fails only this call", () => {
   const flooding = new LateCall(call, () => observer);
   for (let i = 0; i <= LATE_MESSAGES_MAX; i++) flooding.onMessage(utf8("x"));
   expect(take()).toEqual(["failed with 2: etcdserver: too many requests"]);
@@ -57,7 +57,7 @@ test("keeps a bounded number of messages, and a bad one ends this call alone", (
   expect(take()).toEqual(["failed with 13: no message"]);
 });
 
-test("lets go what a call holds whose client has sent something unreadable", () => {
+test("releases the resources of a call whose client has sent an invalid message", () => {
   const onMessage = (): void => {
     throw new WireError("no message");
   };

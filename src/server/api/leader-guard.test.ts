@@ -31,7 +31,7 @@ describe("LeaderGuard", () => {
     return stream;
   }
 
-  test("ends all streams when three looks in a row find no leader", () => {
+  test("closes all streams when three checks in a row find no leader", () => {
     const streams = [open(), open()];
     clock.advance(5 * ELECTION_MS);
     leadership.hasLeader = false;
@@ -52,7 +52,7 @@ describe("LeaderGuard", () => {
     expect(stream.ending).toBeUndefined();
   });
 
-  test("looks at nothing while there are no streams, and gives a new one its whole time", () => {
+  test("runs no checks while there are no streams, and gives a new stream the full grace period", () => {
     leadership.hasLeader = false;
     const first = open();
     clock.advance(2 * ELECTION_MS);

@@ -10,7 +10,7 @@ vi.mock("./reflection.js", () => ({
   },
 }));
 
-test("the module that describes all messages is left alone until a client asks for it", () => {
+test("the module with the message descriptors is not loaded until a client needs it", () => {
   const rows = METHODS.filter(({ service }) => service.startsWith("grpc.reflection"));
   const before = uses.count;
   for (const { handler } of rows) handler({} as Services);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { sharedWork } from "./shared-work.js";
 
-test("calls that wait are served together, and no more runs than allowed are under way", async () => {
+test("waiting calls are served together, and concurrent runs stay within the limit", async () => {
   const runs: { calls: readonly number[]; end: () => void }[] = [];
   const add = sharedWork<{ id: number; cancelled: boolean }>(2, (calls) => {
     return new Promise((end) => runs.push({ calls: calls.map(({ id }) => id), end }));

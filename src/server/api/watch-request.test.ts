@@ -24,7 +24,7 @@ function encode(kind: "createRequest" | "cancelRequest" | "progressRequest", val
   return messageBytes(rpcpb.WatchRequestSchema, { requestUnion });
 }
 
-test("create requests", () => {
+test("create requests are decoded with all their fields", () => {
   fc.assert(
     fc.property(request, ({ filters, startRevision, ...fields }) => {
       const spec = decodeWatchRequest(encode("createRequest", { filters, startRevision, ...fields }));
@@ -39,7 +39,7 @@ test("create requests", () => {
   );
 });
 
-test("the other requests, fields of later releases, and what is no message", () => {
+test("other requests are decoded, unknown fields are ignored, and a truncated message is rejected", () => {
   const create = encode("createRequest", { key: new Uint8Array([1]) });
   const later = Buffer.concat([create, Buffer.from([0x50, 1])]);
   expect(decodeWatchRequest(later)).toEqual(decodeWatchRequest(create));

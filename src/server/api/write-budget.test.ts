@@ -4,7 +4,7 @@ import { WriteBudget } from "./write-budget.js";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test("what exceeds the budget begins in order, in later turns, once there is room", async () => {
+test("writes beyond the budget start in order, in later turns, once the budget allows", async () => {
   const budget = new WriteBudget(NODE_CLOCK, 10);
   const begun: string[] = [];
   const add = (name: string, keys: number): void => budget.add(keys, () => begun.push(name));

@@ -32,7 +32,7 @@ function turns(waitingMax: number) {
   return { ask, finish, order };
 }
 
-test("addresses have their turns one after the other, and so have the connections of each", async () => {
+test("addresses take turns, and so do the connections of each", async () => {
   const { ask, finish, order } = turns(100);
   for (let i = 0; i < 4; i++) ask("evil:1");
   for (const remote of ["evil:2", "[::1]:7", "[::1]:8", "good:1"]) ask(remote);
@@ -40,7 +40,7 @@ test("addresses have their turns one after the other, and so have the connection
   expect(order).toEqual(["evil:1", "evil:1", "[::1]:7", "good:1", "evil:2", "[::1]:8", "evil:1", "evil:1"]);
 });
 
-test("a full queue refuses those that ask for most", async () => {
+test("a full queue rejects the clients with the most requests", async () => {
   const { ask, finish, order } = turns(4);
   const flood = Array.from({ length: 10 }, () => ask("evil:1"));
   const others = [ask("evil:2"), ask("good:1")];
@@ -51,7 +51,7 @@ test("a full queue refuses those that ask for most", async () => {
   expect(order).toHaveLength(5);
 });
 
-test("those that have gone take no turn and no place", async () => {
+test("clients that have gone take no turn and no slot", async () => {
   const { ask, finish, order } = turns(4);
   const flood = Array.from({ length: 5 }, (_, i) => ask(`evil:${i}`));
   for (const one of flood) one.cancelled = true;

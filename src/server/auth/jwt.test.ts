@@ -99,10 +99,10 @@ describe.each(ALGORITHMS)("%s", (algorithm) => {
 
 const encode = (value: unknown) => Buffer.from(JSON.stringify(value)).toString("base64url");
 
-describe("a token of another kind is refused", () => {
+describe("a token of another kind is rejected", () => {
   const claims = { username: "root", revision: 1 };
 
-  test("unsigned, whatever it says", () => {
+  test("if it is unsigned, whatever it claims", () => {
     for (const alg of ["none", "None", "", undefined, null, "RS256"]) {
       for (const signature of ["", "AAAA"]) {
         const token = `${encode({ alg, typ: "JWT" })}.${encode(claims)}.${signature}`;
@@ -111,7 +111,7 @@ describe("a token of another kind is refused", () => {
     }
   });
 
-  test("signed with the public key as a shared secret", () => {
+  test("if it is signed with the public key as a shared secret", () => {
     for (const alg of ["HS256", "RS256"]) {
       const data = `${encode({ alg, typ: "JWT" })}.${encode(claims)}`;
       const signature = createHmac("sha256", publicPem(RSA)).update(data).digest("base64url");
@@ -119,13 +119,13 @@ describe("a token of another kind is refused", () => {
     }
   });
 
-  test("signed with the right key and another algorithm", () => {
+  test("if it is signed with the right key and another algorithm", () => {
     expect(tokensOf("RS256").identify(login(tokensOf("RS512")))).toBeUndefined();
     expect(tokensOf("RS256").identify(login(tokensOf("PS256")))).toBeUndefined();
     expect(tokensOf("HS256").identify(login(tokensOf("HS512")))).toBeUndefined();
   });
 
-  test("malformed or huge", () => {
+  test("if it is malformed or huge", () => {
     const token = login(tokensOf("HS256"));
     const [header, payload, signature] = token.split(".");
     const malformed = ["", ".", "..", "a.b.c", "abcdefghijklmnop.17", `${token}.`, `${token}=`, ` ${token}`];
@@ -134,7 +134,7 @@ describe("a token of another kind is refused", () => {
     for (const text of malformed) expect(tokensOf("HS256").identify(text)).toBeUndefined();
   });
 
-  test("signed, but without a user or a revision that could be one", async () => {
+  test("if it is signed, but lacks a valid user or revision", async () => {
     const wrong: object[] = [{}, { username: "root" }, { revision: 1 }];
     for (const username of [1, null, ["root"], { a: 1 }]) wrong.push({ username, revision: 1 });
     for (const revision of ["1", null, -1, 1.5, 1e300]) wrong.push({ username: "root", revision });
@@ -147,7 +147,7 @@ describe("a token of another kind is refused", () => {
   });
 });
 
-test("a token ends with its time, remembered or not", () => {
+test("a token expires on time, whether it is cached or not", () => {
   const tokens = tokensOf("ES256");
   const token = login(tokens);
   clock.advance(299_000);
@@ -157,7 +157,7 @@ test("a token ends with its time, remembered or not", () => {
   expect(tokensOf("ES256").identify(token)).toBeUndefined();
 });
 
-test("a token is not valid before its time", async () => {
+test("a token is not valid before its not-before time", async () => {
   const claims = { username: "a", revision: 1, nbf: nowSeconds() + 10 };
   const token = await new SignJWT(claims).setProtectedHeader({ alg: "HS256" }).sign(SECRET);
   const tokens = tokensOf("HS256");
@@ -174,11 +174,11 @@ test("a member with a public key alone verifies and does not sign", () => {
   expect(issued).toBe(ErrTokenVerifyOnly);
 });
 
-test("a member that is not asked signs nothing", () => {
+test("a member that did not receive the login signs no token", () => {
   expect(tokensOf("RS256").issue({ user: "a", revision: 1, prefix: "", index: 1, isAsked: false })).toBe("");
 });
 
-test("keys that do not fit are refused when the member starts, with the cause", () => {
+test("unsuitable keys are rejected at startup, with the cause", () => {
   const none = { publicKey: undefined, privateKey: undefined };
   const other = generateKeyPairSync("rsa", { modulusLength: 2048 });
   const refusal = (algorithm: string, files: JwtKeyFiles) => {

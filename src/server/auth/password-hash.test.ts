@@ -25,7 +25,7 @@ test("a hash that Go's etcd wrote is understood", async () => {
   expect(await hasher.verify(new Secret("p4ssw0re"), hash)).toBe(false);
 });
 
-test("nothing matches an empty password, a missing hash, or what is no hash", async () => {
+test("nothing matches an empty password, a missing hash or an invalid hash", async () => {
   const empty = await hashOf("");
   expect(await hasher.verify(new Secret(""), empty)).toBe(false);
   for (const hash of ["", "garbage", "$2a$04$short"]) {
@@ -34,7 +34,7 @@ test("nothing matches an empty password, a missing hash, or what is no hash", as
   }
 });
 
-test("a password that bcrypt would cut off is refused, whatever its characters", async () => {
+test("a password that bcrypt would truncate is rejected, whatever its characters", async () => {
   expect(typeof (await hasher.hash(new Secret("x".repeat(72))))).toBe("string");
   expect(await hasher.hash(new Secret("x".repeat(73)))).toBe(ErrPasswordTooLong);
   expect(await hasher.hash(new Secret("ü".repeat(37)))).toBe(ErrPasswordTooLong);
@@ -47,7 +47,7 @@ test("what is kept of a long password begins with the bytes that bcrypt uses", (
     expect(used(significantPart(password))).toBe(used(password));
 });
 
-test("a flood is refused beyond the queue, and what waits has its turn", async () => {
+test("a flood beyond the queue is rejected, and queued requests are served", async () => {
   const flooded = new PasswordHasher(4, 2);
   const answers = Array.from({ length: PASSWORDS_WAITING_MAX + 5 }, () => flooded.hash(new Secret("x")));
   const refused = (await Promise.all(answers)).filter((answer) => answer === ErrRequestTooManyRequests);
@@ -55,7 +55,7 @@ test("a flood is refused beyond the queue, and what waits has its turn", async (
   expect(typeof (await flooded.hash(new Secret("x")))).toBe("string");
 });
 
-test("programs that log in together with a password that was right do not wait for each other", async () => {
+test("concurrent logins with an already verified password do not wait for each other", async () => {
   const hash = await hashOf("shared");
   expect(await hasher.verify(new Secret("shared"), hash)).toBe(true);
   const logins = Array.from({ length: PASSWORDS_WAITING_MAX + 5 }, () =>
@@ -67,6 +67,6 @@ test("programs that log in together with a password that was right do not wait f
   expect(await hasher.verify(new Secret(`${hash.reveal()}shared`), new Secret(""))).toBe(false);
 });
 
-test("costs that bcrypt has", () => {
+test("only bcrypt costs from 4 to 31 are valid", () => {
   expect([3, 4, 10, 31, 32].map(isBcryptCost)).toEqual([false, true, true, true, false]);
 });

@@ -46,7 +46,7 @@ beforeEach(async () => {
   await live(disk, 5);
 });
 
-test("without its log a database is refused, and with it everything is there", async () => {
+test("a database is rejected without its WAL, and opens completely with it", async () => {
   const log = await copyOf(disk, WAL);
   await disk.removeTree(WAL);
   await expect(Life.begin(disk)).rejects.toThrow(
@@ -58,7 +58,7 @@ test("without its log a database is refused, and with it everything is there", a
   await life.server.stop();
 });
 
-test("beside an empty log a database is refused", async () => {
+test("a database beside an empty WAL is rejected", async () => {
   const { wal, contents } = await Wal.open(disk, WAL, new WalSnapshot());
   await wal.close();
   await disk.removeTree(WAL);
@@ -66,7 +66,7 @@ test("beside an empty log a database is refused", async () => {
   await expect(Life.begin(disk)).rejects.toThrow(/there is an empty log in .*Remedy/);
 });
 
-test("an older log is refused", async () => {
+test("a WAL that is older than the database is rejected", async () => {
   const log = await copyOf(disk, WAL);
   await live(disk, 20);
   await replace(WAL, log);
@@ -75,7 +75,7 @@ test("an older log is refused", async () => {
   );
 });
 
-test("an older database catches up from the log", async () => {
+test("an older database catches up from the WAL", async () => {
   const database = await copyOf(disk, SNAP);
   await live(disk, 20);
   await replace(SNAP, database);
@@ -84,7 +84,7 @@ test("an older database catches up from the log", async () => {
   await life.server.stop();
 });
 
-test("a database from before the log's snapshot is refused", async () => {
+test("a database from before the WAL's snapshot is rejected", async () => {
   const database = (await copyOf(disk, SNAP)).get("db")!;
   const life = await Life.begin(disk, { config: { snapshotCount: 10 } });
   for (let i = 0; i < 30; i++) expect(await life.put(`k${i}`)).toBeUndefined();
@@ -95,14 +95,14 @@ test("a database from before the log's snapshot is refused", async () => {
   );
 });
 
-test("the log of another cluster is refused, also with equal terms", async () => {
+test("the WAL of another cluster is rejected, even with equal terms", async () => {
   const other = new MemoryDisk();
   await live(other, 20, "other");
   await replace(WAL, await copyOf(other, WAL));
   await expect(Life.begin(disk)).rejects.toThrow(/have no member in common/);
 });
 
-test("a log without its first segments starts from the database if there is no snapshot file", async () => {
+test("a WAL without its first segments starts from the database if there is no snapshot file", async () => {
   const config = { snapshotCount: 10, snapshotCatchupEntries: 1, maxWals: 1 };
   const life = await Life.begin(disk, { config, segmentBytes: 1024 });
   for (let i = 0; i < 200; i++) expect(await life.put(`k${i}`)).toBeUndefined();

@@ -33,7 +33,7 @@ async function join(
   return findCluster({ ...defaultConfig(), name, initialCluster }, ask);
 }
 
-test("a refusal to join says what is to be done", async () => {
+test("a rejected join gives the remedy", async () => {
   const whole = `m1=${URLS[0]},m2=${URLS[1]},m3=${URLS[2]}`;
   await expect(join(whole, 3)).resolves.toMatchObject({ clusterId: 7n, localId: 3n });
   await expect(join(whole, 2)).rejects.toThrow(`\`etcdctl member add m3 --peer-urls=${URLS[2]}\``);
@@ -49,7 +49,7 @@ test("a refusal to join says what is to be done", async () => {
   );
 });
 
-test("a member that is joining too, and has no list yet, does not keep the next one out", async () => {
+test("another joining member that has no member list yet does not block the join", async () => {
   const whole = `m1=${URLS[0]},m2=${URLS[1]},m3=${URLS[2]}`;
   await expect(join(whole, 3, { joining: URLS[0] })).resolves.toMatchObject({ localId: 3n });
 });

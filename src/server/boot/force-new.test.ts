@@ -12,7 +12,7 @@ function putOf(key: string): Uint8Array {
   return wrapRequest(1, 2, new Uint8Array(), Operation.Put.field, body, 0, body.length);
 }
 
-test("the end of the log is kept, although the member has not heard that it is committed", async () => {
+test("the tail of the log is kept, although the member has not learned that it is committed", async () => {
   const disk = new MemoryDisk();
   const before = await Life.begin(disk);
   await before.put("k1");
@@ -32,7 +32,7 @@ test("the end of the log is kept, although the member has not heard that it is c
   await alone.server.stop();
 });
 
-test("a member that was removed is refused, and its log stays as it is", async () => {
+test("a member that was removed is rejected, and its log stays as it is", async () => {
   const disk = new MemoryDisk();
   const before = await Life.begin(disk);
   await before.server.stop();

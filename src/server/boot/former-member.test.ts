@@ -41,7 +41,7 @@ test("a member that has published its URLs does not start empty, although one of
   await expect(start(OLD, [[self(OLD, [])], [self(OLD, PUBLISHED)]])).rejects.toThrow("member remove a1");
 });
 
-test("a member that was added, but starts as that of a new cluster, is told the settings", async () => {
+test("a member that was added, but is started as part of a new cluster, is told the right settings", async () => {
   const told = "start with --initial-cluster-state=existing";
   await expect(start(OLD, [[self(ADDED, [])]])).rejects.toThrow(told);
   // With this member in the settings the id of the cluster is another one.
@@ -56,7 +56,7 @@ test("a member that a running cluster has removed, or not added, is told how to 
   await start(ADDED, [[OTHER]], 1n, false);
 });
 
-test("a cluster with another token is another one, which a new one may replace member by member", async () => {
+test("a cluster with another token is a different cluster, which a new one may replace member by member", async () => {
   const former = { ...OTHER, id: 0xd4n };
   await start(OLD, [[former, self(0xe5n, PUBLISHED)]], 2n);
   await start(OLD, [[former]], 2n);

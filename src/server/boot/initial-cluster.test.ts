@@ -24,7 +24,7 @@ async function check(own: string, advertised: string, unresolved = 0): Promise<s
   );
 }
 
-test("a name and the address that it leads to are the same URL", async () => {
+test("a host name and the address that it resolves to are the same URL", async () => {
   expect(await check("http://m1.example:2380", "http://10.0.0.1:2380")).toBe("accepted");
   expect(await check("http://10.0.0.2:2380", "http://m2.example:2380")).toBe("accepted");
   expect(await check("http://m1.example:2380", "http://10.0.0.2:2380")).toBe(
@@ -33,12 +33,12 @@ test("a name and the address that it leads to are the same URL", async () => {
   );
 });
 
-test("equal texts need no look-up, and a name that does not resolve yet is looked up again", async () => {
+test("equal URLs need no lookup, and a name that does not resolve yet is looked up again", async () => {
   expect(await check("http://new.example:1", "http://new.example:1", 1000)).toBe("accepted");
   expect(await check("http://m1.example:2380", "http://10.0.0.1:2380", 2)).toBe("accepted");
 });
 
-test("a clock that is set right meanwhile does not end the wait for a name", async () => {
+test("a clock correction does not end the wait for a name", async () => {
   const { now } = Date;
   const clock = vi.spyOn(Date, "now");
   for (const stepMs of [0, 0, 3_600_000]) clock.mockImplementationOnce(() => now() + stepMs);

@@ -36,7 +36,7 @@ describe.each([
   ["from before etcd 3.5, whose members never changed", undefined],
   ["that etcd has restored", new ConfState([7n])],
 ])("data %s", (_, stored) => {
-  test("a member starts on it, and again after its own log snapshots", async () => {
+  test("a member starts on it, and again after its own Raft snapshots", async () => {
     await storeConfiguration(stored);
     for (let start = 0; start < 2; start++) await (await live(disk, 20)).server.stop();
   });

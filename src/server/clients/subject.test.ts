@@ -34,12 +34,12 @@ const REQUESTS: [string, SubjectKind, Uint8Array, string | undefined][] = [
   ["an empty transaction", "txn", new Uint8Array(0), undefined],
 ];
 
-test.each(REQUESTS)("the subject of %s", (_name, kind, message, expected) => {
+test.each(REQUESTS)("the subject of %s is extracted", (_name, kind, message, expected) => {
   const subject = subjectOf(kind, message);
   expect(subject && describeSubject(subject)).toBe(expected);
 });
 
-test("cut and corrupted requests give a short subject or none", () => {
+test("truncated and corrupt requests give a short subject or none", () => {
   const random = new SeededRandom(1);
   for (let i = 0; i < 5000; i++) {
     const [, kind, whole] = REQUESTS[random.below(REQUESTS.length)];

@@ -28,14 +28,14 @@ test("prints counters, gauges and histograms in the exposition format, as they a
     expect(lines).toContain(line);
 });
 
-test("escapes in a label what the format has escapes for, and nothing else", () => {
+test("escapes in a label only what the format has escapes for", () => {
   const metrics = new Metrics();
   const labels = { version: 'a\tb\u0001"\\\n\u007f' };
   metrics.add({ gauges: [["a", "labelled", () => [{ labels, value: 1 }]]] });
   expect(metrics.text()).toContain('a{version="a\tb\u0001\\"\\\\\\n\u007f"} 1\n');
 });
 
-test("makes the text once for all scrapes of one turn of the event loop", async () => {
+test("renders once for all scrapes in one turn of the event loop", async () => {
   const metrics = new Metrics();
   let reads = 0;
   metrics.add({ counters: [["a_total", "counted", () => ++reads]] });
@@ -44,7 +44,7 @@ test("makes the text once for all scrapes of one turn of the event loop", async 
   expect(metrics.scrape().toString()).toContain("\na_total 2\n");
 });
 
-test("makes a new text for a later scrape while a test has fake timers, and after that", async () => {
+test("renders again for a later scrape, during and after fake timers", async () => {
   const metrics = new Metrics();
   let reads = 0;
   metrics.add({ counters: [["a_total", "counted", () => ++reads]] });

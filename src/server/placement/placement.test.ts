@@ -50,15 +50,15 @@ test.each([
   });
 });
 
-test("so does one whose WAL is well, but whose database has filled the backlog", () => {
+test("a leader whose WAL is healthy, but whose database has filled the backlog, hands over", () => {
   expect(firstMove([healthy, stalling(0), healthy], [0, 0, 0], true)).toMatchObject({ to: 3n });
 });
 
-test("a single stall of a second moves nothing", () => {
+test("a single stall of a second does not move leadership", () => {
   expect(firstMove([(tick) => tick < 50 || tick > 60, healthy, healthy])).toBeUndefined();
 });
 
-test("when all disks are slow, nothing moves, however their stalls fall", () => {
+test("leadership does not move when all disks are slow, whenever they stall", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const random = new SeededRandom(seed);
     const size = random.below(2) === 0 ? 3 : 5;
@@ -81,7 +81,7 @@ test("the voter with the highest priority takes over, but only while its disk ke
   expect(firstMove([healthy, healthy, stalling(0)], [0, 0, 2])).toBeUndefined();
 });
 
-test("a slow leader gives way whatever its priority, to the best of the others", () => {
+test("a slow leader hands over to the best of the others, whatever its priority", () => {
   expect(firstMove([hung, healthy, healthy], [9, 0, 1])).toMatchObject({ to: 3n, reason: "slow disk" });
 });
 

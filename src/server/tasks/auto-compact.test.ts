@@ -54,7 +54,7 @@ class PlayedReplica {
 }
 
 describe("mode periodic", () => {
-  test("compacts after a whole period to what was current when it began, then every period", () => {
+  test("compacts every period to the revision that was current at the period's start", () => {
     const replica = new PlayedReplica("periodic", 10 * MINUTE).pass(40);
     // From the second on the oldest sample is eleven steps old.
     expect(replica.compactions).toEqual(["10: 1", "20: 9", "30: 19", "40: 29"]);
@@ -73,7 +73,7 @@ describe("mode periodic", () => {
     expect(replica.compactions.length).toBe(before);
   });
 
-  test("tries again at the next step when it failed, and takes 'compacted' for success", () => {
+  test("retries at the next step after a failure, and treats 'compacted' as success", () => {
     const replica = new PlayedReplica("periodic", 10 * MINUTE).pass(19);
     replica.failure = ErrTimeout;
     replica.pass(2);
@@ -83,7 +83,7 @@ describe("mode periodic", () => {
     expect(replica.compactions).toEqual(["10: 1", "20: 9", "21: 10", "22: 11", "32: 21"]);
   });
 
-  test("goes on sampling while another member leads", () => {
+  test("keeps sampling while another member leads", () => {
     const replica = new PlayedReplica("periodic", 10 * MINUTE);
     replica.isLeader = false;
     replica.pass(25);

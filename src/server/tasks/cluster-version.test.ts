@@ -87,7 +87,7 @@ test("a downgrade lowers the cluster's version first, and is over once all membe
   expect(cluster.proposed).toEqual(["version 3.6.0", "downgrade over"]);
 });
 
-test("beside a member of etcd 3.4 the version is set by the request that it knows", async () => {
+test("beside a member of etcd 3.4 the version is set with the request that 3.4 understands", async () => {
   const cluster = new PlayedCluster(0);
   cluster.members.version = "3.0.0";
   cluster.members.downgrade = { enabled: false, target: "" };
@@ -98,7 +98,7 @@ test("beside a member of etcd 3.4 the version is set by the request that it know
   expect(cluster.proposed).toEqual(["version 3.4.0 by a v2 request", "version 3.7.0"]);
 });
 
-test("the end of a downgrade is noticed as often as --downgrade-check-time says", async () => {
+test("the end of a downgrade is checked at the interval of --downgrade-check-time", async () => {
   const [often, seldom, never] = [SECOND, 60 * SECOND, 0].map((ms) => new PlayedCluster(ms));
   for (const cluster of [often, seldom, never]) {
     await cluster.pass(1);
@@ -114,7 +114,7 @@ test("the end of a downgrade is noticed as often as --downgrade-check-time says"
   expect(never.proposed).toEqual(["version 3.6.0"]);
 });
 
-test("without a downgrade the members are asked every 4 seconds, however often its end is looked for", async () => {
+test("without a downgrade the members are polled every 4 seconds, whatever --downgrade-check-time is", async () => {
   const cluster = new PlayedCluster(SECOND);
   cluster.members.downgrade = { enabled: false, target: "" };
   await cluster.pass(12);

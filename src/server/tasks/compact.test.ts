@@ -47,14 +47,14 @@ test("slices grow when records cost too much for the pace", async () => {
   expect(slices.at(-1)).toBe(100);
 });
 
-test("slices grow when one compaction after the other is behind, and do not stop growing", async () => {
+test("slices keep growing while one compaction after another falls behind", async () => {
   expect((await budgets(0.02, 30_000, 500)).at(-1)).toBe(100);
   const slices = await budgets(0.2, 600_000, 500);
   expect(Math.max(...slices.slice(0, 10_000))).toBeLessThan(30);
   expect(slices.at(-1)).toBeGreaterThan(90);
 });
 
-test("who waits for a compaction hears when a database snapshot brings the finished one", () => {
+test("a wait for a compaction ends when a database snapshot brings the finished one", () => {
   const store = { compactedRevision: 5, finishedCompactRevision: -1 };
   const compact = new Compact(store as unknown as Store, environmentOf(new ManualClock()));
   const finished: number[] = [];

@@ -13,7 +13,7 @@ test.each([
   ["one of three differs", [7, 8, 7], 3, [2n]],
   ["one of three differs from the leader, which is wrong", [8, 7, 7], 3, [1n]],
   ["two members that differ", [7, 8], 2, [0n]],
-  ["no majority among those that answer", [7, 8], 3, [0n]],
+  ["no majority among those that respond", [7, 8], 3, [0n]],
   ["two of five differ, each in its way", [7, 8, 7, 9, 7], 5, [2n, 4n]],
   ["a member alone", [7], 1, []],
   ["a learner differs from the only voter", [7, 8], 1, [2n]],
@@ -106,7 +106,7 @@ test("an alarm that is disarmed while the data still differs comes back without 
   expect(leader.alarms).toEqual([3n, 3n]);
 });
 
-test("an older difference counts no more once the data agrees, as a new leader finds it", async () => {
+test("a new leader ignores an older mismatch once the data agrees", async () => {
   const leader = new PlayedMember();
   leader.damaged.set(10, 8);
   leader.compact(10);
@@ -115,7 +115,7 @@ test("an older difference counts no more once the data agrees, as a new leader f
   expect(leader.alarms).toEqual([]);
 });
 
-test("of members that start, only the damaged one is refused", async () => {
+test("of members that start, only the corrupt one is rejected", async () => {
   const [healthy, damaged] = [1n, 3n].map((id) => new PlayedMember(id));
   for (const { damaged: hashes } of [healthy, damaged]) hashes.set(30, 8);
   await healthy.check.checkAtStart();
@@ -128,7 +128,7 @@ test("of members that start, only the damaged one is refused", async () => {
 test.each([
   ["earlier", 20],
   ["later", 40],
-])("a member that was restored from an %s snapshot than the others is refused", async (_, revision) => {
+])("a member that was restored from an %s snapshot than the others is rejected", async (_, revision) => {
   const [healthy, other] = [1n, 3n].map((id) => new PlayedMember(id));
   for (const { revisions } of [healthy, other]) revisions.set("3", revision);
   await healthy.check.checkAtStart();
@@ -136,7 +136,7 @@ test.each([
   await expect(other.check.checkAtStart()).rejects.toThrow("from that of m1 (1), m2 (2)");
 });
 
-test("a member that starts beside a damaged one waits a while for a third that is still down", async () => {
+test("a member that starts beside a corrupt one waits a while for a third that is still down", async () => {
   const [patient, alone] = [new PlayedMember(), new PlayedMember()];
   const results: string[] = [];
   for (const member of [patient, alone]) {

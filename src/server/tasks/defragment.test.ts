@@ -53,7 +53,7 @@ class PlayedMember {
   }
 }
 
-test("rewrites a file that is much larger than the most that its records have needed lately", async () => {
+test("rewrites a file that is much larger than the recent peak size of its records", async () => {
   const member = new PlayedMember();
   member.size = 200 * MEBIBYTE;
   await member.pass(50);
@@ -68,7 +68,7 @@ test("rewrites a file that is much larger than the most that its records have ne
   expect(member.size).toBe(100 * MEBIBYTE);
 });
 
-test("gives space back at once while the member is out of space", async () => {
+test("reclaims space at once while the member is out of space", async () => {
   const member = new PlayedMember();
   member.noSpace.hasAlarm = true;
   await member.pass(10);
@@ -79,7 +79,7 @@ test("gives space back at once while the member is out of space", async () => {
   expect(member.size).toBe(10 * MEBIBYTE);
 });
 
-test("tries once a minute, or when records have gone, what gives no space back while the member is out of space", async () => {
+test("while out of space, retries a fruitless defragmentation once a minute or after deletions", async () => {
   const member = new PlayedMember();
   member.noSpace.hasAlarm = true;
   member.rewriteMs = 1000;
@@ -93,7 +93,7 @@ test("tries once a minute, or when records have gone, what gives no space back w
   expect(member.rewrites).toEqual([1, 31, 62]);
 });
 
-test("leaves alone what is small, or not much larger", async () => {
+test("skips a file that is small, or not much larger than its records", async () => {
   const member = new PlayedMember();
   member.size = 120 * MEBIBYTE;
   await member.pass(200);
@@ -103,7 +103,7 @@ test("leaves alone what is small, or not much larger", async () => {
   expect(member.rewrites).toEqual([]);
 });
 
-test("rests for four times as long as a rewrite took", async () => {
+test("pauses for four times as long as a rewrite took", async () => {
   const member = new PlayedMember();
   member.rewriteMs = 30_000;
   for (let i = 0; i < 310; i++) {

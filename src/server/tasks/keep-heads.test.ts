@@ -6,7 +6,7 @@ import { KeepHeads } from "./keep-heads.js";
 
 const MEBIBYTE = 1024 * 1024;
 
-test("a large database once after the start, and then after each gigabyte, or after four times the file", async () => {
+test("a large database is saved once after the start, and then after each gigabyte or four times the file's size", async () => {
   let [size, written, fileBytes] = [1000 * MEBIBYTE, 0, 10 * MEBIBYTE];
   const savedAt: number[] = [];
   const save = async (): Promise<number> => {

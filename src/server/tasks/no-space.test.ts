@@ -71,7 +71,7 @@ class PlayedMember {
   }
 }
 
-test("the alarm ends two seconds after a smaller file leaves a fifth of the quota free", () => {
+test("the alarm clears two seconds after a smaller file leaves a fifth of the quota free", () => {
   const member = new PlayedMember();
   expect(member.put()).toBe(false);
   expect(member.pass(100).alarms.noSpace).toBe(true);
@@ -83,7 +83,7 @@ test("the alarm ends two seconds after a smaller file leaves a fifth of the quot
   expect(member.put()).toBe(true);
 });
 
-test("the end of the alarm is proposed once while there is no leader to take it", () => {
+test("clearing the alarm is proposed only once while there is no leader", () => {
   const member = new PlayedMember();
   expect(member.put()).toBe(false);
   member.pass(1).size = 80;
@@ -92,7 +92,7 @@ test("the end of the alarm is proposed once while there is no leader to take it"
   expect(member.pass(100).proposals).toBe(proposals + 1);
 });
 
-test("an alarm that began while there was room stays for a minute", () => {
+test("an alarm that was raised while there was free space stays for a minute", () => {
   const member = new PlayedMember();
   member.size = 70;
   expect(member.put(40)).toBe(false);
@@ -100,7 +100,7 @@ test("an alarm that began while there was room stays for a minute", () => {
   expect(member.pass(1).alarms.noSpace).toBe(false);
 });
 
-test("an alarm from before a restart ends soon if the new quota has room", () => {
+test("an alarm from before a restart clears soon if the new quota is large enough", () => {
   const member = new PlayedMember(true);
   member.size = 100;
   expect(member.pass(100).alarms.noSpace).toBe(true);
@@ -109,7 +109,7 @@ test("an alarm from before a restart ends soon if the new quota has room", () =>
   expect(enlarged.pass(3).alarms.noSpace).toBe(false);
 });
 
-test("an alarm of another member stays, and one for a full disk until the disk has room", () => {
+test("another member's alarm stays, and one for a full disk stays until the disk has free space", () => {
   const member = new PlayedMember();
   member.size = 10;
   member.alarms.activate(OTHER, AlarmType.NOSPACE);
@@ -123,7 +123,7 @@ test("an alarm of another member stays, and one for a full disk until the disk h
   expect(member.pass(3).alarms.noSpace).toBe(false);
 });
 
-test("the leader ends the alarm of a member that was removed with its full disk", () => {
+test("the leader clears the alarm of a member that was removed with its full disk", () => {
   const member = new PlayedMember();
   member.size = 10;
   member.alarms.activate(OTHER, AlarmType.NOSPACE);
@@ -132,7 +132,7 @@ test("the leader ends the alarm of a member that was removed with its full disk"
   expect(member.put()).toBe(true);
 });
 
-test("a full disk refuses growth before it is proposed, as long as the alarm is on", () => {
+test("a full disk rejects growth before it is proposed, as long as the alarm is active", () => {
   const member = new PlayedMember();
   member.size = 10;
   member.log.spaceProblem = new DiskError("ENOSPC", "write", "wal/0.tmp");
@@ -144,7 +144,7 @@ test("a full disk refuses growth before it is proposed, as long as the alarm is 
   expect(member.put()).toBe(true);
 });
 
-test("an alarm that is disarmed returns while the disk is full, and ends by itself once it has room", () => {
+test("a disarmed alarm returns while the disk is full, and clears by itself once there is free space", () => {
   const member = new PlayedMember();
   member.size = 10;
   member.log.spaceProblem = new DiskError("ENOSPC", "write", "wal/0.tmp");

@@ -55,9 +55,12 @@ test.each([
   ["3.0.0", "3.4.23", V2],
   ["3.4.0", undefined, V2],
   ["3.5.0", undefined, V3],
-])("at cluster version '%s', beside a member of version %s", async (cluster, other, field) => {
-  expect((await start(cluster, other)).proposed).toEqual([field]);
-});
+])(
+  "at cluster version '%s', beside a member of version %s, a member publishes with the matching request",
+  async (cluster, other, field) => {
+    expect((await start(cluster, other)).proposed).toEqual([field]);
+  },
+);
 
 test("publishes again by the v3 request, once, when the members of etcd 3.4 are gone", async () => {
   const { task, members, proposed } = await start("3.4.0", "3.4.23");

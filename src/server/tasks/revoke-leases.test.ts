@@ -104,7 +104,7 @@ describe("checkpoints", () => {
     return first;
   }
 
-  test("are stored once the cluster is of a version that has them, so that a restart goes on from there", async () => {
+  test("are stored once the cluster version supports them, so that a restart resumes from them", async () => {
     const disk = new MemoryDisk();
     const clock = new SkippingClock();
     const first = await beginWithCheckpoint(disk, clock);
@@ -117,7 +117,7 @@ describe("checkpoints", () => {
     expect(left(second, clock)).toBeLessThanOrEqual(2401);
   });
 
-  test("are cleared by a renewal before it is answered", async () => {
+  test("are cleared by a renewal before its response", async () => {
     const disk = new MemoryDisk();
     const clock = new SkippingClock();
     const first = await beginWithCheckpoint(disk, clock);
@@ -130,7 +130,7 @@ describe("checkpoints", () => {
     expect(left(second, clock)).toBeGreaterThanOrEqual(TTL - 1);
   });
 
-  test("are not made without the gate: a restart gives the whole time again", async () => {
+  test("are not made without the feature gate, so a restart grants the full TTL again", async () => {
     const disk = new MemoryDisk();
     const clock = new SkippingClock();
     const first = await begin(disk, clock, {});
@@ -167,7 +167,7 @@ function leaderWithLease() {
 }
 
 describe("a pause of the leader", () => {
-  test("leaves a lease the time that it had before", () => {
+  test("leaves a lease the remaining TTL that it had before", () => {
     const { replica, run } = leaderWithLease();
     run(1000);
     run(60_000, 60_000);
@@ -202,7 +202,7 @@ describe("a pause of the leader", () => {
   });
 });
 
-test("a renewal that waits for a revocation goes on when another leader's database snapshot comes with the news of that leader", () => {
+test("a renewal that waits for a revocation resumes when a new leader's database snapshot arrives together with the leader change", () => {
   const { clock, leases, replica, task, run } = leaderWithLease();
   run(3000);
   expect(leases.renew(ID, clock.now())).toBe("expired");

@@ -124,7 +124,7 @@ const standing = (commit: number, acknowledged = 0, last = commit): Standing => 
   hasLeader: false,
 });
 
-test("a member that boots a little later is heard, although the first question to it hangs", async () => {
+test("a member that boots a little later is heard from, although the first request to it hangs", async () => {
   const member = new PlayedMember();
   member.answers.set(LAGGING, standing(9));
   await member.pass(ELECTION_TIMEOUT_MS / 2);
@@ -134,7 +134,7 @@ test("a member that boots a little later is heard, although the first question t
   expect(member.required).toEqual({ index: 20, term: 5 });
 });
 
-test("without the third member a majority is enough after an election timeout", async () => {
+test("without the third member, a quorum is enough after an election timeout", async () => {
   const member = new PlayedMember();
   member.answers.set(LAGGING, standing(9));
   await member.pass(ELECTION_TIMEOUT_MS - 50);
@@ -143,7 +143,7 @@ test("without the third member a majority is enough after an election timeout", 
   expect(member.required).toEqual({ index: 9, term: 5 });
 });
 
-test("the end of another log may be committed, until the cluster had the time to elect its member", async () => {
+test("the tail of another log counts as possibly committed until the cluster has had time to elect its member", async () => {
   const member = new PlayedMember();
   member.answers.set(KNOWING, standing(20, 0, 21)).set(LAGGING, standing(9));
   await member.pass(250);
@@ -166,7 +166,7 @@ test("when all have started, the member with the longest log stands for election
   expect(await rankAmong({ ...standing(10), hasLeader: true }, standing(10))).toBeUndefined();
 });
 
-test("while there is a leader, the end of another log may be committed for as long as it takes", async () => {
+test("while there is a leader, the tail of another log counts as possibly committed without a time limit", async () => {
   const member = new PlayedMember();
   member.answers.set(KNOWING, standing(20, 0, 21)).set(LAGGING, standing(9));
   member.hasLeader = true;
@@ -178,7 +178,7 @@ test("while there is a leader, the end of another log may be committed for as lo
   expect(member.required).toEqual({ index: 20, term: 5 });
 });
 
-test("a log that the cluster has confirmed is enough, whatever others had that are gone since", async () => {
+test("a log that the cluster has confirmed is enough, whatever members that have since gone had", async () => {
   const member = new PlayedMember();
   member.answers.set(KNOWING, standing(20, 0, 21)).set(LAGGING, standing(9));
   await member.pass(250);
@@ -189,7 +189,7 @@ test("a log that the cluster has confirmed is enough, whatever others had that a
   expect(member.required).toEqual({ index: 0, term: 0 });
 });
 
-test("a member that has acknowledged more than it has is refused", async () => {
+test("a member that has acknowledged more than it has is rejected", async () => {
   const member = new PlayedMember();
   member.answers.set(KNOWING, standing(20, 20));
   await member.pass(250);
@@ -197,7 +197,7 @@ test("a member that has acknowledged more than it has is refused", async () => {
   expect(member.required).toBeUndefined();
 });
 
-test("a member with data does not join others that began anew under the same ids", async () => {
+test("a member with data does not join others that bootstrapped again under the same ids", async () => {
   const isNew = { isPublished: false, isUnstarted: true };
   const member = new PlayedMember();
   member.answers.set(KNOWING, { ...standing(9), ...isNew });
@@ -217,9 +217,9 @@ test.each([
   {
     listed: [[], ["c"]],
     refusals: 0,
-    title: "members of etcd that apply their logs do not end one that has data",
+    title: "Go members that are replaying their logs do not stop a member that has data",
   },
-  { listed: [[], []], refusals: 1, title: "members of etcd that began anew end one that has data" },
+  { listed: [[], []], refusals: 1, title: "Go members that bootstrapped again stop a member that has data" },
 ] as const)("$title", async ({ listed: [before, after], refusals }) => {
   const member = new PlayedMember();
   member.listed = [[...before], [...after]];
@@ -229,7 +229,7 @@ test.each([
   expect(member.required).toEqual(refusals > 0 ? undefined : { index: 0, term: 0 });
 });
 
-test("others without data do not end the member that still has it", async () => {
+test("members without data do not stop the member that still has it", async () => {
   const member = new PlayedMember();
   const log = { last: 3, lastTerm: 1, commit: 3, commitTerm: 1 };
   const known = { acknowledged: 0, isPublished: false, isUnstarted: true, hasLeader: false };
@@ -239,7 +239,7 @@ test("others without data do not end the member that still has it", async () => 
   expect(member.failures).toEqual([]);
 });
 
-test("a restored member that meets the data from before the restore says so", async () => {
+test("a restored member that meets data from before the restore reports it", async () => {
   const member = new PlayedMember({ index: 3, term: 1 }, new Snapshot(3, 1));
   member.answers.set(KNOWING, standing(20));
   await member.pass(250);
@@ -248,9 +248,9 @@ test("a restored member that meets the data from before the restore says so", as
 });
 
 test.each([
-  { ids: [], title: "a member that ended before it learned of any other one" },
-  { ids: [LOCAL, KNOWING, LAGGING], title: "a member whose others were replaced while it was down" },
-])("$title votes in the end: a majority may need it", async ({ ids }) => {
+  { ids: [], title: "a member that stopped before it learned of any peer" },
+  { ids: [LOCAL, KNOWING, LAGGING], title: "a member whose peers were replaced while it was down" },
+])("$title eventually votes, since the quorum may need it", async ({ ids }) => {
   const member = new PlayedMember(undefined, undefined, ids);
   member.answers.set(4n, standing(20));
   member.task.onSender({ id: 4n, peerUrls: ["http://m4"] });
@@ -260,7 +260,7 @@ test.each([
   expect(member.required).toEqual({ index: 20, term: 5 });
 });
 
-test("a member whose URLs have changed is asked at those that it names", async () => {
+test("a member whose URLs have changed is queried at the URLs that it reports", async () => {
   const member = new PlayedMember();
   member.answers.set(4n, standing(20));
   member.task.onSender({ id: KNOWING, peerUrls: ["http://m4"] });
@@ -268,7 +268,7 @@ test("a member whose URLs have changed is asked at those that it names", async (
   expect(member.required).toEqual({ index: 20, term: 5 });
 });
 
-test("a removed member that still runs has no say", async () => {
+test("a removed member that still runs is ignored", async () => {
   const member = new PlayedMember();
   member.answers.set(REMOVED, standing(20));
   member.task.onSender({ id: REMOVED, peerUrls: ["http://m5"] });
@@ -276,7 +276,7 @@ test("a removed member that still runs has no say", async () => {
   expect(member.required).toBeUndefined();
 });
 
-test("an only voter asks its learners first, and is refused if one of them has more", async () => {
+test("a sole voter asks its learners first, and refuses to start if one of them has a longer log", async () => {
   const [whole, old, alone] = [1, 2, 3].map(
     () => new PlayedMember(undefined, undefined, [LOCAL, LAGGING], true),
   );
@@ -290,7 +290,7 @@ test("an only voter asks its learners first, and is refused if one of them has m
   expect(alone.rank).toBe(0);
 });
 
-test("a cluster of one is an old copy if a member that it does not know has more", async () => {
+test("a cluster of one is an old copy if a member that it does not know has a longer log", async () => {
   const hear = async (id: MemberId, commit: number, afterMs = 0): Promise<string[]> => {
     const member = new PlayedMember(undefined, undefined, [LOCAL], true);
     member.answers.set(id, standing(commit));

@@ -147,7 +147,7 @@ function answerOf(call: SlowCall): rpcpb.RangeResponse {
   return fromBinary(rpcpb.RangeResponseSchema, call.answer!);
 }
 
-test("an answer that is too long for memory comes in pieces, all of one revision", async () => {
+test("a response that is too large for memory is sent in chunks, all from one revision", async () => {
   await fill(60, 3000);
   const call = ask(new SlowCall());
   await until(() => call.pieces.length >= 2, "the first piece");
@@ -161,7 +161,7 @@ test("an answer that is too long for memory comes in pieces, all of one revision
   for (const piece of call.pieces) expect(piece.length).toBeLessThan(PIECE_BYTES + 3100);
 });
 
-test("a limit on the keys leaves an answer as long as their values are", async () => {
+test("a response with a key limit is still chunked if its values are large", async () => {
   await fill(20, 3000);
   const call = ask(new SlowCall(), { limit: 7n });
   await call.drain();
@@ -170,7 +170,7 @@ test("a limit on the keys leaves an answer as long as their values are", async (
   expect(call.pieces.length).toBeGreaterThan(2);
 });
 
-test("a limit that leaves all keys to look at does not hold up other requests", async () => {
+test("a limited range that must scan all keys does not hold up other requests", async () => {
   await fill(20, 10);
   const oldest = { limit: 1n, sortTarget: rpcpb.RangeRequest_SortTarget.CREATE };
   const ascending = rpcpb.RangeRequest_SortOrder.ASCEND;
@@ -217,7 +217,7 @@ test("a compaction fails a response whose client takes too long", async () => {
   expect(call.error).toBe("etcdserver: mvcc: required revision has been compacted");
 });
 
-test("many long ranges at once all get everything, and those that are cancelled stop", async () => {
+test("many concurrent long ranges all complete, and cancelled ones stop", async () => {
   await fill(20, 100);
   const calls = Array.from({ length: 50 }, () => ask(new SlowCall()));
   for (const call of calls.slice(10, 20)) call.cancelled = true;
@@ -227,7 +227,7 @@ test("many long ranges at once all get everything, and those that are cancelled 
   expect(calls.filter((call) => call.cancelled && call.isOver)).toEqual([]);
 });
 
-test("ranges that wait after a first slice that was too long for memory are whole", async () => {
+test("ranges that wait after an oversized first slice are complete", async () => {
   await fill(4, 18_500);
   const calls = Array.from({ length: 5 }, () => ask(new SlowCall()));
   await Promise.all(calls.map((call) => call.drain()));
@@ -235,7 +235,7 @@ test("ranges that wait after a first slice that was too long for memory are whol
     expect(answerOf(call).kvs.map(({ value }) => value.length)).toEqual(Array(4).fill(18_500));
 });
 
-test("responses with one key that is too long for memory do not mix", async () => {
+test("responses with one key that is too large for memory do not mix", async () => {
   await fill(3, 18_500);
   const keys = ["k000", "k001", "k002"];
   const calls = keys.map((key) => ask(new SlowCall(), { key: utf8(key), rangeEnd: new Uint8Array(0) }));
@@ -249,7 +249,7 @@ test("responses with one key that is too long for memory do not mix", async () =
   ).toEqual(keys);
 });
 
-test("a cancelled client gets no further pieces", async () => {
+test("a cancelled client gets no further chunks", async () => {
   await fill(60, 3000);
   const call = ask(new SlowCall());
   await until(() => call.pieces.length >= 2, "the first piece");
@@ -271,7 +271,7 @@ const SHAPES = [
   { name: "one key", rangeEnd: new Uint8Array(0), key: utf8("k007") },
 ];
 
-test("a stream with any sort target has what Range answers, in messages of bounded size", async () => {
+test("a stream with any sort target returns what Range does, in messages of bounded size", async () => {
   await fill(60, 3000);
   const summary = ({ header, kvs, more, count }: rpcpb.RangeResponse) => {
     return { revision: header?.revision, keys: kvs.map(({ key }) => utf8Text(key)), more, count };

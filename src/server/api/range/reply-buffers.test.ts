@@ -3,7 +3,7 @@ import { ManualClock } from "#testing";
 import { REPLY_BUFFERS_MAX } from "../../limits.js";
 import { ReplyBuffers } from "./ranges.js";
 
-test("uses buffers again, lends a bounded number, and frees what is not needed", () => {
+test("reuses buffers, lends a bounded number, and frees the unused ones", () => {
   const clock = new ManualClock();
   const buffers = new ReplyBuffers(clock);
   const first = buffers.acquire();
