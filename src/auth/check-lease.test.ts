@@ -7,7 +7,7 @@ import { Auth, Identity, NO_TOKENS } from "./index.js";
 
 const PASSWORD = { hashed: "", plain: new Secret("") };
 
-test("root may touch every lease, whose keys are then not listed", () => {
+test("root may access every lease without a lookup of its keys", () => {
   let listed = 0;
   const auth = new Auth(new MemoryBuckets(), NO_TOKENS, () => {
     listed++;

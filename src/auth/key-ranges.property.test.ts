@@ -42,7 +42,7 @@ test("a range is covered if each of its keys is granted", () => {
   );
 });
 
-test("a range without keys is covered if its key is", () => {
+test("an empty range is covered if its start key is granted", () => {
   fc.assert(
     fc.property(fc.array(range, { maxLength: 8 }), range, (granted, asked) => {
       fc.pre(asked.rangeEnd.length > 0 && KEYS.every((key) => !holds(asked, key)));

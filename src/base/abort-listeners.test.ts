@@ -2,7 +2,7 @@ import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
 import { listenForAbort } from "./abort-listeners.js";
 
-test("many callbacks are one listener, and none when all have stopped", () => {
+test("many callbacks share one abort listener, which is removed with the last of them", () => {
   const { signal } = new AbortController();
   const stops = Array.from({ length: 100 }, () => listenForAbort(signal, () => {}));
   expect(getEventListeners(signal, "abort")).toHaveLength(1);
@@ -10,7 +10,7 @@ test("many callbacks are one listener, and none when all have stopped", () => {
   expect(getEventListeners(signal, "abort")).toHaveLength(0);
 });
 
-test("those that still listen are called once, in order, and may stop meanwhile", () => {
+test("an abort calls the remaining callbacks once and in order, and they may unsubscribe meanwhile", () => {
   const controller = new AbortController();
   const called: number[] = [];
   const stops = [0, 1, 2, 3].map((i) =>

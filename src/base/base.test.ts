@@ -25,7 +25,7 @@ describe("crc32c", () => {
     expect(crc32c(0, new Uint8Array(32).fill(0xff))).toBe(0x62a8ab43);
   });
 
-  test("continues: a sum over parts is the sum over the whole, at any cut", () => {
+  test("gives the same checksum incrementally as at once, wherever the input is split", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, cut) => {
         const at = Math.min(cut, bytes.length);
@@ -79,7 +79,7 @@ describe("Ring", () => {
 });
 
 describe("SeededRandom", () => {
-  test("repeats itself from its seed and differs between seeds", () => {
+  test("is deterministic for one seed and differs between seeds", () => {
     const draw = (seed: number) =>
       Array.from({ length: 20 }, () => new SeededRandom(seed)).map((r) => r.uint32());
     expect(draw(1)).toEqual(draw(1));
@@ -105,11 +105,11 @@ describe("bytes", () => {
     );
   });
 
-  test("prints what is not ASCII as hex", () => {
+  test("prints non-ASCII bytes as hex", () => {
     expect(printable(new Uint8Array([0x61, 0, 0xff, 0x5c]))).toBe("a\\x00\\xff\\x5c");
   });
 
-  test("decodes text without losing anything of it, a byte order mark neither", () => {
+  test("decodes text losslessly, including a byte order mark", () => {
     for (const text of ["", "root", "\ufeffroot", "zoé 😀"]) expect(utf8Text(utf8(text))).toBe(text);
   });
 });
@@ -151,7 +151,7 @@ describe("wire", () => {
   });
 
   test.each([["80"], ["00"], ["07"], ["80 00"], ["80 80 80 80 10"], ["8a 80 80 80 80 80 01"]])(
-    "takes %o for no tag",
+    "rejects %o as a tag",
     (hex) => {
       const bytes = Uint8Array.from(hex.split(" "), (byte) => Number.parseInt(byte, 16));
       expect(() => new WireReader(bytes).tag()).toThrow(WireError);

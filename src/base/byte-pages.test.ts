@@ -3,7 +3,7 @@ import { BytePages } from "./byte-pages.js";
 
 const PAGE_BYTES = 64 * 1024;
 
-test("pieces follow each other in a page, and a large one has memory of its own", () => {
+test("small reservations are adjacent in one page, and a large one gets its own buffer", () => {
   const pages = new BytePages();
   const first = pages.reserve(100);
   const page = pages.buf;

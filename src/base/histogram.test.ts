@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Histogram } from "./histogram.js";
 
-test("what is recent is the median of the last nine observations", () => {
+test("the recent value is the median of the last nine observations", () => {
   const histogram = new Histogram([1]);
   for (let i = 0; i < 8; i++) histogram.observe(5);
   expect(histogram.recent).toBe(0);

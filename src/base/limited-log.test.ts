@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import { ManualClock } from "#testing";
 import { LINES_PER_SECOND, LimitedLog } from "./limited-log.js";
 
-test("a flood makes some lines a second, and the next one counts those that were left out", () => {
+test("a flood is limited to a few lines per second, and the next line counts the dropped ones", () => {
   const warn = vi.fn();
   const clock = new ManualClock();
   const log = new LimitedLog({ warn }, clock);

@@ -11,7 +11,7 @@ function giveBack(pool: Pool<Buffer>, buffers: readonly Buffer[]): void {
   for (const buf of buffers) pool.giveBack(buf);
 }
 
-test("the buffer given back last is taken first", () => {
+test("the most recently released buffer is reused first", () => {
   const pool = new Pool(() => Buffer.alloc(64), 4);
   const [first, second] = acquireMany(pool, 2);
   giveBack(pool, [first, second]);
@@ -20,13 +20,13 @@ test("the buffer given back last is taken first", () => {
   expect(pool.acquire()).toHaveLength(64);
 });
 
-test("it keeps no more than its bound", () => {
+test("the pool keeps no more buffers than its limit", () => {
   const pool = new Pool(() => Buffer.alloc(64), 4);
   giveBack(pool, acquireMany(pool, 9));
   expect(pool).toHaveLength(4);
 });
 
-test("what was not needed between two trims goes", () => {
+test("buffers that were not used between two trims are freed", () => {
   const pool = new Pool(() => Buffer.alloc(64), 100);
   giveBack(pool, acquireMany(pool, 50));
   pool.trim();

@@ -2,7 +2,7 @@ import { format, inspect } from "node:util";
 import { expect, test } from "vitest";
 import { Secret } from "./index.js";
 
-test("whatever prints a secret prints a mask", () => {
+test("a secret is masked however it is printed", () => {
   const secret = new Secret("hunter2");
   const holder = { name: "alice", password: secret, all: [secret] };
   const printed = [

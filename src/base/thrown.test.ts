@@ -10,7 +10,7 @@ function thrownBy(run: () => unknown): unknown {
   }
 }
 
-test("a failed file operation is told in Go's words, once", () => {
+test("a failed file operation is reported once, in Go's wording", () => {
   const missing = thrownBy(() => readFileSync("/nowhere/file"));
   expect(errorText(missing)).toBe("open /nowhere/file: no such file or directory");
   const unmoved = thrownBy(() => renameSync("/nowhere/a", "/nowhere/b"));

@@ -15,20 +15,20 @@ function recorded(...intervals: number[]) {
   return { clock, ticks, seen };
 }
 
-test("what has the same interval is called at the same moment, in order", () => {
+test("callbacks with the same interval run in the same tick, in order", () => {
   const { clock, seen } = recorded(100, 250, 100);
   clock.advance(250);
   expect(seen).toEqual(["0@100", "2@100", "0@200", "2@200", "1@250"]);
 });
 
-test("what was missed while the process stood still is not made up for", () => {
+test("ticks that were missed while the process was paused are skipped", () => {
   const { clock, seen } = recorded(100);
   clock.standStill(350);
   clock.advance(100);
   expect(seen).toEqual(["0@350 late 250", "0@450"]);
 });
 
-test("after a stop nothing is called, also not what has the same moment", () => {
+test("no callback runs after a stop, even one that is due in the same tick", () => {
   const clock = new ManualClock();
   const ticks = new Ticks(clock);
   const seen: string[] = [];

@@ -40,7 +40,7 @@ function turns(): string[] {
   return each;
 }
 
-test("one step in each turn, of one task after the other; the rest waits for an end", () => {
+test("active tasks take one step per turn in rotation, and the others wait for a free slot", () => {
   const lane = new Lane(clock, { tasks: 2, budget: 100 });
   lane.add(task("a", 3));
   expect(lane.hasRoomFor(task("new", 1))).toBe(true);
@@ -52,7 +52,7 @@ test("one step in each turn, of one task after the other; the rest waits for an 
   expect(lane.hasRoomFor(task("new", 1))).toBe(true);
 });
 
-test("a task that is added again keeps its place, and comes back after its end", () => {
+test("a task that is added again keeps its position, and is queued again once it has finished", () => {
   const lane = new Lane(clock, { tasks: 1, budget: 1 });
   const first = task("first", 2);
   const second = task("second", 1);
@@ -62,7 +62,7 @@ test("a task that is added again keeps its place, and comes back after its end",
   expect(turns()).toEqual(["second:1"]);
 });
 
-test("the only task of an owner does not wait for the backlog of another, nor does it widen the lane for that", () => {
+test("an owner's only task neither waits for another owner's backlog nor gives that backlog an extra slot", () => {
   const lane = new Lane(clock, { tasks: 1, budget: 1 });
   const [greedy, light] = [{}, {}];
   for (const name of ["a", "b"]) lane.add({ ...task(name, 3), owner: greedy });

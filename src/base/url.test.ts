@@ -8,11 +8,11 @@ test.each([
   // YAML makes a space of a line end.
   "a:2379 b:2379",
   "a:2379, b:2379,",
-])("the addresses in %j", (list) => {
+])("the addresses in %j are split correctly", (list) => {
   expect(splitAddresses(list)).toEqual(["a:2379", "b:2379"]);
 });
 
-test("white space in the name of a member or of a socket separates nothing", () => {
+test("whitespace in the name of a member or a socket is not a separator", () => {
   const [member, socket] = ["node 1=http://10.0.0.1:2380", "unix:///my files/etcd.sock"];
   expect(splitAddresses(`${member} ${member}/ ${socket}`)).toEqual([member, `${member}/`, socket]);
 });

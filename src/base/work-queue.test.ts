@@ -24,7 +24,7 @@ class Tasks {
   }
 }
 
-test("two at a time, in order, whether a task ends well or badly", async () => {
+test("tasks run two at a time and in order, whether they succeed or fail", async () => {
   const queue = new WorkQueue(2);
   const tasks = new Tasks();
   const results = [0, 1, 2, 3, 4].map((id) => queue.run(tasks.task(id)));
@@ -43,7 +43,7 @@ test("two at a time, in order, whether a task ends well or badly", async () => {
   expect(await results[4]).toBe(4);
 });
 
-test("a task that is added while another ends does not get in before the waiting ones", async () => {
+test("a task that is added while another finishes does not overtake the waiting ones", async () => {
   const queue = new WorkQueue();
   const order: number[] = [];
   const note = (id: number) => async (): Promise<void> => {

@@ -15,7 +15,7 @@ function expiry(files: Readonly<Record<string, string>>): (number | undefined)[]
   return [certificate, clientCertificate, authority].map(days);
 }
 
-test("a chain ends with its first certificate, and the authority that has signed it counts", async () => {
+test("a chain expires with its earliest certificate, and the CA's expiry is that of its signer", async () => {
   const [old, next] = [await Authority.create("old", 20), await Authority.create("next", 400)];
   const [short, long] = [await old.issue({ days: 5 }), await next.issue({ days: 90 })];
   const ca = old.cert + next.cert;
@@ -26,7 +26,7 @@ test("a chain ends with its first certificate, and the authority that has signed
   expect(expiry({ cert: cert + between.cert, clientCert: short.cert, ca })).toEqual([9, 5, 400]);
 });
 
-test("without the signer the last authority counts, and without files nothing", async () => {
+test("without a known signer the latest CA expiry is reported, and without files none is", async () => {
   const [one, other] = [await Authority.create("one", 20), await Authority.create("other", 400)];
   expect(expiry({ ca: one.cert + other.cert })).toEqual([undefined, undefined, 400]);
   expect(expiry({})).toEqual([undefined, undefined, undefined]);

@@ -64,10 +64,10 @@ function write(files: Readonly<Record<string, string>>): void {
 
 test.each<[string, (text: string) => string | Buffer]>([
   ["in UTF-16", (text) => Buffer.concat([Buffer.from([0xff, 0xfe]), Buffer.from(text, "utf16le")])],
-  ["with the mark of UTF-8", (text) => `\ufeff${text}`],
+  ["with a UTF-8 byte order mark", (text) => `\ufeff${text}`],
   ["in one line", (text) => text.replaceAll("\n", " ")],
   ["indented, with lines of Windows", (text) => text.replace(/^/gm, "  ").replaceAll("\n", "\r\n")],
-])("files that were saved %s", async (_, saved) => {
+])("certificate files that were saved %s are reloaded", async (_, saved) => {
   const crl = (await authority.revocationList([])).toString();
   for (const [name, text] of Object.entries({ ...renewed, ca: authority.cert, crl }))
     writeFileSync(join(root, name), saved(text));
@@ -79,30 +79,33 @@ const FAILED = "failed to read changed certificates; the old ones stay in use";
 
 test.each<[string, () => Record<string, string>]>([
   ["a new key, an old certificate", () => ({ key: renewed.key })],
-  ["half a certificate", () => ({ cert: old.cert.slice(0, 100) })],
+  ["a truncated certificate", () => ({ cert: old.cert.slice(0, 100) })],
   ["an empty certificate", () => ({ cert: "" })],
-  ["half a list of authorities", () => ({ ca: authority.cert + authority.cert.slice(0, 100) })],
+  ["a truncated CA bundle", () => ({ ca: authority.cert + authority.cert.slice(0, 100) })],
   ["no authority", () => ({ ca: "" })],
-  ["half a revocation list", () => ({ crl: "-----BEGIN X509 CRL-----\nMII" })],
-])("%s: the server goes on, says so once, and takes the whole renewal", async (_, broken) => {
-  const { rules } = certificates;
-  const changed = vi.fn();
-  certificates.onChange(changed);
-  write(broken());
-  vi.advanceTimersByTime(3000);
-  expect(certificates.rules).toBe(rules);
-  expect(changed).not.toHaveBeenCalled();
-  expect(certificates.expiresAt).toBeGreaterThan(Date.now());
-  expect(lines).toEqual([FAILED]);
-  const crl = (await authority.revocationList([old])).toString();
-  write({ cert: renewed.cert, key: renewed.key, ca: authority.cert, crl });
-  vi.advanceTimersByTime(1000);
-  expect(changed).toHaveBeenCalledWith(certificates.rules);
-  expect(certificates.rules).not.toBe(rules);
-  expect(lines).toEqual([FAILED, "read changed certificates"]);
-});
+  ["a truncated CRL", () => ({ crl: "-----BEGIN X509 CRL-----\nMII" })],
+])(
+  "%s: the server keeps serving, logs it once, and loads the renewal when it is complete",
+  async (_, broken) => {
+    const { rules } = certificates;
+    const changed = vi.fn();
+    certificates.onChange(changed);
+    write(broken());
+    vi.advanceTimersByTime(3000);
+    expect(certificates.rules).toBe(rules);
+    expect(changed).not.toHaveBeenCalled();
+    expect(certificates.expiresAt).toBeGreaterThan(Date.now());
+    expect(lines).toEqual([FAILED]);
+    const crl = (await authority.revocationList([old])).toString();
+    write({ cert: renewed.cert, key: renewed.key, ca: authority.cert, crl });
+    vi.advanceTimersByTime(1000);
+    expect(changed).toHaveBeenCalledWith(certificates.rules);
+    expect(certificates.rules).not.toBe(rules);
+    expect(lines).toEqual([FAILED, "read changed certificates"]);
+  },
+);
 
-test("a certificate that cannot be used keeps no revocation and no authority from counting", async () => {
+test("an unusable certificate does not block the reload of the CRL or the CA", async () => {
   write({ key: renewed.key });
   vi.advanceTimersByTime(1000);
   const changed = vi.fn();
@@ -121,13 +124,13 @@ test.each([
   ["a name", Buffer.from("ca.pem"), "it has no line -----BEGIN ...-----"],
   ["DER", () => new X509Certificate(renewed.cert).raw, "it is in DER; `openssl x509 -inform der` makes PEM"],
   ["base64", () => Buffer.from(Buffer.from(renewed.cert).toString("base64")), "it is in base64"],
-] as const)("%s in place of PEM", (_, content, cause) => {
+] as const)("%s in place of PEM is rejected with the cause", (_, content, cause) => {
   const file = join(root, "other");
   writeFileSync(file, typeof content === "function" ? content() : content);
   expect(() => readPem(file, "CERTIFICATE")).toThrow(`tls: failed to find any PEM data in ${file}: ${cause}`);
 });
 
-test("a certificate and a key whose files were switched", () => {
+test("swapped certificate and key files are reported as such", () => {
   const [cert, key] = ["cert", "key"].map((name) => join(root, name));
   expect(() => readPem(key, "CERTIFICATE")).toThrow(
     `found a private key rather than a certificate in ${key}`,
@@ -144,13 +147,13 @@ test.each([
   ["client-key", "tls: private key does not match public key (ROOT/client-cert, ROOT/client-key)"],
   ["ca", "tls: failed to find any PEM data in ROOT/ca: it is empty"],
   ["crl", "x509: malformed crl: not a certificate revocation list in PEM or DER (ROOT/crl)"],
-])("a start that fails because of the file %s names it", (name, text) => {
+])("a startup error that the file %s causes names that file", (name, text) => {
   write({ [name]: name.endsWith("key") ? renewed.key : "" });
   const open = () => new Certificates(security, {}, new ZapShapedLogger("info", "json", { write: () => {} }));
   expect(open).toThrow(new ConfigError(text.replaceAll("ROOT", root)));
 });
 
-test("a start without one of the files says so in Go's words", () => {
+test("a missing file at startup is reported in Go's wording", () => {
   rmSync(join(root, "ca"));
   const open = () => new Certificates(security, {}, new ZapShapedLogger("info", "json", { write: () => {} }));
   expect(open).toThrow(new ConfigError(`open ${root}/ca: no such file or directory`));
@@ -159,9 +162,9 @@ test("a start without one of the files says so in Go's words", () => {
 });
 
 test.each([
-  ["for which an address cannot be had", { listenClientUrls: ["https://127.0.0.1:99999"] }, "invalid port"],
-  ["without the files for members", { peerTls: { certFile: "none", keyFile: "none" } }, "open none"],
-])("a start %s watches no files any longer", async (_, settings, reason) => {
+  ["that cannot bind an address", { listenClientUrls: ["https://127.0.0.1:99999"] }, "invalid port"],
+  ["without the peer certificate files", { peerTls: { certFile: "none", keyFile: "none" } }, "open none"],
+])("a start %s leaves no file watcher running", async (_, settings, reason) => {
   const watching = vi.getTimerCount();
   const given = {
     clientTls: security,
@@ -173,7 +176,7 @@ test.each([
   expect(vi.getTimerCount()).toBe(watching);
 });
 
-test("files that are gone; and what is said of a certificate that ends", () => {
+test("a deleted file is logged once, and the loaded certificate's expiry is still warned about", () => {
   rmSync(join(root, "cert"));
   vi.advanceTimersByTime(2000);
   expect(lines).toEqual([FAILED]);

@@ -10,7 +10,7 @@ import { Client } from "./client.js";
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
 
-test("its connections end, but not while a call, a watch or a service of it is in use", async () => {
+test("an abandoned client closes its connections, but not while a call, a watch or a service is in use", async () => {
   const server = new RpcServer();
   server.register("etcdserverpb.KV", "Range", "unary", (call) => call.reply(new Uint8Array(0)));
   server.register("etcdserverpb.Watch", "Watch", "bidi", () => ({}));

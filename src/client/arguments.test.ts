@@ -128,7 +128,7 @@ const cases: readonly [call: string, run: (client: Untyped) => unknown, text: st
   ],
 ];
 
-test("endpoints as texts that hold a whole list", () => {
+test("an endpoint string may contain a whole list of endpoints", () => {
   const client = new Client({ endpoints: "a:1\nb:2,c:3\n" });
   expect(client.endpoints).toEqual(["a:1", "b:2", "c:3"]);
   client.setEndpoints(["a:1, b:2", "d:4"]);
@@ -142,7 +142,7 @@ test("the error for an endpoint that is not a string names that endpoint", () =>
   );
 });
 
-test("a client with an option that does not exist", () => {
+test("a misspelled client option is rejected with a suggestion", () => {
   const endpoints = ["127.0.0.1:2379"];
   expect(() => new Client({ endpoints, user: "root" } as never)).toThrow(
     'a client has no option "user"; did you mean "username"?',
@@ -154,7 +154,7 @@ test("a client with an option that does not exist", () => {
   );
 });
 
-test("an object that a program has for more than this", async () => {
+test("an options object may have unrelated properties", async () => {
   const cluster = new FakeCluster();
   const service = { endpoints: ["127.0.0.1:1"], region: "eu", serviceName: "orders", port: 80 };
   new Client(service).close();
@@ -164,7 +164,7 @@ test("an object that a program has for more than this", async () => {
   client.close();
 });
 
-test("what returns a promise never throws", async () => {
+test("a method that returns a promise never throws synchronously", async () => {
   const client: Untyped = new FakeCluster().client();
   for (const call of [
     () => client.lock("a", { signl: 5 }),
@@ -178,7 +178,7 @@ test("what returns a promise never throws", async () => {
   await expect(client.kv.get("a")).rejects.toThrow("context canceled: the client was closed");
 });
 
-test("the compiler refuses them too", () => {
+test("the compiler rejects invalid arguments too", () => {
   const calls = async (client: Client): Promise<void> => {
     // @ts-expect-error the names are those of another library
     await client.kv.txn({ if: [], else: [] });
@@ -191,13 +191,16 @@ test("the compiler refuses them too", () => {
   expect(calls).toBeTypeOf("function");
 });
 
-test.each([undefined, "127.0.0.1:2379", {}])("a client of %j", (config) => {
-  expect(() => new Client(config as never)).toThrow(
-    'endpoints must be a list such as ["127.0.0.1:2379"], not undefined',
-  );
-});
+test.each([undefined, "127.0.0.1:2379", {}])(
+  "the client configuration %j is rejected for its missing endpoints",
+  (config) => {
+    expect(() => new Client(config as never)).toThrow(
+      'endpoints must be a list such as ["127.0.0.1:2379"], not undefined',
+    );
+  },
+);
 
-describe("wrong arguments", () => {
+describe("invalid arguments are rejected", () => {
   test.each(cases)("%s", async (_call, run, text) => {
     const cluster = new FakeCluster();
     const client: Client = cluster.client();

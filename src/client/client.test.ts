@@ -44,7 +44,7 @@ function start(ports = [1], options: Partial<ClientConfig> = {}): { cluster: Fak
 const unavailable = new CallFailure(StatusCode.Unavailable, "connection reset");
 
 describe("retries", () => {
-  test("goes round the endpoints that stand", async () => {
+  test("rotates over the endpoints that are up", async () => {
     const { cluster, client } = start([1, 2, 3]);
     cluster.down.add(2);
     await client.kv.get("a");
@@ -54,7 +54,7 @@ describe("retries", () => {
     expect(new Set(cluster.calls)).toEqual(new Set(["1 Range", "3 Range"]));
   });
 
-  test("does not dial without a pause what ends every connection at once", async () => {
+  test("backs off from an endpoint that closes every connection at once", async () => {
     holdTime();
     const { cluster, client } = start();
     let connections = 0;
@@ -69,7 +69,7 @@ describe("retries", () => {
     expect(connections).toBeLessThan(5);
   });
 
-  test("repeats a read that was cut off", async () => {
+  test("retries an interrupted read", async () => {
     const { cluster, client } = start([1, 2]);
     let failures = 2;
     cluster.handler = () => (failures-- > 0 ? unavailable : new Uint8Array(0));
@@ -77,7 +77,7 @@ describe("retries", () => {
     expect(cluster.calls).toHaveLength(3);
   });
 
-  test("does not repeat a write that was cut off: it may have been done", async () => {
+  test("does not retry an interrupted write, which may have been applied", async () => {
     const { cluster, client } = start();
     cluster.handler = () => unavailable;
     const error = await client.kv.put("a", "b").catch((e: unknown) => e);
@@ -85,7 +85,7 @@ describe("retries", () => {
     expect(cluster.calls).toHaveLength(1);
   });
 
-  test("repeats a write that certainly was not seen", async () => {
+  test("retries a write that certainly did not reach the server", async () => {
     const { cluster, client } = start();
     let failures = 1;
     cluster.handler = () =>
@@ -94,7 +94,7 @@ describe("retries", () => {
     expect(cluster.calls).toHaveLength(2);
   });
 
-  test("a learner among the endpoints does not count", async () => {
+  test("moves on from an endpoint that is a learner", async () => {
     const { cluster, client } = start([1, 2]);
     const refusal = new CallFailure(ErrNotSupportedForLearner.code, ErrNotSupportedForLearner.message);
     cluster.handler = (port) => (port === 1 ? refusal : new Uint8Array(0));
@@ -108,7 +108,7 @@ describe("retries", () => {
     expect(cluster.streams[1].port).not.toBe(stream.port);
   });
 
-  test("gives up after as many tries as configured, and at once for errors that stay", async () => {
+  test("gives up after the configured number of attempts, and at once on permanent errors", async () => {
     const { cluster, client } = start([1], { maxUnaryRetries: 3 });
     cluster.handler = () => unavailable;
     await expect(client.kv.get("a")).rejects.toThrow(EtcdError);
@@ -119,7 +119,7 @@ describe("retries", () => {
     expect(cluster.calls).toHaveLength(4);
   });
 
-  test("takes an endpoint back when it stands again", async () => {
+  test("uses an endpoint again when it has recovered", async () => {
     const { cluster, client } = start();
     cluster.down.add(1);
     const waiting = client.kv.put("a", "b");
@@ -128,7 +128,7 @@ describe("retries", () => {
     expect(cluster.calls).toEqual(["1 Put"]);
   });
 
-  test("says that the deadline has passed when the server is the first to notice", async () => {
+  test("reports an exceeded deadline when the server notices it first", async () => {
     const { cluster, client } = start();
     for (const [code, text] of [
       [StatusCode.DeadlineExceeded, "context deadline exceeded"],
@@ -143,7 +143,7 @@ describe("retries", () => {
     }
   });
 
-  test("takes one signal for many calls without a warning", async () => {
+  test("accepts one signal for many calls without a warning", async () => {
     const { client } = start();
     const warnings: Error[] = [];
     const onWarning = (warning: Error): void => void warnings.push(warning);
@@ -155,7 +155,7 @@ describe("retries", () => {
     expect(warnings).toEqual([]);
   });
 
-  test("ends with the caller's signal", async () => {
+  test("stops when the caller's signal is aborted", async () => {
     const { cluster, client } = start();
     cluster.down.add(1);
     const abort = new AbortController();
@@ -176,7 +176,7 @@ describe("retries", () => {
     }
   });
 
-  test("says which failures may pass", () => {
+  test("marks which failures are transient", () => {
     const retryable = (code: StatusCode, text: string): boolean =>
       errorOf(new CallFailure(code, text)).retryable;
     expect(retryable(StatusCode.Unavailable, "connection reset")).toBe(true);
@@ -191,7 +191,7 @@ describe("retries", () => {
     );
   });
 
-  test("takes times that Node's timers cannot hold", async () => {
+  test("accepts timeouts that are too large for Node's timers", async () => {
     holdTime();
     const { cluster, client } = start([1], { autoSyncMs: 3e9, dialTimeoutMs: 3e9, callTimeoutMs: 3e9 });
     cluster.down.add(1);
@@ -205,7 +205,7 @@ describe("retries", () => {
   });
 });
 
-test("a list of endpoints may end with a comma, and have one that cannot be read", async () => {
+test("a list of endpoints may have a trailing comma and an invalid entry", async () => {
   const { client } = start([], { endpoints: "127.0.0.1:1, 127.0.0.1:2,".split(",") });
   expect(client.endpoints).toHaveLength(2);
   client.setEndpoints(["nowhere", "127.0.0.1:1", ""]);
@@ -216,7 +216,7 @@ test("a list of endpoints may end with a comma, and have one that cannot be read
 });
 
 describe("an endpoint that only a call names", () => {
-  test("is refused each time when it has no port", async () => {
+  test("is rejected each time when it has no port", async () => {
     const { client } = start();
     for (let i = 0; i < 2; i++)
       await expect(client.kv.get("a", { endpoint: "nowhere" })).rejects.toThrow("missing port in address");
@@ -249,7 +249,7 @@ describe("an endpoint that only a call names", () => {
   });
 });
 
-test("endpoints stay while the members of a new cluster have not told their client URLs", async () => {
+test("the endpoints are kept until the members of a new cluster have published their client URLs", async () => {
   const { cluster, client } = start([1], { autoSyncMs: 5 });
   const members = [{ name: "infra1", ID: 1n }];
   const list = create(rpcpb.MemberListResponseSchema, { members });
@@ -258,7 +258,7 @@ test("endpoints stay while the members of a new cluster have not told their clie
   expect(client.endpoints).toEqual(["127.0.0.1:1"]);
 });
 
-test("time in which the program itself stood still is not taken for an unreachable cluster", async () => {
+test("a pause of the application itself is not mistaken for an unreachable cluster", async () => {
   const { cluster, client } = start([1], { callTimeoutMs: undefined, unreachableAfterMs: 400 });
   const connect = cluster.connect.bind(cluster);
   // The timeout of the first attempt is over when the program goes on, and the server's answer is unread.
@@ -273,7 +273,7 @@ test("time in which the program itself stood still is not taken for an unreachab
 });
 
 describe("a cluster that cannot be reached", () => {
-  test("fails a call after the default time, with endpoints and causes", async () => {
+  test("fails a call after the default timeout, and names endpoints and causes", async () => {
     const { cluster, client } = start([1, 2], { callTimeoutMs: undefined, unreachableAfterMs: 30 });
     cluster.down.add(1).add(2);
     const error = await client.kv.get("a").catch((e: unknown) => e);
@@ -283,7 +283,7 @@ describe("a cluster that cannot be reached", () => {
     });
   });
 
-  test("adds them as the cause when the caller's own deadline passes", async () => {
+  test("gives the endpoint errors as the cause when the caller's own deadline expires", async () => {
     const { cluster, client } = start([1]);
     cluster.down.add(1);
     const error = (await client.kv.get("a", { timeoutMs: 30 }).catch((e: unknown) => e)) as EtcdError;
@@ -292,7 +292,7 @@ describe("a cluster that cannot be reached", () => {
     expect((error.cause as Error).message).toBe("etcdclient: cannot reach 127.0.0.1:1: refused");
   });
 
-  test("adds them when the time ends in a login, too", async () => {
+  test("gives the endpoint errors also when the timeout expires during a login", async () => {
     const { cluster, client } = start([1], { username: "u", password: "p" });
     cluster.down.add(1);
     const error = (await client.kv.get("a", { timeoutMs: 30 }).catch((e: unknown) => e)) as EtcdError;
@@ -333,7 +333,7 @@ describe("tokens", () => {
     return { cluster, client, logins: () => logins };
   }
 
-  test("logs in once for all calls, and again when the token is refused, writes included", async () => {
+  test("logs in once for all calls, and again when the token is rejected, writes included", async () => {
     let accepted = "t1";
     const { client, logins } = guarded(() => accepted);
     await Promise.all([client.kv.get("a"), client.kv.get("b"), client.kv.put("c", "d")]);
@@ -343,14 +343,14 @@ describe("tokens", () => {
     expect(logins()).toBe(2);
   });
 
-  test("gives up when every new token is refused", async () => {
+  test("gives up when every new token is rejected", async () => {
     const { client, logins } = guarded(() => "none");
     const error = await client.kv.put("a", "b").catch((e: unknown) => e);
     expect((error as EtcdError).row).toBe(ErrInvalidAuthToken);
     expect(logins()).toBeLessThan(10);
   });
 
-  test("asks for other credentials when its own are refused, and takes the password that it has changed itself", async () => {
+  test("asks for new credentials when its own are rejected, and uses a password that it has changed itself", async () => {
     let password = "old";
     const answer: UnaryHandler = (_port, path, { metadata }, request) => {
       if (!path.endsWith("Authenticate")) {
@@ -380,7 +380,7 @@ describe("tokens", () => {
     await fixed.kv.get("a");
   });
 
-  test("goes without a token while authentication is off", async () => {
+  test("sends no token while authentication is disabled", async () => {
     const { cluster, client } = start([1], { username: "u", password: "p" });
     const seen: unknown[] = [];
     cluster.handler = (_port, path, { metadata }) => {
@@ -422,7 +422,7 @@ describe("tokens", () => {
   });
 });
 
-describe("closing", () => {
+describe("closing the client", () => {
   test("ends loops over watches and leases without an error", async () => {
     const { cluster, client } = start();
     const { watcher } = await opened(client, cluster);
@@ -456,7 +456,7 @@ describe("closing", () => {
     await expect(closed).rejects.toMatchObject({ text: "context canceled", retryable: false });
   });
 
-  test("follows the signals of watches and leases", async () => {
+  test("closes watches and leases when their signals are aborted", async () => {
     const { cluster, client } = start();
     const abort = new AbortController();
     const { watcher } = await opened(client, cluster, { signal: abort.signal });
@@ -521,7 +521,7 @@ async function opened(
 }
 
 describe("watch", () => {
-  test("takes up from the last revision, with the same request", async () => {
+  test("resumes from the last revision, with the same request", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster, { filters: ["delete"], prevKv: true });
     const responses = watcher[Symbol.asyncIterator]();
@@ -541,7 +541,7 @@ describe("watch", () => {
     expect(await next(responses)).toEqual(["k3@15"]);
   });
 
-  test("begins on another stream when the endpoints change while its first one is being opened", async () => {
+  test("starts on another stream when the endpoints change while its first one is being opened", async () => {
     const { cluster, client } = start();
     const connect = cluster.connect.bind(cluster);
     cluster.connect = async (...args) => {
@@ -558,7 +558,7 @@ describe("watch", () => {
     await until(() => cluster.streams[1]?.creations.length === 1);
   });
 
-  test("takes up from its creation when nothing has happened since", async () => {
+  test("resumes from its creation revision if it has had no events", async () => {
     const { cluster, client } = start();
     const { stream } = await opened(client, cluster);
     stream.answer({ created: true, watchId: 0n, header: { revision: 10n } });
@@ -567,7 +567,7 @@ describe("watch", () => {
     expect(cluster.streams[1].creations[0].startRevision).toBe(11n);
   });
 
-  test("puts fragments together, and throws half a response away when the stream breaks", async () => {
+  test("reassembles fragments, and discards a partial response when the stream breaks", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster, { fragment: true });
     const responses = watcher[Symbol.asyncIterator]();
@@ -585,7 +585,7 @@ describe("watch", () => {
     expect(await next(responses)).toEqual(["c@3", "d@3"]);
   });
 
-  test("ends with an error when its history has been compacted", async () => {
+  test("fails when its history has been compacted", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster);
     stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
@@ -603,7 +603,7 @@ describe("watch", () => {
     expect(error).toMatchObject({ row: ErrCompacted, compactRevision: 50 });
   });
 
-  test("matches answers to requests in their order, refusals among them", async () => {
+  test("matches responses to requests in order, including rejections", async () => {
     const { cluster, client } = start();
     const { watcher: first, stream } = await opened(client, cluster);
     const second = client.watch.create("z");
@@ -620,7 +620,7 @@ describe("watch", () => {
     expect(await next(second[Symbol.asyncIterator]())).toEqual(["z@2"]);
   });
 
-  test("ends for good on a status that will not heal", async () => {
+  test("fails without a retry on a permanent error status", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster);
     stream.observer.onEnd(new CallFailure(StatusCode.PermissionDenied, "no"));
@@ -630,7 +630,7 @@ describe("watch", () => {
     expect(cluster.streams).toHaveLength(1);
   });
 
-  test("cancels at the server what is closed, and the stream with the last", async () => {
+  test("cancels a closed watch on the server, and closes the stream with the last watch", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster);
     stream.answer({ created: true, watchId: 4n, header: { revision: 1n } });
@@ -643,7 +643,7 @@ describe("watch", () => {
     expect(stream.canceled).toBe(true);
   });
 
-  test("holds the server back while a reader does not read", async () => {
+  test("applies backpressure to the server while a reader does not read", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster);
     stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
@@ -714,7 +714,7 @@ describe("watch", () => {
   });
 });
 
-test("a transaction runs again when its reads were compacted meanwhile, and not for what its function reads itself", async () => {
+test("a transaction is retried when its reads were compacted, but not for reads that its function makes directly", async () => {
   const { cluster, client } = start();
   const compacted = new CallFailure(ErrCompacted.code, ErrCompacted.message);
   let isOld = true;
@@ -738,7 +738,7 @@ test("a transaction runs again when its reads were compacted meanwhile, and not 
   expect(own).toHaveBeenCalledTimes(1);
 });
 
-test("a watch that begins while its client is closed ends, and leaves the program running", async () => {
+test("a watch that starts while its client is closing ends without crashing the application", async () => {
   const cluster = new FakeCluster();
   const client = cluster.client();
   await client.kv.get("k");

@@ -20,12 +20,12 @@ describe.each([
     expect(codec.decode(bytesOf({ size: 4 }))).toEqual({ size: 4 });
   });
 
-  test("says where a value is wrong", () => {
+  test("says where a value is invalid", () => {
     expect(() => codec.decode(bytesOf({ size: "4" }))).toThrow(/^size: .*number/);
   });
 });
 
-test("functions of earlier releases, also those whose type is not known", () => {
+test("the parse functions of earlier releases keep their types, including untyped ones", () => {
   expectTypeOf(json()).toEqualTypeOf<Codec<unknown>>();
   expectTypeOf(json<{ a: 1 }>()).toEqualTypeOf<Codec<{ a: 1 }>>();
   expectTypeOf(json((value) => Number(value))).toEqualTypeOf<Codec<number>>();
@@ -36,7 +36,7 @@ test("functions of earlier releases, also those whose type is not known", () => 
   expect(wrapped(Number).decode(bytesOf("7"))).toBe(7);
 });
 
-test("the compiler and the first value refuse what is asynchronous", () => {
+test("an asynchronous schema is rejected by the compiler and at the first value", () => {
   const open = (client: Client) => {
     // @ts-expect-error a view has no promises
     client.view("f/", { codec: json(z.number().parseAsync) });

@@ -8,7 +8,7 @@ import type { GivenCredentials } from "./config.js";
 import { FakeCluster } from "./testkit.js";
 import { CallFailure } from "./transport.js";
 
-test("a function that fails fails the call, with its reason, and is asked again", async () => {
+test("a failing credentials function fails the call with its reason, and is called again later", async () => {
   const results: (() => GivenCredentials)[] = [
     () => {
       throw new Error("no answer from the vault");
@@ -29,7 +29,7 @@ test("a function that fails fails the call, with its reason, and is asked again"
   client.close();
 });
 
-test("a lease outlasts a function that fails for a while", async () => {
+test("a lease survives a temporary failure of the credentials function", async () => {
   const cluster = new FakeCluster();
   let asked = 0;
   const credentials = (): GivenCredentials => {
@@ -42,7 +42,7 @@ test("a lease outlasts a function that fails for a while", async () => {
   client.close();
 });
 
-test("a single renewal with a token that has ended gets a new one", async () => {
+test("a single lease renewal replaces an expired token", async () => {
   const cluster = new FakeCluster();
   let tokens = 0;
   const client = cluster.client([1], { credentials: () => ({ token: `t${++tokens}` }) });

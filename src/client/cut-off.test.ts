@@ -45,7 +45,7 @@ async function served(work: () => Promise<unknown>): Promise<string[]> {
   return cluster.calls.filter((call) => !/Check|MemberList/.test(call));
 }
 
-test("each write is done at once by a member that can; the one that cannot is asked once", async () => {
+test("writes go at once to a healthy member, and the partitioned one is tried only once", async () => {
   leaderless.add(2);
   const calls = await served(async () => {
     for (let i = 0; i < 9; i++) await client.kv.put("a", "b");
@@ -54,7 +54,7 @@ test("each write is done at once by a member that can; the one that cannot is as
   expect(calls.filter((call) => call.startsWith("2"))).toEqual(["2 Put"]);
 });
 
-test("the same for a client that may not ask for the members, such as a proxy without a user", async () => {
+test("a client that may not list the members also avoids the partitioned one", async () => {
   const { handler } = cluster;
   cluster.handler = (port, path, ...rest) =>
     path.endsWith("MemberList") ? failureOf(ErrUserEmpty) : handler(port, path, ...rest);
@@ -71,7 +71,7 @@ test("the same for a client that may not ask for the members, such as a proxy wi
   expect(await served(() => Promise.all([1, 2, 3].map(() => client.kv.put("a", "b"))))).toContain("2 Put");
 });
 
-test("status says which member cannot serve and why, and when it can again", async () => {
+test("status reports which member cannot serve and why, and reports its recovery", async () => {
   const seen: ConnectionStatus[] = [];
   const follow = (async () => {
     for await (const status of client.status()) seen.push(status);
@@ -91,7 +91,7 @@ test("status says which member cannot serve and why, and when it can again", asy
   await follow;
 });
 
-test("without a leader calls wait for one, and say so when there is none in time", async () => {
+test("calls wait for a leader, and report its absence when they time out", async () => {
   for (const port of [1, 2, 3]) leaderless.add(port);
   const late = expect(client.kv.put("a", "b")).rejects.toThrow(
     "no endpoint can serve 127.0.0.1:1: etcdserver: no leader; 127.0.0.1:2: etcdserver: no leader",
@@ -100,7 +100,7 @@ test("without a leader calls wait for one, and say so when there is none in time
   await late;
 });
 
-test("what needs no leader is answered without one", async () => {
+test("requests that need no leader are served without one", async () => {
   for (const port of [1, 2, 3]) leaderless.add(port);
   cluster.handler = (port, path, { metadata }) => {
     if (leaderless.has(port) && metadata["hasleader"] === "true") return failureOf(ErrNoLeader);
@@ -115,7 +115,7 @@ test("what needs no leader is answered without one", async () => {
   await client.kv.get("a", { serializable: true });
 });
 
-test("a watch leaves the member when it has lost its leader", async () => {
+test("a watch moves away from a member that has lost its leader", async () => {
   client.watch.create("a");
   await vi.advanceTimersByTimeAsync(0);
   const [stream] = cluster.streams;
@@ -127,7 +127,7 @@ test("a watch leaves the member when it has lost its leader", async () => {
   expect(cluster.streams[1].creations[0].startRevision).toBe(11n);
 });
 
-test("a member that lets calls time out is asked whether it can serve, and avoided when it does not say so", async () => {
+test("a member whose calls time out is probed, and avoided unless it passes the probe", async () => {
   cluster.handler = (port, path) => {
     if (port !== 2) return new Uint8Array(0);
     return path.endsWith("Put") ? failureOf(ErrTimeout) : new Promise(() => {});

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Feed } from "./feed.js";
 
-test("calls of next that wait at the same time get their items in turn, and the end", async () => {
+test("concurrent calls of next get their items in order, and then the end of the feed", async () => {
   const feed = new Feed<number>((unread) => unread);
   const reader = feed.subscribe();
   const waiting = [reader.next(), reader.next(), reader.next(), reader.next()];

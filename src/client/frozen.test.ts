@@ -39,13 +39,13 @@ function freezeNext(call: () => Promise<unknown>): { port: number; result: strin
   return seen;
 }
 
-test("a read is answered by another member within its deadline", async () => {
+test("a read is served by another member within its deadline", async () => {
   const read = freezeNext(() => client.kv.get("a", { timeoutMs: 20_000 }));
   await vi.advanceTimersByTimeAsync(2600);
   expect(read.result).toBe("ok");
 });
 
-test("a write stays, because it may have happened; later calls go to the others", async () => {
+test("a write is not retried, because it may have been applied, and later calls go to other members", async () => {
   const write = freezeNext(() => client.kv.put("a", "b"));
   await vi.advanceTimersByTimeAsync(2600);
   expect(write.result).toBe(undefined);
@@ -54,7 +54,7 @@ test("a write stays, because it may have happened; later calls go to the others"
   expect(cluster.calls.some((call) => call.startsWith(`${write.port} Put`))).toBe(false);
 });
 
-test("a write that may be repeated is cancelled where it was, so that it does not happen there later", async () => {
+test("a retried write is cancelled on the frozen member, so that it is not applied there later", async () => {
   const tries: CallSettings[] = [];
   cluster.handler = (_port, path, settings) => {
     if (path.endsWith("Put")) tries.push(settings);
@@ -69,7 +69,7 @@ test("a write that may be repeated is cancelled where it was, so that it does no
   expect(tries.map(({ signal }) => signal?.aborted)).toEqual([true, false]);
 });
 
-test("watches move", async () => {
+test("watches move away from a frozen member", async () => {
   client.watch.create("a");
   await vi.advanceTimersByTimeAsync(0);
   const [stream] = cluster.streams;
@@ -81,7 +81,7 @@ test("watches move", async () => {
   expect(cluster.streams[1].creations[0].startRevision).toBe(11n);
 });
 
-test("watches move to a member that the client has learnt of later", async () => {
+test("watches move to a member that the client discovered later", async () => {
   const late = cluster.client([1]);
   late.watch.create("a");
   await vi.advanceTimersByTimeAsync(0);
@@ -92,7 +92,7 @@ test("watches move to a member that the client has learnt of later", async () =>
   late.close();
 });
 
-test("nothing moves while no other member answers, nor from a member that only has nothing to say", async () => {
+test("nothing moves while no other member responds, nor away from a member that is merely idle", async () => {
   client.watch.create("a");
   await vi.advanceTimersByTimeAsync(0);
   const [stream] = cluster.streams;
@@ -103,7 +103,7 @@ test("nothing moves while no other member answers, nor from a member that only h
   expect(cluster.streams).toHaveLength(1);
 });
 
-test("a member behind a proxy that answers for it meanwhile is taken back when it answers itself", async () => {
+test("a member behind a proxy is used again when it responds itself, not when the proxy does", async () => {
   let isGone = true;
   cluster.handler = (port, path) => {
     if (port !== 1 || !isGone) return new Uint8Array(0);
@@ -120,7 +120,7 @@ test("a member behind a proxy that answers for it meanwhile is taken back when i
   expect(cluster.calls).toContain("1 Range");
 });
 
-test("an idle client asks nothing", async () => {
+test("an idle client sends no requests", async () => {
   cluster.calls.length = 0;
   await vi.advanceTimersByTimeAsync(60_000);
   expect(cluster.calls).toEqual([]);

@@ -47,7 +47,7 @@ function endOf(ended: Promise<EtcdError | undefined>): { at: number | undefined 
   return end;
 }
 
-test("a lease that was granted here has its TTL before the first renewal", async () => {
+test("a lease that this client granted has its TTL before the first renewal", async () => {
   cluster.handler = () => granted(60);
   const { id } = await client.lease.grant(60);
   cluster.down.add(1).add(2);
@@ -61,7 +61,7 @@ test("a lease that was granted here has its TTL before the first renewal", async
   expect(end.at).toBeLessThanOrEqual(60_000);
 });
 
-test("a lease that is taken up again shortly before its end is renewed", async () => {
+test("a lease that is resumed shortly before it expires is renewed", async () => {
   cluster.handler = () => granted(10);
   const { id } = await client.lease.grant(10);
   client.lease.keepAlive(id).close();
@@ -75,7 +75,7 @@ test("a lease that is taken up again shortly before its end is renewed", async (
   expect(end.at).toBe(undefined);
 });
 
-test("the TTL counts from the sending of the renewal, not from its answer", async () => {
+test("the TTL counts from when the renewal was sent, not from its response", async () => {
   const end = endOf(client.lease.keepAlive(7n).ended);
   await vi.advanceTimersByTimeAsync(0);
   expect(renewals(cluster.streams[0])).toEqual([7n]);
@@ -89,7 +89,7 @@ test("the TTL counts from the sending of the renewal, not from its answer", asyn
   expect(end.at).toBeLessThanOrEqual(10_000);
 });
 
-test("a renewal without an answer is sent again to another member within the TTL", async () => {
+test("a renewal without a response is retried on another member within the TTL", async () => {
   const end = endOf(client.lease.keepAlive(7n).ended);
   await vi.advanceTimersByTimeAsync(0);
   const [first] = cluster.streams;
@@ -102,7 +102,7 @@ test("a renewal without an answer is sent again to another member within the TTL
   expect(end.at).toBe(undefined);
 });
 
-test("a session has a lease whose TTL had not passed when the answer arrived", async () => {
+test("a session gets a lease whose TTL had not elapsed when the response arrived", async () => {
   let grants = 0;
   cluster.handler = (_port, path) => {
     if (path.endsWith("/LeaseGrant") && ++grants === 1) vi.advanceTimersByTime(4000);
@@ -114,7 +114,7 @@ test("a session has a lease whose TTL had not passed when the answer arrived", a
   expect(lost.aborted).toBe(true);
 });
 
-test("a lease that may not be renewed any more does not keep the others from it", async () => {
+test("a lease whose renewal is denied does not block the renewal of the others", async () => {
   for (const id of [7n, 8n]) client.lease.keepAlive(id);
   await vi.advanceTimersByTimeAsync(0);
   expect(renewals(cluster.streams[0])).toEqual([7n, 8n]);

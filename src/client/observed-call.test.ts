@@ -29,7 +29,7 @@ afterEach(() => {
   unsubscribe("etcd-ts:call", onEnd);
 });
 
-test("a call is seen once with all its tries, and takes along what a subscriber adds", async () => {
+test("a call is observed once across its attempts, and carries what a subscriber adds", async () => {
   const cluster = new FakeCluster();
   const tries: CallSettings[] = [];
   cluster.handler = (_port, _path, settings) => {
@@ -47,7 +47,7 @@ test("a call is seen once with all its tries, and takes along what a subscriber 
   client.close();
 });
 
-test("a call that fails is seen with its error, which names the call", async () => {
+test("a failed call is observed with its error, which names the call", async () => {
   const cluster = new FakeCluster();
   cluster.handler = () => new CallFailure(ErrPermissionDenied.code, ErrPermissionDenied.message);
   const client = cluster.client();

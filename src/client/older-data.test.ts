@@ -30,7 +30,7 @@ async function resumed(latest: bigint): Promise<{ watcher: Watcher; stream: Fake
   return { watcher, stream };
 }
 
-test("a watch ends, and says where a new one can begin", async () => {
+test("a watch fails on a server with older data, and says where a new one can start", async () => {
   const { watcher } = await resumed(21n);
   await expect(watcher[Symbol.asyncIterator]().next()).rejects.toMatchObject({
     row: ErrFutureRev,
@@ -38,7 +38,7 @@ test("a watch ends, and says where a new one can begin", async () => {
   });
 });
 
-test("a watch at a member that only lags goes on", async () => {
+test("a watch on a member that merely lags continues", async () => {
   const { watcher, stream } = await resumed(50n);
   stream.answer({ watchId: 0n, header: { revision: 51n }, events: [{ kv: { modRevision: 51n } }] });
   const { value } = await watcher[Symbol.asyncIterator]().next();

@@ -17,17 +17,17 @@ describe("ranges", () => {
     );
   });
 
-  test("leave a prefix as it is, a Buffer too", () => {
+  test("do not modify the prefix, even if it is a Buffer", () => {
     const prefix = Buffer.from("a/");
     expect(rangeOf(prefix, { prefix: true })).toEqual({ key: Buffer.from("a/"), end: utf8("a0") });
   });
 
-  test("of an empty key mean everything", () => {
+  test("of an empty key cover all keys", () => {
     expect(rangeOf("", { prefix: true })).toEqual({ key: OPEN_END, end: OPEN_END });
     expect(rangeOf("", { fromKey: true })).toEqual({ key: OPEN_END, end: OPEN_END });
   });
 
-  test("do not ask for the order that there is anyway", () => {
+  test("do not request the default sort order", () => {
     expect(rangeRequest("a", { sort: { order: "ascend" } }).sortOrder).toBe(0);
     expect(rangeRequest("a", { sort: { order: "ascend", by: "mod" } })).toMatchObject({
       sortOrder: 1,

@@ -4,7 +4,7 @@ import { encodeDelete, encodePut, encodeRange, encodeTxn } from "./kv-messages.j
 import { keyIn } from "./request-key.js";
 import { compare, txnRequest } from "./txn.js";
 
-test("the key of a request, and the first one of a transaction", () => {
+test("the key is extracted from a request, and from the first operation of a transaction", () => {
   const txn = txnRequest({
     compare: [compare.version("c", "=", 0)],
     success: [op.get("a"), op.put("b", "1")],

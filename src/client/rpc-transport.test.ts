@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { RpcListener, RpcServer, type ServerCall } from "#rpc";
 import { Client } from "./client.js";
 
-test("a call that waits for room when the connection is lost goes to the next one, and opens none of its own", async () => {
+test("a call that waits for a free stream when the connection is lost uses the next connection, and opens none itself", async () => {
   const server = new RpcServer({ maxConcurrentStreams: 1 });
   const open: ServerCall[] = [];
   server.register("etcdserverpb.KV", "Range", "unary", (call) => void open.push(call));
@@ -45,7 +45,7 @@ test("a client that is closed while it connects leaves no connection", async () 
   server.close();
 });
 
-test("a watch whose connection goes before it has begun is served by the next one", async () => {
+test("a watch whose connection is lost before it starts is served by the next connection", async () => {
   const server = new RpcServer({ maxConcurrentStreams: 1 });
   let watches = 0;
   let puts = 0;

@@ -19,7 +19,7 @@ const WAITING: readonly [name: string, call: (client: Client, options: HoldOptio
   ["register", (client, options) => client.register("a", "me", options)],
 ];
 
-test.each(WAITING)("%s: a fault of the client's settings is an error at once", async (_, call) => {
+test.each(WAITING)("%s: a misconfigured client fails at once", async (_, call) => {
   const reason = "the server's certificate is signed by an unknown authority";
   const connector: Connector = {
     connect: () => Promise.reject(new CallFailure(StatusCode.Unavailable, "x509", true, reason, true)),
@@ -35,46 +35,46 @@ test.each(WAITING)("%s: a fault of the client's settings is an error at once", a
   client.close();
 });
 
-test.each(WAITING)("%s: a cluster that was never reached is reported, then an error", async (_, call) => {
-  const cluster = new FakeCluster();
-  cluster.down.add(1);
-  const client = cluster.client([1], { callTimeoutMs: undefined, unreachableAfterMs: 30 });
-  const reported: string[] = [];
-  const onRetry = ({ message }: Error): void => void reported.push(message);
-  const message = "etcdclient: cannot reach 127.0.0.1:1: refused";
-  await expect(call(client, { onRetry })).rejects.toThrow(message);
-  expect(reported).toEqual([message]);
-  client.close();
-});
-
 test.each(WAITING)(
-  "%s: an outage is waited for; when a signal ends that, its error names the cause",
+  "%s: a cluster that was never reached is reported, and then the call fails",
   async (_, call) => {
     const cluster = new FakeCluster();
-    const client = cluster.client([1], { callTimeoutMs: undefined, unreachableAfterMs: 30 });
-    await client.kv.get("a");
     cluster.down.add(1);
-    cluster.lost.get(1)!();
-    const abort = new AbortController();
-    let retries = 0;
-    const waiting = call(client, { signal: abort.signal, onRetry: () => void retries++ });
-    const ended = waiting.then(
-      () => undefined,
-      (error: unknown) => error,
-    );
-    await until(() => retries === 3);
-    abort.abort(new Error("enough"));
-    const error = await ended;
-    // `lead` ends without an error.
-    if (error !== undefined)
-      expect(error).toMatchObject({
-        name: "AbortError",
-        code: StatusCode.Canceled,
-        message: /enough; cannot reach .*refused/,
-      });
+    const client = cluster.client([1], { callTimeoutMs: undefined, unreachableAfterMs: 30 });
+    const reported: string[] = [];
+    const onRetry = ({ message }: Error): void => void reported.push(message);
+    const message = "etcdclient: cannot reach 127.0.0.1:1: refused";
+    await expect(call(client, { onRetry })).rejects.toThrow(message);
+    expect(reported).toEqual([message]);
     client.close();
   },
 );
+
+test.each(WAITING)("%s: an outage is waited out, and an abort during it names the cause", async (_, call) => {
+  const cluster = new FakeCluster();
+  const client = cluster.client([1], { callTimeoutMs: undefined, unreachableAfterMs: 30 });
+  await client.kv.get("a");
+  cluster.down.add(1);
+  cluster.lost.get(1)!();
+  const abort = new AbortController();
+  let retries = 0;
+  const waiting = call(client, { signal: abort.signal, onRetry: () => void retries++ });
+  const ended = waiting.then(
+    () => undefined,
+    (error: unknown) => error,
+  );
+  await until(() => retries === 3);
+  abort.abort(new Error("enough"));
+  const error = await ended;
+  // `lead` ends without an error.
+  if (error !== undefined)
+    expect(error).toMatchObject({
+      name: "AbortError",
+      code: StatusCode.Canceled,
+      message: /enough; cannot reach .*refused/,
+    });
+  client.close();
+});
 
 test("an https port without https:// is an error at once", async () => {
   const { cert, key } = await (await Authority.create()).issue({ ips: ["127.0.0.1"] });

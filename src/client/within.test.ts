@@ -2,7 +2,7 @@ import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
 import { firstOf, whenAborted } from "./within.js";
 
-test("what has waited for several signals leaves nothing at those that live on", async () => {
+test("waiting for several signals leaves no listeners on the long-lived ones", async () => {
   const long = new AbortController();
   const short = new AbortController();
   const waiting = whenAborted(long.signal, short.signal);

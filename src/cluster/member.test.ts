@@ -12,15 +12,15 @@ const MEMBERS: readonly Member[] = [
   { id: 3n, name: "", peerUrls: ["http://b:1", "http://b:2"], clientUrls: [], isLearner: true },
 ];
 
-test("the list of members survives its JSON, with all 64 bits of the ids", () => {
+test("the member list survives a JSON round trip, with all 64 bits of the ids", () => {
   expect(parseMembers(`[${MEMBERS.map(memberJson).join()}]\n`)).toEqual(MEMBERS);
   expect(parseMembers("[]")).toEqual([]);
 });
 
-test("an id that is no number is none", () => {
+test("a non-numeric member id is parsed as 0", () => {
   expect(parseMembers('[{"id":"x"}]')?.[0].id).toBe(0n);
 });
 
-test("other texts are no members", () => {
+test("input that is not a JSON list of members is rejected", () => {
   for (const text of ["", "{}", "[1]", "[", "null", '[],"x":1']) expect(parseMembers(text)).toBeUndefined();
 });

@@ -239,7 +239,7 @@ test("reads the membership out of a snapshot that etcd 3.5.30 wrote", () => {
   });
 });
 
-test("refuses data that is no v2 store", () => {
+test("rejects data that is not a v2 store", () => {
   for (const text of [
     "",
     "{}",

@@ -5,7 +5,7 @@ const MIB = 1024 * 1024;
 const REQUEST_BYTES = 2 * MIB;
 const LIMITS = [256, 300, 512, 1024, 4096, 65_536].map((mib) => mib * MIB);
 
-test.each(LIMITS)("the queues of a leader fit below the point of shedding at a limit of %d", (limit) => {
+test.each(LIMITS)("a leader's queues fit below the shedding threshold at a limit of %d", (limit) => {
   const plan = planMemory(limit, REQUEST_BYTES);
   const log = plan.snapshotLogBytes + plan.laggingLogBytes + 2 * plan.inflightBytes;
   const queues =
@@ -19,7 +19,7 @@ test.each(LIMITS)("the queues of a leader fit below the point of shedding at a l
   expect(Number.isInteger(Math.log2(plan.recordCacheBytes))).toBe(true);
 });
 
-test("a higher limit never gives a smaller share, and a very low one gives those of the minimum", () => {
+test("a higher limit never gives a smaller share, and a very low one gives the minimum shares", () => {
   const plans = LIMITS.map((limit) => planMemory(limit, REQUEST_BYTES));
   for (const name of Object.keys(plans[0]) as (keyof MemoryPlan)[]) {
     const shares = plans.map((plan) => plan[name]);
@@ -32,11 +32,11 @@ test("the largest request always fits", () => {
   expect(planMemory(MEMORY_LIMIT_MIN, 50 * MIB).requestBytes).toBeGreaterThan(50 * MIB);
 });
 
-test("the need grows with the number of keys", () => {
+test("the required memory grows with the number of keys", () => {
   expect(memoryNeeded(0)).toBe(MEMORY_LIMIT_MIN);
   expect(memoryNeeded(10_000_000)).toBeGreaterThan(1024 * MIB);
 });
 
-test("a plan only lowers a constant", () => {
+test("a plan never raises a constant", () => {
   expect([lowered(8, undefined), lowered(8, 4), lowered(8, 16)]).toEqual([8, 4, 8]);
 });

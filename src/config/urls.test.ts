@@ -21,7 +21,7 @@ function run(line: string): string {
 
 testScenarios(join(import.meta.dirname, "testdata"), () => ({ run }));
 
-test("a member whose own name has a space at its end finds itself", () => {
+test("a member whose name has a trailing space finds itself", () => {
   const initialCluster = "m1 =http://127.0.0.1:1, m2 =http://127.0.0.1:2";
   expect([...listedMembers({ name: "m1 ", initialCluster }).keys()]).toEqual(["m1 ", "m2"]);
 });

@@ -347,14 +347,14 @@ describe("two faults at once", () => {
     ]);
   });
 
-  test("a member down and the disk of another one full", () => {
+  test("a member that is down and another member's full disk are both reported", () => {
     const alarm = { ...noSpace(2), ...missing(3) };
     const facts = cluster(member(1, alarm), member(2, { ...alarm, etcd_disk_full: 1 }), silent(3));
     expect(names(facts)).toEqual(["EtcdDiskFull", "EtcdMemberDown"]);
   });
 });
 
-test("two members answer, and the clock of one is ahead: the observer's decides", () => {
+test("if only two members respond, the observer's clock decides which clock is ahead", () => {
   const ahead = (id: number, clockAheadMs: number) => member(id, missing(3), { clockAheadMs });
   const found = diagnose(cluster(ahead(1, 600_000), ahead(2, 0), silent(3)));
   expect(found.filter(({ check }) => check === "clock").map(({ member: who }) => who)).toEqual([
@@ -373,7 +373,7 @@ test.each([
 describe("a member that is restarting", () => {
   const gone = (): ClusterFacts => cluster(member(1, missing(3)), member(2, missing(3)), silent(3));
 
-  test("is no finding until it has been missing for long", () => {
+  test("is not reported until it has been missing for a long time", () => {
     const patience = new Patience();
     const [first] = diagnose({ ...gone(), nowMs: NOW });
     expect(patience.judge([{ ...first, sinceMs: undefined }], NOW)).toMatchObject({
@@ -386,13 +386,13 @@ describe("a member that is restarting", () => {
     });
   });
 
-  test("counts at once if the others have missed it for long", () => {
+  test("is reported at once if its peers have been disconnected from it for a long time", () => {
     expect(new Patience().judge(diagnose(gone()), NOW)).toMatchObject({
       confirmed: [{ alert: "EtcdMemberDown" }],
     });
   });
 
-  test("and then another one: neither has been missing for long", () => {
+  test("does not add its downtime to that of the next member that restarts", () => {
     const patience = new Patience();
     const [first] = diagnose(gone());
     for (let i = 0; i < 10; i++) {

@@ -66,7 +66,7 @@ async function stream(path: string, body: object, authorization = ""): Promise<v
   socket.terminate();
 }
 
-test.each([1, 2])("the lines of random writes with hostile keys equal a model, seed %i", async (seed) => {
+test.each([1, 2])("the log of random writes with hostile keys matches a model, seed %i", async (seed) => {
   const random = new SeededRandom(seed);
   const { kv } = (await start()).client();
   const keys = Array.from({ length: 12 }, () =>
@@ -122,7 +122,7 @@ test("long keys and transactions keep lines short, and hide no operation", async
   );
 });
 
-test("names the caller on every way in, and logs logins, denials and audited reads", async () => {
+test("names the caller on every API, and logs logins, denials and audited reads", async () => {
   const member = await start({ auditLogReadPrefixes: ["/s/"] });
   const { auth } = member.client();
   const eve = 'eve"\n';

@@ -7,7 +7,7 @@ import { until } from "#testing";
 import { Etcd } from "./etcd.js";
 import { Listeners } from "./listeners.js";
 
-test("members die, freeze, are cut off, and come back", async () => {
+test("members can be killed, frozen and partitioned, and they recover", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   await cluster.client().kv.put("k", "0");
   const faults: [(i: number) => unknown, (i: number) => unknown][] = [
@@ -27,7 +27,7 @@ test("members die, freeze, are cut off, and come back", async () => {
   }
 });
 
-test("a member that is cut off answers no transaction that only compares", async () => {
+test("a partitioned member does not serve a transaction that only compares", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const client = cluster.client();
   const { header } = await client.kv.put("k", "old");
@@ -42,7 +42,7 @@ test("a member that is cut off answers no transaction that only compares", async
   expect((await alone.kv.txn(isOld)).succeeded).toBe(false);
 });
 
-test("a change of the members that comes when the leader has just frozen is made by the next one", async () => {
+test("a membership change that arrives just after the leader froze is made by the next leader", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true, settings: { strictReconfigCheck: false } });
   const leader = await cluster.leader();
   // With one endpoint the client would not wait for a member that is just looking for a leader.
@@ -53,7 +53,7 @@ test("a change of the members that comes when the leader has just frozen is made
   expect((await client.cluster.list()).members).toHaveLength(4);
 });
 
-test("two changes of the members that come at once are made one after the other", async () => {
+test("two concurrent membership changes are applied one after the other", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true, settings: { strictReconfigCheck: false } });
   const client = cluster.client({ endpoints: cluster.endpoints.slice(0, 1) });
   const { id } = (await client.cluster.add(["http://127.0.0.1:1"], { learner: true })).member;
@@ -78,7 +78,7 @@ test("a member that was added and removed can be added again within the same sec
   }
 });
 
-test("the others elect a leader at once when theirs is removed", async () => {
+test("the other members elect a leader at once when theirs is removed", async () => {
   const settings = { electionTimeoutMs: 5000, strictReconfigCheck: false };
   await using cluster = await Etcd.cluster(3, { memory: true, settings });
   const leader = await cluster.leader();
@@ -88,7 +88,7 @@ test("the others elect a leader at once when theirs is removed", async () => {
   await clientOf(leader + 2).kv.put("k", "v", { timeoutMs: 4000 });
 });
 
-test("on disk, a killed member has its data, and the folder goes with the cluster", async () => {
+test("a killed member keeps its data on disk, and the directory is removed with the cluster", async () => {
   const cluster = await Etcd.cluster(1);
   const client = cluster.client();
   await client.kv.put("k", "v");
@@ -102,7 +102,7 @@ test("on disk, a killed member has its data, and the folder goes with the cluste
   await expect(client.kv.get("k")).rejects.toThrow("context canceled");
 });
 
-test("a wait for a leader ends with the cluster", async () => {
+test("stopping the cluster ends a wait for a leader", async () => {
   const cluster = await Etcd.cluster(2, { memory: true });
   await cluster.kill(0);
   const waiting = cluster.leader();
@@ -118,7 +118,7 @@ async function untilMemberWaits(): Promise<void> {
   serve.mockRestore();
 }
 
-test("a member that waits for the others ends with the cluster", async () => {
+test("stopping the cluster stops a member that waits for its peers", async () => {
   const cluster = await Etcd.cluster(3);
   await Promise.all([0, 1, 2].map((i) => cluster.kill(i)));
   const waits = untilMemberWaits();
@@ -129,7 +129,7 @@ test("a member that waits for the others ends with the cluster", async () => {
   expect(await waiting).toBe("Error: member 0 was killed before it served");
 });
 
-test("a member that is being started again ends with the cluster, however long it takes to let go of its files", async () => {
+test("stopping the cluster stops a restarting member, however long it takes to release its files", async () => {
   const cluster = await Etcd.cluster(2);
   await cluster.kill(1);
   const starter = Etcd as unknown as { launch: typeof Etcd.start };
@@ -159,7 +159,7 @@ test("a member that is being started again ends with the cluster, however long i
   expect(await restarted).toBe("Error: member 0 was killed before it served");
 });
 
-test("a member that waits for the others can be started again, and ends with the cluster then too", async () => {
+test("a member that waits for its peers can be restarted, and still stops with the cluster", async () => {
   const cluster = await Etcd.cluster(2, { memory: true });
   await Promise.all([cluster.kill(0), cluster.kill(1)]);
   const restart = () => cluster.restart(0).catch(String);
@@ -172,7 +172,7 @@ test("a member that waits for the others can be started again, and ends with the
   expect(await second).toBe("Error: member 0 was killed before it served");
 });
 
-test("members are controlled as before once the cluster has users", async () => {
+test("members can still be controlled once the cluster has users", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const { auth } = cluster.client();
   await auth.addUser("root", "p");
@@ -190,7 +190,7 @@ test("members are controlled as before once the cluster has users", async () => 
   expect(await rootAt(leader).namespace("").get("k")).toBe("written while a member was down");
 });
 
-test("a server has a client without a network", async () => {
+test("a server provides an in-process client", async () => {
   await using etcd = await Etcd.start(
     { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"] },
     { memory: true },
@@ -200,7 +200,7 @@ test("a server has a client without a network", async () => {
   expect(await client.namespace("").get("k")).toBe("v");
 });
 
-test("says what is wrong with an argument", async () => {
+test("an invalid argument is rejected with the cause", async () => {
   await expect(Etcd.cluster(0)).rejects.toThrow("a cluster has a number of members, such as 3, not 0");
   const options = { memroy: true } as object;
   await expect(Etcd.cluster(1, options)).rejects.toThrow(
@@ -212,7 +212,7 @@ test("says what is wrong with an argument", async () => {
   expect(await cluster.leader()).toBe(0);
 });
 
-test("leases get ids of their own when the clock stands still while a member restarts", async () => {
+test("leases get unique ids even if the clock does not advance across a restart", async () => {
   vi.useFakeTimers({ toFake: ["Date"] });
   const cluster = await Etcd.cluster(1, { memory: true });
   try {
@@ -227,7 +227,7 @@ test("leases get ids of their own when the clock stands still while a member res
   }
 });
 
-test("members, and clients that connect, work while a test has fake timers", async () => {
+test("members and network clients work under fake timers", async () => {
   const cluster = await Etcd.cluster(3, { memory: true });
   vi.useFakeTimers({
     toFake: ["setTimeout", "setInterval", "setImmediate", "queueMicrotask", "performance"],

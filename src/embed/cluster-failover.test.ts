@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { Etcd } from "./etcd.js";
 
-test("all succeed with the next leader, and writes happen once", async () => {
+test("requests succeed with the next leader, and each write is applied once", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const old = await cluster.leader();
   const others = cluster.endpoints.filter((_, i) => i !== old);

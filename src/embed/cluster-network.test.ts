@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { until } from "#testing";
 import { ClusterNetwork } from "./cluster-network.js";
 
-test("a cut holds the messages of a member also on a connection that began with a question", async () => {
+test("a partition also holds a member's messages on a connection that began with another request", async () => {
   const received: string[] = [];
   const member = createServer((socket) => socket.on("data", (chunk) => received.push(chunk.toString())));
   await once(member.listen(0, "127.0.0.1"), "listening");

@@ -52,7 +52,7 @@ test.each(["unix", "unixs"])("members find each other at %s:// URLs", async (sch
 });
 
 test.each(["client", "peer"])(
-  "an unreadable database ends the member, not the program, when a %s asks",
+  "an unreadable database stops the member, not the application, when a %s reads it",
   async (who) => {
     const peerUrl = `http://127.0.0.1:${await freePort()}`;
     const errors: unknown[] = [];
@@ -73,7 +73,7 @@ test.each(["client", "peer"])(
   },
 );
 
-test("goes on without its leader, and takes in another member", async () => {
+test("a cluster survives the loss of its leader, and accepts a new member", async () => {
   const names = ["a", "b", "c", "d"];
   const urls: string[] = [];
   for (const _ of names) urls.push(`http://127.0.0.1:${await freePort()}`);
@@ -111,7 +111,7 @@ test("goes on without its leader, and takes in another member", async () => {
   expect((await clientOf(joined).kv.get("k")).kvs[0].version).toBe(2);
 });
 
-test("members know each other when all of the first ones have been replaced, one after the other", async () => {
+test("members know each other after all founding members have been replaced in turn", async () => {
   const urls: string[] = [];
   for (let i = 0; i < 6; i++) urls.push(`http://127.0.0.1:${await freePort()}`);
   const listed = (from: number, to: number): string =>
@@ -141,7 +141,7 @@ test("members know each other when all of the first ones have been replaced, one
   for (const member of members.slice(3, 5)) await member.client().kv.put("k", "v");
 });
 
-test("a learner gives its own state and backups, refuses all else, and says that it is not ready", async () => {
+test("a learner serves its own status and backups, rejects everything else, and reports that it is not ready", async () => {
   const urls = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
   const initialCluster = `a=${urls[0]}`;
   const first = await start("a", urls[0], { initialCluster });
@@ -173,7 +173,7 @@ test("a learner gives its own state and backups, refuses all else, and says that
   expect(await ready.text()).toBe("[-]non_learner failed: not supported for learner\n\n");
 });
 
-test("goes on alone with its data when the others are lost and a new cluster is forced", async () => {
+test("a member continues alone with its data when the others are lost and a new cluster is forced", async () => {
   const root = mkdtempSync(join(tmpdir(), "etcd-force-"));
   open.push({ close: () => rmSync(root, { recursive: true, force: true }) });
   const urls = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
@@ -197,7 +197,7 @@ test("goes on alone with its data when the others are lost and a new cluster is 
   expect((await again.cluster.list()).members.map(({ name }) => name)).toEqual(["a"]);
 });
 
-test("finds the other members through a discovery cluster", async () => {
+test("a member finds its peers through a discovery cluster", async () => {
   const registry = await start("registry", `http://127.0.0.1:${await freePort()}`, {});
   open.push({ close: () => registry.stop() });
   const endpoint = `http://127.0.0.1:${registry.clientPort()}`;
@@ -218,7 +218,7 @@ test("finds the other members through a discovery cluster", async () => {
   expect((await client.kv.get("/_etcd/registry/t/members/", { prefix: true })).kvs).toHaveLength(2);
 });
 
-test("waits for a discovery cluster that is down, where it may have another name from before", async () => {
+test("a member waits for a discovery cluster that is down, where it may be registered under an earlier name", async () => {
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-registry-"));
   open.push({ close: () => rmSync(dataDir, { recursive: true, force: true }) });
   const listenClientUrls = [`http://127.0.0.1:${await freePort()}`];
@@ -247,7 +247,7 @@ test("waits for a discovery cluster that is down, where it may have another name
   await (await joining).stop();
 });
 
-test("a start that waits for other members of a discovery cluster can be ended", async () => {
+test("a start that waits for other members at a discovery cluster can be cancelled", async () => {
   const registry = await start("registry", `http://127.0.0.1:${await freePort()}`, {});
   open.push({ close: () => registry.stop() });
   const { kv } = registry.client();
@@ -289,7 +289,7 @@ test("strictReconfigCheck: no member is added while another one is down", async 
   expect((await askedAgain.cluster.add(["http://127.0.0.1:1"])).members).toHaveLength(4);
 });
 
-test("the discovery cluster may ask for certificates and a user", async () => {
+test("the discovery cluster may require certificates and a user", async () => {
   const root = mkdtempSync(join(tmpdir(), "etcd-discovery-"));
   open.push({ close: () => rmSync(root, { recursive: true, force: true }) });
   // In UTF-16, as PowerShell saves them.
@@ -334,7 +334,7 @@ test("the discovery cluster may ask for certificates and a user", async () => {
   await member.stop();
 });
 
-test("a member that has lost data is refused, and so is a new cluster beside the old one", async () => {
+test("a member that has lost data is rejected, and so is a new cluster beside the old one", async () => {
   const root = mkdtempSync(join(tmpdir(), "etcd-lost-"));
   open.push({ close: () => rmSync(root, { recursive: true, force: true }) });
   const urls: string[] = [];
@@ -378,7 +378,7 @@ test("a member that has lost data is refused, and so is a new cluster beside the
   await expect(startLast({ initialClusterState: "existing" })).rejects.toThrow("already been bootstrapped");
 });
 
-test("a member that starts for the first time after another is lost makes up a majority", async () => {
+test("a member that first starts after another is lost completes the quorum", async () => {
   const root = mkdtempSync(join(tmpdir(), "etcd-late-"));
   open.push({ close: () => rmSync(root, { recursive: true, force: true }) });
   const urls: string[] = [];
@@ -399,7 +399,7 @@ test("a member that starts for the first time after another is lost makes up a m
   await client.kv.put("k", "v");
 });
 
-test("a start that waits for the others can be ended", async () => {
+test("a start that waits for the other members can be cancelled", async () => {
   const url = `http://127.0.0.1:${await freePort()}`;
   const abort = new AbortController();
   const logger = new ZapShapedLogger("info", "json", {

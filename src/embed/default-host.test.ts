@@ -29,11 +29,11 @@ test.each([
   ["the IPv6 address if there is no other route", HEAD + LAN, IPV6, "fd00::2"],
   ["none without a default route", HEAD + LAN, NONE, undefined],
   ["none where the system lists no routes", "", "", undefined],
-])("this host is %s", (_, ipv4, ipv6, expected) => {
+])("the default host is %s", (_, ipv4, ipv6, expected) => {
   expect(defaultHost((family) => (family === "IPv4" ? ipv4 : ipv6), INTERFACES)).toBe(expected);
 });
 
-test("a listener with an address of its own, or with any port, does not become this host", () => {
+test("a listener with a specific address or an ephemeral port does not advertise the default host", () => {
   for (const url of ["http://127.0.0.1:2380", "http://localhost:2380", "unix:///tmp/x", "http://0.0.0.0:0"])
     expect(hostUrl(url)).toBeUndefined();
 });
@@ -44,8 +44,11 @@ test("a member keeps the default URL that its initial cluster has", () => {
   expect(advertisedPeerUrls(config, listed)).toEqual(["http://localhost:2380"]);
 });
 
-test.runIf(defaultHost() !== undefined)("a program that listens everywhere advertises this host", () => {
-  const url = `https://${defaultHost()}:2390`;
-  const config = completeConfig({ name: "a", listenPeerUrls: ["https://0.0.0.0:2390"] });
-  expect(config).toMatchObject({ initialAdvertisePeerUrls: [url], initialCluster: `a=${url}` });
-});
+test.runIf(defaultHost() !== undefined)(
+  "an application that listens on all interfaces advertises the default host",
+  () => {
+    const url = `https://${defaultHost()}:2390`;
+    const config = completeConfig({ name: "a", listenPeerUrls: ["https://0.0.0.0:2390"] });
+    expect(config).toMatchObject({ initialAdvertisePeerUrls: [url], initialCluster: `a=${url}` });
+  },
+);

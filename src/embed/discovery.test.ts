@@ -114,14 +114,14 @@ test.each([
   await checkInitialCluster(found, SILENT);
 });
 
-test("refuses a domain without records, and one whose records leave this member out", async () => {
+test("rejects a domain without records, and one whose records leave this member out", async () => {
   const find = (discoverySrv: string): Promise<EtcdConfig> =>
     discoverCluster(configOf("http://127.0.0.1:9", { discoverySrv }), SILENT);
   await expect(find("none.example")).rejects.toThrow("error setting up initial cluster: ");
   await expect(find("plain.example")).rejects.toThrow('cannot find local etcd member "m1" in SRV records');
 });
 
-test("of two sources for one list of members the discovery counts, with a warning", async () => {
+test("discovery takes precedence over a second source of the member list, with a warning", async () => {
   const warnings: unknown[] = [];
   const warn = (message: string, fields?: object): void => void warnings.push([message, fields]);
   const initialCluster = "m1=http://127.0.0.1:1001,m2=http://127.0.0.1:1003";
@@ -145,7 +145,7 @@ function accessOf(attempts: number): DnsAccess {
   };
 }
 
-test("waits for a target that has no address yet, and refuses a cluster without it", async () => {
+test("waits for a target that has no address yet, and rejects a cluster without it", async () => {
   const config = configOf("http://127.0.0.1:1001", { discoverySrv: "gap.example" });
   const patient = { ...accessOf(2), timeoutMs: 60_000 };
   expect(await clusterFromDns(config, SILENT, patient)).toBe("m1=http://localhost:1001,0=http://slow:1002");
@@ -154,7 +154,7 @@ test("waits for a target that has no address yet, and refuses a cluster without 
   );
 });
 
-test("a clock that is set right meanwhile does not end the wait", async () => {
+test("a clock correction does not end the wait", async () => {
   const { now } = Date;
   const clock = vi.spyOn(Date, "now");
   for (const stepMs of [0, 3_600_000]) clock.mockImplementationOnce(() => now() + stepMs);
@@ -164,7 +164,7 @@ test("a clock that is set right meanwhile does not end the wait", async () => {
   clock.mockRestore();
 });
 
-test("asks again after a failure of the server", async () => {
+test("retries after a server failure", async () => {
   failures = 1;
   const config = configOf("http://127.0.0.1:1001", { discoverySrv: "plain.example" });
   const access = { ...accessOf(1), timeoutMs: 60_000 };

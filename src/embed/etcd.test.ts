@@ -71,7 +71,7 @@ function get(port: number, path: string): Promise<{ status: number; body: string
 
 const messages = (): unknown[] => lines.map((line) => JSON.parse(line).msg);
 
-test("serves, stops, and has everything when it starts again", async () => {
+test("a member serves, stops, and has all its data after a restart", async () => {
   const config = configFor("a", { snapshotCount: 20 });
   const first = await start(config);
   const client = clientOf(first);
@@ -87,7 +87,7 @@ test("serves, stops, and has everything when it starts again", async () => {
   expect(messages()).toContain("saved snapshot");
 });
 
-test("keeps everything in memory if asked, and needs no more than the ports to be told", async () => {
+test("a member can run in memory, with only its ports configured", async () => {
   const before = readdirSync(".");
   const etcd = await Etcd.start(
     { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"], logLevel: "error" },
@@ -113,7 +113,7 @@ test.each([
   [{ listenClientUrls: "http://127.0.0.1:0" }, "listenClientUrls must be an array, not a string"],
   [{ quotaBackendBytes: Number("2 GB") }, "quotaBackendBytes must be a number, not NaN"],
   [{ snapshotCount: "10" }, "snapshotCount must be a number, not a string"],
-])("refuses settings that only JavaScript can pass: %j", async (settings, reason) => {
+])("rejects settings that only JavaScript can pass: %j", async (settings, reason) => {
   await expect(Etcd.start(settings as object)).rejects.toThrow(reason);
 });
 
@@ -124,7 +124,7 @@ test("settings that are left out or undefined have their defaults, in sections t
 });
 
 describe("the embedding API", () => {
-  test("runs two members side by side, which know nothing of each other", async () => {
+  test("runs two independent members side by side", async () => {
     const [a, b] = [await start(configFor("a")), await start(configFor("b"))];
     expect(a.clientPort()).not.toBe(b.clientPort());
     const [toA, toB] = [clientOf(a), clientOf(b)];
@@ -156,7 +156,7 @@ describe("the embedding API", () => {
     expect((await client.kv.get("leased")).count).toBe(0);
   });
 
-  test("ends watches at once when it stops, answers nothing after that, and may be stopped twice", async () => {
+  test("closes watches at once when it stops, serves nothing afterwards, and may be stopped twice", async () => {
     const etcd = await start(configFor("a"));
     const client = clientOf(etcd);
     await client.kv.put("x", "1");
@@ -171,7 +171,7 @@ describe("the embedding API", () => {
     await ended;
   });
 
-  test("a stop waits for no client that watches the health of the server", async () => {
+  test("a stop does not wait for a client that watches the server's health", async () => {
     const etcd = await start(configFor("a"));
     const client = new TestClient(`127.0.0.1:${etcd.clientPort()}`);
     open.push(client);
@@ -185,7 +185,7 @@ describe("the embedding API", () => {
       expect((await watch.all()).status.message).toBe("etcdserver: server stopped");
   });
 
-  test("refuses a second member on the same data directory, and an address in use, and leaves nothing open", async () => {
+  test("rejects a second member on the same data directory, and an address in use, and leaves nothing open", async () => {
     const first = await start(configFor("a"));
     await expect(start(configFor("a"))).rejects.toThrow(/cannot access data directory: .*already locked/);
     const taken = `http://127.0.0.1:${first.clientPort()}`;
@@ -199,16 +199,16 @@ describe("the embedding API", () => {
 
   test.each([
     [
-      "joining a cluster that does not answer",
+      "joining a cluster that does not respond",
       { initialClusterState: "existing" as const },
       /cannot fetch cluster info/,
     ],
     ["TLS", { listenClientUrls: ["https://127.0.0.1:0"] }, /TLS key\/cert/],
-  ])("refuses %s", async (_, changes, reason) => {
+  ])("rejects %s", async (_, changes, reason) => {
     await expect(start(configFor("a", changes))).rejects.toThrow(reason);
   });
 
-  test("logs what tools wait for, and no key or value", async () => {
+  test("logs the lines that tools wait for, and never a key or value", async () => {
     const etcd = await start(configFor("a", { snapshotCount: 5 }));
     const client = clientOf(etcd);
     for (let i = 0; i < 12; i++) await client.kv.put("secret-key", "secret-value");
@@ -286,13 +286,13 @@ describe("metrics", () => {
     expect(bounds("etcd_server_range_duration_seconds").at(-2)).toBe("52.4288");
   });
 
-  test("leave the histogram of every method out unless asked", async () => {
+  test("omit the per-method histogram unless it is enabled", async () => {
     const etcd = await start(configFor("a"), { memory: true });
     expect((await get(etcd.clientPort(), "/metrics")).body).not.toContain("grpc_server_handling_seconds");
   });
 });
 
-test("the log does not call a snapshot sent that its client has broken off", async () => {
+test("a snapshot that its client has aborted is not logged as sent", async () => {
   const etcd = await start(configFor("a"));
   await clientOf(etcd).kv.put("k", "x".repeat(1_000_000));
   const session = connect(`http://127.0.0.1:${etcd.clientPort()}`);
@@ -310,7 +310,7 @@ test("the log does not call a snapshot sent that its client has broken off", asy
   expect(messages()).not.toContain("successfully sent database snapshot to client");
 });
 
-test("a write under the NOSPACE alarm does not reach the log", async () => {
+test("a write under the NOSPACE alarm does not reach the Raft log", async () => {
   const etcd = await start(configFor("full"));
   const client = clientOf(etcd);
   const alarm = async (action: string): Promise<number> => {
@@ -328,7 +328,7 @@ test("a write under the NOSPACE alarm does not reach the log", async () => {
   await client.kv.put("k", "v");
 });
 
-test("a physical compaction that comes too late is refused once the earlier one has deleted everything", async () => {
+test("a physical compaction that comes too late is rejected once the earlier one has deleted everything", async () => {
   const client = clientOf(await start(configFor("compact", { compactionSleepIntervalMs: 200 })));
   for (let i = 0; i < 50; i++) await client.kv.put("k", String(i));
   const order: string[] = [];
@@ -340,7 +340,7 @@ test("a physical compaction that comes too late is refused once the earlier one 
   expect(order).toEqual(["deleted", "refused"]);
 });
 
-test("gives space back before it serves clients, if there is enough of it", async () => {
+test("a member reclaims free space before it serves clients, if there is enough to reclaim", async () => {
   const first = await start(configFor("defrag"));
   const client = clientOf(first);
   for (let i = 0; i < 10; i++) await client.kv.put("large", "x".repeat(1_000_000));

@@ -22,7 +22,7 @@ async function start(changes: EtcdSettings = {}): Promise<{ etcd: Etcd; client: 
   return { etcd, client };
 }
 
-test("ends the streams of its clients, which look for another member then", async () => {
+test("a failed member closes its client streams, so that clients move to another member", async () => {
   const { etcd, client } = await start();
   const watch = client.bidi(rpcpb.Watch.method.watch);
   watch.send({ requestUnion: { case: "createRequest", value: { key: Buffer.from("k") } } });
@@ -35,7 +35,7 @@ test("ends the streams of its clients, which look for another member then", asyn
     expect((await stream.all(1000)).status).toMatchObject({ code: StatusCode.Unavailable });
 });
 
-test("its health checks fail, and its metrics name no leader", async () => {
+test("a failed member fails its health checks, and its metrics show no leader", async () => {
   const url = `http://127.0.0.1:${await freePort()}`;
   const { etcd } = await start({ listenMetricsUrls: [url] });
   const get = (path: string): Promise<Response> => fetch(`${url}/${path}`);
@@ -51,7 +51,7 @@ test("its health checks fail, and its metrics name no leader", async () => {
   for (const name of ["has", "is"]) expect(metrics).toContain(`\netcd_server_${name}_leader 0\n`);
 });
 
-test("clients and other members find nothing at its addresses, as if its process had ended", async () => {
+test("a failed member stops listening, as if its process had exited", async () => {
   const peerUrl = `http://127.0.0.1:${await freePort()}`;
   const { etcd } = await start({ listenPeerUrls: [peerUrl] });
   const urls = [peerUrl, `http://127.0.0.1:${etcd.clientPort()}`];

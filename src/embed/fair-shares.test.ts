@@ -55,7 +55,7 @@ test("the log line of a slow request names user, range and sizes, but no value",
   expect(lines.join()).not.toContain("a secret");
 });
 
-test("a wrong --client-limits stops the start", async () => {
+test("an invalid --client-limits prevents the start", async () => {
   await expect(Etcd.start({ clientLimits: ["user=a;requests=lots"] }, { memory: true })).rejects.toThrow(
     'invalid --client-limits "user=a;requests=lots": a rate must be a number',
   );

@@ -52,7 +52,7 @@ test.each([
   expect(await send(path, "{}")).toMatchObject({ statusCode: 307, headers: { location } });
 });
 
-test("a path may have its letters percent-encoded, and its slashes not", async () => {
+test("a path may percent-encode its letters, but not its slashes", async () => {
   const statusOf = async (path: string) =>
     (await send(path, JSON.stringify({ key: base64("k") }))).statusCode;
   expect(await statusOf("/v3/kv/r%61nge")).toBe(200);
@@ -71,7 +71,7 @@ test.each([
   ["!!!", 0],
   ["YW_j", 2],
   ["YWJjY", 4],
-])("binary metadata %j", async (value, wrongAt) => {
+])("binary metadata %j is accepted only if it is valid base64", async (value, wrongAt) => {
   const headers = { "Grpc-Metadata-X-Bin": value };
   const response = await send("/v3/kv/range", JSON.stringify({ key: base64("k") }), { headers });
   let text = "";
@@ -81,7 +81,7 @@ test.each([
   expect(response.statusCode).toBe(wrongAt === undefined ? 200 : 400);
 });
 
-test("answers a call with its response message, or with its error", async () => {
+test("responds to a call with its response message or its error", async () => {
   const put = await post("/v3/kv/put", { key: base64("k"), value: base64("v") });
   expect(put).toMatchObject({ status: 200, body: { header: { revision: "2" } } });
   const range = await post("/v3/kv/range", { key: base64("k") });
@@ -95,7 +95,7 @@ test("answers a call with its response message, or with its error", async () => 
   });
 });
 
-test("an answer tells its length, by which clients of HTTP/1.0 keep their connection", async () => {
+test("a response has a Content-Length, so that HTTP/1.0 clients keep their connection", async () => {
   const socket = connect(port, "127.0.0.1");
   const ask = async (body: string): Promise<string> => {
     const head = `POST /v3/kv/range HTTP/1.0\r\nConnection: keep-alive\r\nContent-Length: ${body.length}`;
@@ -110,7 +110,7 @@ test("an answer tells its length, by which clients of HTTP/1.0 keep their connec
   socket.destroy();
 });
 
-test("answers with as many keys as there are", async () => {
+test("a response contains all keys, however many there are", async () => {
   const value = base64("x".repeat(1000));
   const puts = Array.from({ length: 100 }, (_, i) => ({ request_put: { key: base64(`k${i}`), value } }));
   for (let i = 0; i < 10; i++) {
@@ -124,7 +124,7 @@ test("answers with as many keys as there are", async () => {
   expect(body.count).toBe("1000");
 });
 
-test("streams the events of a watch, and ends it with its client", async () => {
+test("streams the events of a watch, and cancels it when its client disconnects", async () => {
   const response = await send("/v3/watch", JSON.stringify({ create_request: { key: base64("k") } }));
   const lines = response.setEncoding("utf8")[Symbol.asyncIterator]();
   expect(JSON.parse((await lines.next()).value)).toMatchObject({ result: { created: true } });
@@ -142,7 +142,7 @@ async function metrics(): Promise<string> {
   return text;
 }
 
-test("a listener for monitoring answers under any name, to what is no web page", async () => {
+test("a monitoring listener accepts any host name from clients that are not web pages", async () => {
   const monitored = await startWith({ listenMetricsUrls: ["http://127.0.0.1:0"], hostWhitelist: ["member"] });
   const port = monitored["listeners"].port("metrics", 0);
   const headers = { host: "10.0.0.1:2381", origin: "http://a.example" };
@@ -155,13 +155,13 @@ test("a listener for monitoring answers under any name, to what is no web page",
   await monitored.stop();
 });
 
-test("counts promotions by the reason of their refusal", async () => {
+test("counts promotions by the reason of their rejection", async () => {
   await post("/v3/cluster/member/promote", { ID: 5 });
   const sample = 'etcd_server_learner_promote_failures{Reason="etcdserver: member not found"} 1';
   expect(await metrics()).toContain(sample);
 });
 
-test("a start counts no failed read, and a write that is refused when it is applied is a success", async () => {
+test("a start counts no failed read, and a write that is rejected when it is applied is a success", async () => {
   expect((await post("/v3/lease/revoke", { ID: 99 })).status).toBe(404);
   const samples = await metrics();
   expect(samples).toContain("\netcd_server_read_indexes_failed_total 0\n");
@@ -180,7 +180,7 @@ test("takes a WebSocket for a request with a body and a response of many message
   await new Promise((resolve) => socket.once("close", resolve));
 });
 
-test("a long response that is under way when the server stops arrives as a whole", async () => {
+test("a long response that is in flight when the server stops arrives complete", async () => {
   const client = etcd.client();
   const value = Buffer.alloc(1_000_000, "v");
   for (let i = 0; i < 8; i++) await client.kv.put(`k${i}`, value);
@@ -195,7 +195,7 @@ test("a long response that is under way when the server stops arrives as a whole
   await stopped;
 });
 
-test("a WebSocket that has asked for nothing yet ends with the server", async () => {
+test("a WebSocket without a request yet is closed when the server stops", async () => {
   const socket = new WebSocket(`ws://127.0.0.1:${port}/v3/kv/range`);
   await new Promise((resolve) => socket.once("open", resolve));
   const closed = new Promise((resolve) => socket.once("close", resolve));
@@ -203,7 +203,7 @@ test("a WebSocket that has asked for nothing yet ends with the server", async ()
   await closed;
 });
 
-test("serves clients that would rather speak HTTP/2, as those of Java ask with their first request", async () => {
+test("serves clients that offer an upgrade to HTTP/2 in their first request, as Java clients do", async () => {
   const body = JSON.stringify({ key: base64("k") });
   const socket = connect(port, "127.0.0.1");
   socket.write(
@@ -215,7 +215,7 @@ test("serves clients that would rather speak HTTP/2, as those of Java ask with t
   socket.destroy();
 });
 
-test("has locks that exclude each other", async () => {
+test("provides mutually exclusive locks", async () => {
   for (const ID of [1, 2]) await post("/v3/lease/grant", { TTL: 60, ID });
   const first = await post("/v3/lock/lock", { name: base64("l"), lease: 1 });
   let isHeld = false;
@@ -229,7 +229,7 @@ test("has locks that exclude each other", async () => {
   expect((await second).body.key).toBe(base64("l/2"));
 });
 
-test("is not there when it is switched off", async () => {
+test("the gateway serves nothing when it is disabled", async () => {
   const without = await startWith({ enableGrpcGateway: false });
   const response = await send("/v3/kv/range", "{}", { port: without.clientPort() });
   expect(response.statusCode).toBe(404);
@@ -237,7 +237,7 @@ test("is not there when it is switched off", async () => {
   await without.stop();
 });
 
-test("after a body that is refused early, the next request of the connection is answered", async () => {
+test("after a body that is rejected early, the next request on the connection is served", async () => {
   const socket = connect(port, "127.0.0.1");
   let answers = "";
   socket.on("data", (chunk) => {

@@ -26,7 +26,7 @@ async function run(text: string): Promise<string> {
   return stdout;
 }
 
-test("workers of node:cluster do not share the ports of their servers", async () => {
+test("node:cluster workers do not share the ports of their servers", async () => {
   const printed = await run(`
     import cluster from "node:cluster";
     if (cluster.isPrimary) {
@@ -45,7 +45,7 @@ test("workers of node:cluster do not share the ports of their servers", async ()
   expect(printed).toBe("two ports\n");
 });
 
-test("a server keeps its files when the program goes to another folder", async () => {
+test("a server keeps its files when the application changes its working directory", async () => {
   const printed = await run(`
     const settings = { dataDir: "data", listenPeerUrls: [], listenClientUrls: [] };
     const etcd = await Etcd.start(settings, { onFatal: (error) => console.log(error.message) });

@@ -3,7 +3,7 @@ import { electionMethods, InProcessClients, lockMethods } from "#proxy";
 import { RpcServer } from "#rpc";
 import { RECIPES } from "./recipes.js";
 
-test("a member offers the methods of Lock and Election that there are", () => {
+test("a member offers every method of Lock and Election", () => {
   const clients = new InProcessClients(new RpcServer());
   const methods = [...lockMethods(clients.withClient), ...electionMethods(clients.withClient)];
   clients.close();

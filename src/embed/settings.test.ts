@@ -48,7 +48,7 @@ test("maxConcurrentStreams is announced to clients, and 0 means the default", as
   expect(await announced({ maxConcurrentStreams: 0 })).toBe(await announced({}));
 });
 
-test("counts and sizes of 0 are the defaults, as on the command line", async () => {
+test("a count or size of 0 means the default, as on the command line", async () => {
   const { client } = await start({
     ...{ backendBatchLimit: 0, compactionBatchLimit: 0, maxRequestBytes: 0 },
     ...{ quotaBackendBytes: 0, snapshotCount: 0, authTokenTtlMs: 0 },
@@ -57,7 +57,7 @@ test("counts and sizes of 0 are the defaults, as on the command line", async () 
   await client.kv.compact(3, { physical: true, timeoutMs: 5000 });
 });
 
-test("maxLearners", async () => {
+test("maxLearners limits the number of learners", async () => {
   const { client } = await start({ maxLearners: 2 });
   for (const port of [1, 2]) await client.cluster.add([`http://127.0.0.1:${port}`], { learner: true });
   await expect(client.cluster.add(["http://127.0.0.1:3"], { learner: true })).rejects.toThrow(
@@ -65,12 +65,12 @@ test("maxLearners", async () => {
   );
 });
 
-test("electionTimeoutMs: a lease lives for at least one and a half of them", async () => {
+test("electionTimeoutMs: a lease lives for at least one and a half election timeouts", async () => {
   const { client } = await start({ electionTimeoutMs: 4000 });
   expect((await client.lease.grant(1)).ttl).toBe(6);
 });
 
-test("initialElectionTickAdvance: a member alone leads at once, or after an election timeout", async () => {
+test("initialElectionTickAdvance decides whether a single member leads at once or after an election timeout", async () => {
   const order: string[] = [];
   await Promise.all(
     [false, true].map(async (initialElectionTickAdvance) => {
@@ -81,7 +81,7 @@ test("initialElectionTickAdvance: a member alone leads at once, or after an elec
   expect(order).toEqual(["advanced", "patient"]);
 });
 
-test("backendBatchLimit and backendBatchIntervalMs: how often the database commits", async () => {
+test("backendBatchLimit and backendBatchIntervalMs set how often the database commits", async () => {
   const commits: number[] = [];
   for (const config of [{}, { backendBatchLimit: 1 }, { backendBatchIntervalMs: 1 }]) {
     const { etcd, client } = await start(config);
@@ -93,7 +93,7 @@ test("backendBatchLimit and backendBatchIntervalMs: how often the database commi
   expect(commits[2]).toBeGreaterThan(2 * commits[0]);
 });
 
-test("watchProgressNotifyIntervalMs", async () => {
+test("watchProgressNotifyIntervalMs sets the interval of progress notifications", async () => {
   const { client } = await start({ watchProgressNotifyIntervalMs: 100 });
   const watcher = client.watch.create("k", { progressNotify: true });
   let notices = 0;
@@ -101,7 +101,7 @@ test("watchProgressNotifyIntervalMs", async () => {
   expect(notices).toBe(3);
 });
 
-test("compactionBatchLimit and compactionSleepIntervalMs: how fast a compaction deletes", async () => {
+test("compactionBatchLimit and compactionSleepIntervalMs set how fast a compaction deletes", async () => {
   const order: string[] = [];
   const compact = async (name: string, config: Partial<EtcdConfig>): Promise<void> => {
     const { client } = await start(config);
@@ -116,7 +116,7 @@ test("compactionBatchLimit and compactionSleepIntervalMs: how fast a compaction 
   expect(order).toEqual(["fast", "slow"]);
 });
 
-test("grpcKeepaliveIntervalMs and grpcKeepaliveTimeoutMs: clients are pinged, and cut if they do not answer", async () => {
+test("grpcKeepaliveIntervalMs and grpcKeepaliveTimeoutMs: clients are pinged, and disconnected if they do not respond", async () => {
   const { etcd } = await start({ grpcKeepaliveIntervalMs: 100, grpcKeepaliveTimeoutMs: 100 });
   const port = etcd.clientPort();
   const session = connectHttp2(`http://127.0.0.1:${port}`);
@@ -129,7 +129,7 @@ test("grpcKeepaliveIntervalMs and grpcKeepaliveTimeoutMs: clients are pinged, an
   expect(session.closed).toBe(false);
 });
 
-test("the gate StopGRPCServiceOnDefrag: the health service says that it does not serve during a defragmentation", async () => {
+test("with the gate StopGRPCServiceOnDefrag, the health service reports NOT_SERVING during a defragmentation", async () => {
   const { SERVING, NOT_SERVING } = healthpb.HealthCheckResponse_ServingStatus;
   for (const StopGRPCServiceOnDefrag of [true, false]) {
     const { etcd, client } = await start({ featureGates: { StopGRPCServiceOnDefrag } });
@@ -144,7 +144,7 @@ test("the gate StopGRPCServiceOnDefrag: the health service says that it does not
   }
 });
 
-test("enableConsole: the page with its rules, and samples of the members for no other site's page", async () => {
+test("enableConsole serves the page with its security policy, and denies member samples to other sites", async () => {
   const { etcd } = await start({ enableConsole: true });
   const url = `http://127.0.0.1:${etcd.clientPort()}/console/`;
   const page = await fetch(url);

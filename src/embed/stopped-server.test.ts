@@ -27,7 +27,7 @@ async function expectCollected(reference: WeakRef<object>): Promise<void> {
     .toBe(true);
 }
 
-test("a stopped server is collected, with its database", async () => {
+test("a stopped server and its database are garbage-collected", async () => {
   await expectCollected(await startAndStop());
 });
 

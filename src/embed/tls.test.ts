@@ -50,7 +50,7 @@ function clientOf(etcd: Etcd, tls: object): Client {
   return client;
 }
 
-test("makes a certificate for itself with autoTls", async () => {
+test("autoTls generates a self-signed certificate", async () => {
   const etcd = await start({ autoTls: true });
   const client = clientOf(etcd, { insecureSkipVerify: true });
   await client.kv.put("k", "v");
@@ -72,7 +72,7 @@ test("certificate files that no listener needs may be missing", async () => {
   expect((await fetch(`http://127.0.0.1:${etcd.clientPort()}/health`)).status).toBe(200);
 });
 
-test("a member that serves others without TLS checks the certificates of those that have one", async () => {
+test("a member that serves its peers without TLS still verifies the certificates of TLS peers", async () => {
   const authority = await Authority.create();
   const { cert, key } = await authority.issue({ ips: ["127.0.0.1"] });
   const [trustedCaFile, certFile, keyFile] = ["ca", "cert", "key"].map((name) => join(root, name));
@@ -112,7 +112,7 @@ test("one port serves http and https when both are configured for it", async () 
   expect((await fetch(`http://${url}/health`)).status).toBe(200);
 });
 
-test("a certificate without a common name is a user without rights", async () => {
+test("a certificate without a common name is a user without permissions", async () => {
   const authority = await Authority.create();
   const served = await authority.issue({ ips: ["127.0.0.1"] });
   const files = { "ca.pem": authority.cert, "server.pem": served.cert, "server.key": served.key };
@@ -135,7 +135,7 @@ test("a certificate without a common name is a user without rights", async () =>
   expect((await nobody.cluster.list()).members.length).toBe(1);
 });
 
-test("wants client certificates of its authority, and takes a renewed certificate without a restart", async () => {
+test("a member requires client certificates from its CA, and reloads a renewed certificate without a restart", async () => {
   const authority = await Authority.create();
   const write = async (name: string, days: number): Promise<void> => {
     const { cert, key } = await authority.issue({ commonName: name, ips: ["127.0.0.1"], days });

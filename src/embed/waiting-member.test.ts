@@ -5,7 +5,7 @@ import { ZapShapedLogger } from "#observability";
 import { freePort } from "../../test/support/index.js";
 import { Etcd } from "./etcd.js";
 
-test("--listen-metrics-urls answers while there is no majority", async () => {
+test("--listen-metrics-urls responds while there is no quorum", async () => {
   const [own, other, url] = await Promise.all([freePort(), freePort(), freePort()]).then((ports) =>
     ports.map((port) => `http://127.0.0.1:${port}`),
   );

@@ -250,11 +250,11 @@ function secondsToEndUnderElections(ttl: number): number {
 }
 
 describe("leases", () => {
-  test("keep their promises", () => {
+  test("keep their guarantees", () => {
     fc.assert(promises, { numRuns: cases(120), seed: 31 });
   });
 
-  test("end under frequent elections", () => {
+  test("expire despite frequent elections", () => {
     expect(secondsToEndUnderElections(60)).toBeLessThan(90);
   });
 });

@@ -27,7 +27,7 @@ test("blocks never overlap and are reused", () => {
   expect(memory.slabs.reduce((sum, { units }) => sum + units * 8, 0)).toBeLessThan(200 * 1024 * 1024);
 });
 
-test("every size gets a block that is large enough, with an eighth to spare at most", () => {
+test("every size gets a block that is large enough and wastes at most an eighth", () => {
   for (const units of [1, 63, 64, 65, 72, 73, 127, 128, 129, 1000, 32_768, 65_535, 65_536]) {
     const memory = new Slabs();
     memory.allocate(units);

@@ -239,7 +239,7 @@ function leaseText({ leases }: Member): string[] {
   return [...leases.keys].map(([id, keys]) => `${id}: ${[...keys].sort()}`).sort();
 }
 
-describe("against the model", () => {
+describe("the store matches the model", () => {
   test.each(seeds(1, 2))("seed %i", (seed) => {
     const both = new Differential(new SeededRandom(seed));
     for (let n = 0; n < 1500; n++) both.step();

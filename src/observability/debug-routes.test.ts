@@ -19,7 +19,7 @@ beforeEach(async () => {
 
 afterEach(() => etcd.stop());
 
-test("tells the state of raft under the names of etcd", async () => {
+test("reports the Raft state with etcd's field names", async () => {
   expect(await (await ask("/debug/vars")).json()).toMatchObject({
     "raft.status": { raftState: "StateLeader", term: 2, leadtransferee: "0" },
   });

@@ -114,7 +114,7 @@ test("a restore names the members of the new cluster, as tools expect", async ()
   expect(added[0]).toMatchObject({ "local-member-id": "0", "added-peer-is-learner": false });
 });
 
-test("a restore warns of ids that the old cluster has too, and not under another token", async () => {
+test("a restore warns if it reuses the old cluster's ids, but not with another token", async () => {
   const warnings: string[] = [];
   const logger = new ZapShapedLogger("warn", "json", { write: (line) => void warnings.push(line) });
   await restoreTo("renamed", { initialClusterToken: "restored" }, logger);
@@ -124,7 +124,7 @@ test("a restore warns of ids that the old cluster has too, and not under another
   expect(warnings[0]).toContain("--initial-cluster-token");
 });
 
-test("status and hash are those of the member, from a snapshot and from its database", () => {
+test("status and hash match the member's, both from a snapshot and from its database", () => {
   const database = join(dataDir, "member/snap/db");
   for (const path of [snapshot, database]) {
     expect(snapshotStatus(path)).toMatchObject({ revision: KEYS + 2, totalKey: 49, version: "3.7.0" });
@@ -134,7 +134,7 @@ test("status and hash are those of the member, from a snapshot and from its data
   expect(() => hashKvOfFile(snapshot, 19)).toThrow(/^mvcc: required revision has been compacted$/);
 });
 
-test("a restored cluster takes writes, although the old one had alarms", async () => {
+test("a restored cluster accepts writes, although the old one had alarms", async () => {
   const { NOSPACE, CORRUPT } = rpcpb.AlarmType;
   const keys = [NOSPACE, CORRUPT].map((alarm) =>
     messageBytes(rpcpb.AlarmMemberSchema, { memberID: 7n, alarm }),
@@ -152,7 +152,7 @@ test("a restored cluster takes writes, although the old one had alarms", async (
   expect(left).toEqual([]);
 });
 
-test("an earlier log that --wal-dir names does not come over restored keys", async () => {
+test("an earlier WAL that --wal-dir names is not replayed over restored keys", async () => {
   const walDir = join(root, "log");
   await restoreTo("first", { walDir });
   await running(join(root, "first"), (client) => client.kv.delete("key1"), walDir);
@@ -167,7 +167,7 @@ test("an earlier log that --wal-dir names does not come over restored keys", asy
   expect(await start("")).toBe(1);
 });
 
-test("a restored member has the keys and may go on at a higher revision", async () => {
+test("a restored member has the keys and can continue at a higher revision", async () => {
   const walDir = join(root, "elsewhere");
   await restoreTo("restored", { bumpRevision: 1000, walDir });
   const read = async (client: Client): Promise<void> => {
@@ -180,7 +180,7 @@ test("a restored member has the keys and may go on at a higher revision", async 
   await running(join(root, "restored"), read, walDir);
 });
 
-test("a second restore raises the revision from where the first one left it", async () => {
+test("a second restore bumps the revision from where the first one left it", async () => {
   await restoreTo("bumped", { bumpRevision: 1000 });
   const revisionIn = (name: string): Promise<number> =>
     running(join(root, name), async (client) => (await client.kv.get("key1")).header.revision);
@@ -195,7 +195,7 @@ test("a second restore raises the revision from where the first one left it", as
   expect(await revisionIn("bumped-again")).toBe(first + 10);
 });
 
-test("a trial restore tells what a snapshot holds, and leaves nothing behind", async () => {
+test("a trial restore reports what a snapshot contains, and leaves nothing behind", async () => {
   const content = { revision: KEYS + 2, keys: 49, users: 1, members: 1 };
   const temporary = join(root, "temporary");
   mkdirSync(temporary);
@@ -229,7 +229,7 @@ test("a flipped bit in a value is found wherever a snapshot is read", async () =
   await expect(verifySnapshot(damaged, false)).rejects.toThrow("expected sha256 [");
 });
 
-test("a refused restore leaves nothing behind", async () => {
+test("a rejected restore leaves nothing behind", async () => {
   const damaged = join(root, "damaged.db");
   const bytes = readFileSync(snapshot);
   bytes[5000] ^= 1;
@@ -251,14 +251,14 @@ test("a refused restore leaves nothing behind", async () => {
 test.each([
   ["elsewhere, with a slash at the end", "logs/"],
   ["at its usual place", "usual/member/wal"],
-])("a restore takes a log directory %s", async (_, written) => {
+])("a restore accepts a WAL directory %s", async (_, written) => {
   await restoreTo("usual", { walDir: `${root}/${written}` });
   expect(readdirSync(join(root, "usual"))).toEqual(["member"]);
   expect(readdirSync(join(root, written))).toEqual([expect.stringMatching(/\.wal$/)]);
   rmSync(join(root, "usual"), { recursive: true });
 });
 
-test("a restore whose log cannot have its place leaves nothing behind", async () => {
+test("a restore that cannot put its WAL in place leaves nothing behind", async () => {
   symlinkSync(join(root, "nowhere"), join(root, "no-logs"));
   await expect(restoreTo("unplaced", { walDir: join(root, "no-logs") })).rejects.toThrow("no-logs");
   const walDir = join(root, "unplaced/member/snap");
@@ -268,7 +268,7 @@ test("a restore whose log cannot have its place leaves nothing behind", async ()
   expect(readdirSync(join(root, "unplaced"))).toEqual([]);
 });
 
-test("a restore that a signal ends leaves nothing behind", async () => {
+test("a restore that a signal interrupts leaves nothing behind", async () => {
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());
   const left: string[][] = [];
@@ -284,17 +284,20 @@ test("a restore that a signal ends leaves nothing behind", async () => {
   expect(kill).toHaveBeenCalledWith(process.pid, "SIGINT");
 });
 
-test.runIf(process.getuid?.() === 0)("a data directory that root defragments stays its user's", async () => {
-  const directory = join(root, "of-a-user");
-  await restoreTo("of-a-user");
-  execFileSync("chown", ["-R", "4711:4711", directory]);
-  await defragmentDataDir(directory, { lockTimeoutMs: 100 }, SILENT);
-  const files = readdirSync(directory, { recursive: true, encoding: "utf8" });
-  expect(files).toContain("member/.lock");
-  for (const file of files) expect([file, statSync(join(directory, file)).uid]).toEqual([file, 4711]);
-});
+test.runIf(process.getuid?.() === 0)(
+  "a data directory keeps its owner when root defragments it",
+  async () => {
+    const directory = join(root, "of-a-user");
+    await restoreTo("of-a-user");
+    execFileSync("chown", ["-R", "4711:4711", directory]);
+    await defragmentDataDir(directory, { lockTimeoutMs: 100 }, SILENT);
+    const files = readdirSync(directory, { recursive: true, encoding: "utf8" });
+    expect(files).toContain("member/.lock");
+    for (const file of files) expect([file, statSync(join(directory, file)).uid]).toEqual([file, 4711]);
+  },
+);
 
-test("a defragmentation that a signal ends leaves the old database alone", async () => {
+test("a defragmentation that a signal interrupts leaves the old database unchanged", async () => {
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());
   const directory = join(root, "broken-off");
@@ -321,7 +324,7 @@ async function entriesBehind(directory: string, snapshotIndex: number): Promise<
   return found;
 }
 
-test("a data directory is made one for an older etcd and back, and defragmented", async () => {
+test("a data directory can be migrated to an older etcd and back, and defragmented", async () => {
   const options = { lockTimeoutMs: 100 };
   const files = (): string[] => readdirSync(join(dataDir, "member/snap")).filter((name) => /^db/.test(name));
   await defragmentDataDir(dataDir, options, SILENT);
@@ -338,7 +341,7 @@ test("a data directory is made one for an older etcd and back, and defragmented"
   expect(files()).toEqual(["db"]);
 });
 
-test("a migration that does not find the log of a member with --wal-dir says how it will", async () => {
+test("a migration that cannot find the WAL of a member with --wal-dir gives the remedy", async () => {
   const directory = join(root, "log-elsewhere");
   cpSync(dataDir, directory, { recursive: true });
   const log = join(directory, "member/wal");
@@ -349,7 +352,7 @@ test("a migration that does not find the log of a member with --wal-dir says how
   await migrate();
 });
 
-test("a data directory goes to an older etcd also after its cluster was downgraded", async () => {
+test("a data directory can be migrated to an older etcd after its cluster was downgraded", async () => {
   const directory = join(root, "downgraded");
   await running(directory, async (client) => {
     const version = async (): Promise<string> => (await client.maintenance.status()).storageVersion;
@@ -362,7 +365,7 @@ test("a data directory goes to an older etcd also after its cluster was downgrad
   expect(await entriesBehind(directory, snapshots.at(-1)?.index ?? 0)).toEqual([]);
 });
 
-test("a data directory goes back to etcd 3.4, unless that would end at what a crash left in the log", async () => {
+test("a data directory can be migrated to etcd 3.4, unless 3.4 would fail on what a crash left in the WAL", async () => {
   const directory = join(root, "from-3.4");
   cpSync(dataDir, directory, { recursive: true });
   const { snap, wal } = dataDirPaths(directory);
@@ -381,7 +384,7 @@ test("a data directory goes back to etcd 3.4, unless that would end at what a cr
   await expect(migrateDataDir(directory, options, SILENT)).rejects.toThrow("start the member, stop it");
 });
 
-test("a data directory goes to an older etcd with its members, also if only its log snapshot names them", async () => {
+test("a migration to an older etcd keeps the members, even if only the Raft snapshot lists them", async () => {
   const directory = join(root, "since-3.4");
   await restoreTo("since-3.4");
   await running(directory, async (client) => void (await client.kv.put("key", "value")));
@@ -396,7 +399,7 @@ test("a data directory goes to an older etcd with its members, also if only its 
   expect(newest?.index).toBeGreaterThan(2);
 });
 
-test("a forced migration says what it has ignored and done", async () => {
+test("a forced migration reports what it has ignored and done", async () => {
   const directory = join(root, "forced");
   cpSync(dataDir, directory, { recursive: true });
   const lines: string[] = [];

@@ -72,13 +72,13 @@ function expected({ message }: Captured): unknown {
   };
 }
 
-describe("bytes of real members", () => {
+describe("streams recorded from real members", () => {
   for (const name of [
     "stream-msgapp.json",
     "stream-msgapp-leader-change.json",
     "stream-msgapp-learner-join.json",
   ]) {
-    test(`${name}: appends are read, and written again to the byte`, () => {
+    test(`${name}: appends are decoded, and encoded again to the same bytes`, () => {
       const reader = new AppendReader(M3, M1);
       const framer = new AppendFramer();
       for (const frame of captured(name)) {
@@ -96,7 +96,7 @@ describe("bytes of real members", () => {
     });
   }
 
-  test("stream-message.json: every kind of message", () => {
+  test("stream-message.json: every kind of message is decoded", () => {
     const reader = new MessageStreamReader();
     for (const { frame, message } of captured("stream-message.json")) {
       const messages = read(reader, Buffer.from(frame, "hex"));
@@ -188,10 +188,10 @@ const plain = (messages: readonly RaftMessage[]) =>
     entries: m.entries.map((entry) => ({ ...entry, data: hexOf(entry.data) })),
   }));
 
-describe("streams cut anywhere", () => {
+describe("streams that are split at any byte", () => {
   const cuts = fc.array(fc.integer({ min: 1, max: 200 }), { maxLength: 6 });
 
-  test("appends", () => {
+  test("deliver their appends", () => {
     fc.assert(
       fc.property(appends, cuts, (messages, sizes) => {
         const framer = new AppendFramer();
@@ -205,7 +205,7 @@ describe("streams cut anywhere", () => {
     );
   });
 
-  test("other messages", () => {
+  test("deliver their other messages", () => {
     fc.assert(
       fc.property(others, cuts, (messages, sizes) => {
         const w = new WireWriter(16);
@@ -218,7 +218,7 @@ describe("streams cut anywhere", () => {
     );
   });
 
-  test("a network in memory carries both", () => {
+  test("an in-memory network carries both kinds", () => {
     fc.assert(
       fc.property(appends, others, (some, more) => {
         const link = new LinkCodec(M3, M1);
@@ -230,7 +230,7 @@ describe("streams cut anywhere", () => {
   });
 });
 
-describe("damaged streams end in a WireError", () => {
+describe("corrupt streams fail with a WireError", () => {
   const survives = (reader: MessageReader, stream: Uint8Array): void => {
     try {
       read(reader, stream);
@@ -239,7 +239,7 @@ describe("damaged streams end in a WireError", () => {
     }
   };
 
-  test("a changed byte, or bytes of no meaning", () => {
+  test("for a changed byte or random bytes", () => {
     const whole = captured("stream-msgapp.json").map((frame) => frame.frame);
     const appendBytes = Buffer.from(whole.join(""), "hex");
     const messageBytes = Buffer.from(
@@ -264,7 +264,7 @@ describe("damaged streams end in a WireError", () => {
     );
   });
 
-  test("lengths and counts beyond the limits", () => {
+  test("for lengths and counts beyond the limits", () => {
     const huge = "7fffffffffffffff";
     for (const hex of [`01${huge}`, `010000000000000001${huge}`, `02${huge}`, "03"]) {
       expect(() => read(new AppendReader(M3, M1), Buffer.from(hex, "hex"))).toThrow(WireError);
@@ -272,7 +272,7 @@ describe("damaged streams end in a WireError", () => {
     expect(() => read(new MessageStreamReader(), Buffer.from(huge, "hex"))).toThrow(WireError);
   });
 
-  test("responses nested a million deep", () => {
+  test("for responses nested a million deep", () => {
     const nested = Buffer.alloc(4_000_008);
     let [at, size] = [nested.length, 0];
     while (at > 16) {
@@ -292,7 +292,7 @@ describe("damaged streams end in a WireError", () => {
   });
 });
 
-test("messages that must not reach raft", () => {
+test("for messages that must not reach raft", () => {
   const message = (type: MessageType, from = M3, to = M1): RaftMessage => {
     const m = new RaftMessage(type);
     [m.from, m.to] = [from, to];

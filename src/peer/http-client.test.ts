@@ -31,7 +31,7 @@ async function get(client: PeerHttpClient, url: string): Promise<string> {
 }
 
 test.each(["http", "https"])(
-  "over %s a member is found at the second address of its name",
+  "over %s a member is reached at the second address of its name",
   async (scheme) => {
     const found = ["127.0.0.2", "127.0.0.1"].map((address) => ({ address, family: 4 }));
     const find = vi.spyOn(ADDRESSES, "find").mockResolvedValue(found);
@@ -49,7 +49,7 @@ test.each(["http", "https"])(
   },
 );
 
-test("a member is found at a unix socket", async () => {
+test("a member is reached at a unix socket", async () => {
   const folder = mkdtempSync(join(tmpdir(), "peer-"));
   const server = createServer(repeatRequest);
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -58,7 +58,7 @@ test("a member is found at a unix socket", async () => {
   expect(await get(new PeerHttpClient(), `unix://${folder}/one`)).toBe("/raft localhost 2 ");
 });
 
-test("a port that cannot be is an error of the connection", async () => {
+test("an invalid port is a connection error", async () => {
   for (const scheme of ["http", "https"])
     await expect(get(new PeerHttpClient(), `${scheme}://127.0.0.1:99999`)).rejects.toThrow("99999");
 });

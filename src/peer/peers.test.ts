@@ -76,7 +76,7 @@ describe("three members", () => {
     expect(data.equals(two.host.received[0].entries[0].data)).toBe(true);
   });
 
-  test("what waits in a socket is not written over by what follows", async () => {
+  test("bytes that are queued in a socket are not overwritten by later messages", async () => {
     const members = await start(2);
     await connected(members);
     const [one, two] = members;
@@ -91,7 +91,7 @@ describe("three members", () => {
     expect(wrong).toEqual([]);
   });
 
-  test("of acknowledgements that follow each other only the last one travels", async () => {
+  test("only the last of consecutive acknowledgements is sent", async () => {
     const members = await start(2);
     await connected(members);
     const [one, two] = members;
@@ -118,14 +118,14 @@ describe("three members", () => {
     expect(two.host.received.map(({ type }) => type)).toEqual([MessageType.HeartbeatResp, MessageType.Prop]);
   });
 
-  test("before there are streams, messages are posted", async () => {
+  test("messages are sent by POST until the streams are established", async () => {
     const [one, two] = await start(2);
     one.peers.send([message(MessageType.Vote, one, two, 3)]);
     await until(() => two.host.received.length === 1);
     expect(two.host.received[0].index).toBe(3);
   });
 
-  test("a member that stops is reported, and found again when it is back", async () => {
+  test("a member that stops is reported, and reconnected when it is back", async () => {
     const members = await start(3);
     await connected(members);
     const [one, two, three] = members;
@@ -143,7 +143,7 @@ describe("three members", () => {
   });
 });
 
-test("a member that takes nothing loses its messages, and no other member does", async () => {
+test("only the messages to a member that does not read are dropped", async () => {
   const members = await start(2);
   await connected(members);
   const [one, two] = members;
@@ -173,7 +173,7 @@ describe("database snapshots", () => {
     for (let at = 0; at < SNAPSHOT.length; at += 65_536) yield SNAPSHOT.subarray(at, at + 65_536);
   }
 
-  test("arrive with their message, and their sender learns of it", async () => {
+  test("arrive with their message, and their sender is notified", async () => {
     const [one, two] = await start(2);
     const snapshot = snapshotOf(two.id, one.id, chunks());
     one.peers.sendSnapshot(snapshot);
@@ -187,7 +187,7 @@ describe("database snapshots", () => {
     expect(two.peers.statistics().get(one.id)?.receivedBytes).toBeGreaterThanOrEqual(SNAPSHOT.length);
   });
 
-  test("whose chunks are used again once the next one is taken, as those of a database are", async () => {
+  test("arrive intact although the sender reuses its chunk buffer", async () => {
     const [one, two] = await start(2);
     const chunk = Buffer.alloc(100_000);
     const count = 50;
@@ -204,7 +204,7 @@ describe("database snapshots", () => {
     for (let i = 0; i < count; i++) expect(bytes[i * chunk.length], `chunk ${i}`).toBe(i);
   });
 
-  test("that cannot be stored, or break off, count as not sent", async () => {
+  test("that cannot be stored or are interrupted count as not sent", async () => {
     const [one, two] = await start(2);
     two.host.snapshotError = "disk full";
     one.peers.sendSnapshot(snapshotOf(two.id, one.id, chunks()));
@@ -242,7 +242,7 @@ describe("database snapshots", () => {
 });
 
 describe("membership", () => {
-  test("a removed member is refused, and told so", async () => {
+  test("a removed member is rejected, and learns of its removal", async () => {
     const members = await start(3);
     await connected(members);
     const [one, two, three] = members;
@@ -256,7 +256,7 @@ describe("membership", () => {
     expect(one.host.received).toEqual([]);
   });
 
-  test("a member with another URL is found there", async () => {
+  test("a member is reached at its updated URL", async () => {
     const members = await start(2);
     await connected(members);
     const [one, two] = members;
@@ -268,7 +268,7 @@ describe("membership", () => {
     await connected(members);
   });
 
-  test("answers reach a sender that is not known as a member yet", async () => {
+  test("responses reach a sender that is not known as a member yet", async () => {
     const [one, two] = await start(2);
     two.host.addresses = [two.address];
     two.peers.updateMembers();
@@ -279,7 +279,7 @@ describe("membership", () => {
     await until(() => one.host.received.length === 1);
   });
 
-  test("members of another cluster are refused", async () => {
+  test("members of another cluster are rejected", async () => {
     const [one] = await start(1);
     const other = new TestMember(2n, { clusterId: 5n });
     await other.reserve();
@@ -295,7 +295,7 @@ describe("membership", () => {
   });
 });
 
-test("questions and their answers", async () => {
+test("queries to a peer return its responses, or the error", async () => {
   const [one] = await start(1);
   const client = new PeerHttpClient();
   const ask = new Ask(client, SILENT);
@@ -319,7 +319,7 @@ test("questions and their answers", async () => {
   client.close();
 });
 
-test("a message that raft must not see is dropped, and the stream goes on", async () => {
+test("a message that raft must not see is dropped, and the stream continues", async () => {
   const members = await start(2);
   await connected(members);
   const [one, two] = members;
@@ -350,12 +350,12 @@ async function dialledTwice(answer: (response: ServerResponse) => void): Promise
   return one;
 }
 
-test("a stream of bytes that are no frames is broken and dialled again", async () => {
+test("a stream with invalid frames is closed and dialled again", async () => {
   const one = await dialledTwice((response) => response.write(Buffer.alloc(64, 0xff)));
   expect(one.host.received).toEqual([]);
 });
 
-test("a stream that falls silent is broken and dialled again", async () => {
+test("a stream that falls silent is closed and dialled again", async () => {
   const one = await dialledTwice((response) => response.flushHeaders());
   expect(one.peers.statistics().get(2n)?.receivedFailures).toBeGreaterThan(0);
 });
@@ -416,7 +416,7 @@ test.each([
   other.close();
 });
 
-test("connections come from the local address that is asked for", async () => {
+test("connections come from the configured local address", async () => {
   const sources: string[] = [];
   const server = createServer((request, response) => {
     sources.push(request.socket.remoteAddress ?? "");
@@ -438,7 +438,7 @@ test("connections come from the local address that is asked for", async () => {
   server.close();
 });
 
-test("a dial that was given up before it is read takes nothing with it", async () => {
+test("a stream request that was abandoned before it was read loses no messages", async () => {
   const [one, two] = await start(2);
   await connected(running);
   const headers = [
@@ -478,7 +478,7 @@ test("a member that cannot be dialled is reached on the streams that it has open
   await until(() => !one.peers.reaches(two.id));
 });
 
-test("a member is out of reach when its URL is none that can be connected to", async () => {
+test("a member with an invalid URL is unreachable", async () => {
   const client = new PeerHttpClient();
   const request = { method: "GET", path: "/", silenceMs: 5000 } as const;
   for (const url of ["http://127.0.0.1:99999", "https://127.0.0.1:99999", "junk"]) {
@@ -489,7 +489,7 @@ test("a member is out of reach when its URL is none that can be connected to", a
   client.close();
 });
 
-test("garbage on the port leaves the members as they are", async () => {
+test("garbage on the peer port does not affect the members", async () => {
   const members = await start(2);
   await connected(members);
   const [one, two] = members;

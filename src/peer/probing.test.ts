@@ -35,6 +35,9 @@ test.each([
   [4000, 0, 0, []],
   [4000, 0, 1, []],
   [4000, 3500, 0.5, ["prober found high clock drift"]],
-])("a round trip of %i ms to a clock that is %i ms ahead", async (roundTripMs, aheadMs, share, expected) => {
-  expect(await probe(roundTripMs, aheadMs, share)).toEqual(expected);
-});
+])(
+  "a probe measures a round trip of %i ms and a clock that is %i ms ahead",
+  async (roundTripMs, aheadMs, share, expected) => {
+    expect(await probe(roundTripMs, aheadMs, share)).toEqual(expected);
+  },
+);

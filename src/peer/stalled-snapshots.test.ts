@@ -24,7 +24,7 @@ async function* bytes(count: number): AsyncGenerator<Uint8Array> {
 test.each([
   ["small, so that it waits in the kernel", 100_000],
   ["large", 50_000_000],
-])("a snapshot that nothing takes is given up, and the next one arrives: %s", async (_, size) => {
+])("a snapshot that is not being read is aborted, and the next one arrives: %s", async (_, size) => {
   members = await startMembers(2);
   const [one, two] = members;
   const taken: Socket[] = [];
@@ -48,7 +48,7 @@ test.each([
   hole.close();
 });
 
-test("a sender that is cut off in the middle does not keep its place", async () => {
+test("a sender that is partitioned during a transfer releases its slot", async () => {
   members = await startMembers(1);
   const socket = connect(members[0].port, "127.0.0.1");
   socket.write("POST /raft/snapshot HTTP/1.1\r\nHost: a\r\nContent-Length: 100000\r\n\r\nbegun");

@@ -16,10 +16,10 @@ function read(text: string, step: number) {
 
 const CHUNKED = "HTTP/1.1 200 OK\r\nX-Server-Version: 3.7.1\r\nTransfer-Encoding: chunked\r\n\r\n";
 
-describe("an answer is the same wherever its bytes are cut", () => {
+describe("a response is parsed the same wherever its bytes are split", () => {
   test.each([
-    ["a head alone", CHUNKED, 200, "", false],
-    ["half of a head", "HTTP/1.1 200 OK\r\nX", 0, "", false],
+    ["a header alone", CHUNKED, 200, "", false],
+    ["half of a header", "HTTP/1.1 200 OK\r\nX", 0, "", false],
     [
       "chunks",
       `${CHUNKED}3\r\nabc\r\n0000000A\r\n0\r\n\r\n56789\r\nb\r\nhalf`,
@@ -40,11 +40,11 @@ describe("an answer is the same wherever its bytes are cut", () => {
 
 test.each([
   ["TLS in the place of HTTP", "\x15\x03\x01\x00\x02\x02\x0a", "malformed HTTP response"],
-  ["a head without a status", "HTTP/1.1 OK\r\n\r\n", "malformed HTTP response"],
-  ["a head without an end", `HTTP/1.1 200 OK\r\n${"a: b\r\n".repeat(3000)}\r\n`, "does not end"],
+  ["a header without a status", "HTTP/1.1 OK\r\n\r\n", "malformed HTTP response"],
+  ["a header without an end", `HTTP/1.1 200 OK\r\n${"a: b\r\n".repeat(3000)}\r\n`, "does not end"],
   ["a chunk without a size", `${CHUNKED}\r\nabc`, "invalid byte in chunk length"],
   ["a chunk of an impossible size", `${CHUNKED}ffffffffffffffff\r\n`, "invalid byte in chunk length"],
   ["a chunk that is longer than its size", `${CHUNKED}1\r\nabc\r\n`, "malformed chunked encoding"],
-])("%s is refused", (_, text, reason) => {
+])("%s is rejected", (_, text, reason) => {
   for (const step of [1, 5, text.length]) expect(() => read(text, step)).toThrow(reason);
 });

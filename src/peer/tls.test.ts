@@ -8,7 +8,7 @@ import { Authority, serverRules } from "../../test/client/certificates.js";
 import { PeerHttpClient } from "./http-client.js";
 import { connected, startMembers, TestMember } from "./testkit.js";
 
-test("both sides show certificates, renewed ones are used, and others are refused", async () => {
+test("both sides present certificates, renewed ones are used, and others are rejected", async () => {
   const authority = await Authority.create();
   const [first, second, foreign] = [
     await authority.issue({ ips: ["127.0.0.1"] }),

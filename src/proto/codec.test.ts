@@ -56,7 +56,7 @@ function written(write: (w: WireWriter) => void): Uint8Array {
 const plain = (value: Uint8Array): number[] => Array.from(value);
 
 describe("kv codecs agree with the generated ones", () => {
-  test("KeyValue", () => {
+  test("for KeyValue", () => {
     fc.assert(
       fc.property(bytes, safe, safe, safe, bytes, int64, (key, create_, mod, version, value, lease) => {
         const kv = Object.assign(new KeyValue(), {
@@ -89,7 +89,7 @@ describe("kv codecs agree with the generated ones", () => {
     );
   });
 
-  test("RangeRequest", () => {
+  test("for RangeRequest", () => {
     fc.assert(
       fc.property(
         bytes,
@@ -127,7 +127,7 @@ describe("kv codecs agree with the generated ones", () => {
     );
   });
 
-  test("PutRequest and DeleteRangeRequest", () => {
+  test("for PutRequest and DeleteRangeRequest", () => {
     const used = new PutHead();
     fc.assert(
       fc.property(bytes, bytes, int64, fc.boolean(), fc.boolean(), (key, value, lease, a, b) => {
@@ -155,7 +155,7 @@ describe("kv codecs agree with the generated ones", () => {
     );
   });
 
-  test("TxnRequest, nested", () => {
+  test("for nested TxnRequests", () => {
     const leaf = create(rpcpb.TxnRequestSchema, {
       compare: [
         {
@@ -180,7 +180,7 @@ describe("kv codecs agree with the generated ones", () => {
     expect(inner.success[1]).toBeUndefined();
   });
 
-  test("refuses transactions nested beyond any budget instead of overflowing the stack", () => {
+  test("rejects transactions that are nested too deeply instead of overflowing the stack", () => {
     let bytesOf: Uint8Array = new Uint8Array(0);
     for (let depth = 0; depth < 200; depth++) {
       const inner = bytesOf;
@@ -196,7 +196,7 @@ describe("kv codecs agree with the generated ones", () => {
     expect(decodeTxnRequest(bytesOf)).toBeUndefined();
   });
 
-  test("refuses transactions with more comparisons and operations than allowed, nested ones included", () => {
+  test("rejects transactions with more comparisons and operations than allowed, nested ones included", () => {
     const put = { request: { case: "requestPut" as const, value: {} } };
     const leaf = create(rpcpb.TxnRequestSchema, { compare: [{}], success: [put, put] });
     const nested = { request: { case: "requestTxn" as const, value: leaf } };
@@ -208,7 +208,7 @@ describe("kv codecs agree with the generated ones", () => {
     expect(decodeTxnRequest(bytesOf, 0, bytesOf.length, 4)).toBeUndefined();
   });
 
-  test("response headers", () => {
+  test("for response headers", () => {
     const header = Object.assign(new ResponseHeader(), {
       clusterId: 2n ** 64n - 1n,
       memberId: 2n ** 63n,
@@ -258,7 +258,7 @@ describe("raft codecs agree with the generated ones", () => {
 
   const encodedEntry = (e: Entry) => written((w) => codec.encodeEntry(w, e));
 
-  test("Entry, and its size", () => {
+  test("for Entry and its size", () => {
     fc.assert(
       fc.property(entry, (e) => {
         const mine = encodedEntry(e);
@@ -276,7 +276,7 @@ describe("raft codecs agree with the generated ones", () => {
     );
   });
 
-  test("HardState and ConfState", () => {
+  test("for HardState and ConfState", () => {
     fc.assert(
       fc.property(unsigned, uint64, unsigned, confState, (term, vote, commit, cs) => {
         const hs = new HardState(term, vote, commit);
@@ -288,7 +288,7 @@ describe("raft codecs agree with the generated ones", () => {
     );
   });
 
-  test("Message", () => {
+  test("for Message", () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 23 }),
@@ -326,7 +326,7 @@ describe("raft codecs agree with the generated ones", () => {
     );
   });
 
-  test("ConfChange and ConfChangeV2", () => {
+  test("for ConfChange and ConfChangeV2", () => {
     fc.assert(
       fc.property(uint64, uint64, fc.integer({ min: 0, max: 3 }), bytes, (id, node, type, context) => {
         const v1 = new ConfChange(id, type as ConfChange["type"], node, context);
@@ -356,7 +356,7 @@ describe("raft codecs agree with the generated ones", () => {
 });
 
 describe("WireReader", () => {
-  test("never reads past its end and never returns for garbage: any bytes give a message or a WireError", () => {
+  test("never reads past the end: any input gives a message or a WireError", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (garbage) => {
         for (const decode of [decodePutRequest, decodeRangeRequest, decodeTxnRequest, codec.decodeMessage]) {

@@ -38,7 +38,7 @@ describe("InternalRaftRequest", () => {
     );
   });
 
-  test("writes the header of a long request in front of it, the first time, and copies it the next", () => {
+  test("prepends the header to a long request in place the first time, and copies the request the next time", () => {
     const body = allocateWithHeadroom(70_000).fill(7);
     const wrap = (counter: number) =>
       wrapRequest(0x4001, counter, new Uint8Array(0), Operation.Put.field, body, 0, body.length);

@@ -35,7 +35,7 @@ function unlockAs(caller: Pick<ProxyCall, "commonName" | "metadata">): Promise<s
   });
 }
 
-test("passes on the caller's token, or the name in its certificate", async () => {
+test("the proxy forwards the caller's token, or the name in its certificate", async () => {
   const withToken = new Metadata([{ name: "token", value: "t1" } as Metadata["fields"][number]]);
   expect(await unlockAs({ metadata: withToken })).toBe("/t1");
   expect(await unlockAs({ commonName: "alice" })).toBe("alice/undefined");

@@ -561,8 +561,8 @@ const SEEDS = Number(process.env["RAFT_SEEDS"] ?? cases(10));
 const SHOW = process.env["RAFT_SHOW"] === "1";
 const FIRST_SEED = Number(process.env["RAFT_SEED"] ?? 1);
 
-describe("a cluster under random trouble", () => {
-  test(`keeps its promises and recovers (${SEEDS} seeds from ${FIRST_SEED})`, () => {
+describe("a cluster under random faults", () => {
+  test(`stays safe and recovers (${SEEDS} seeds from ${FIRST_SEED})`, () => {
     let applied = 0;
     let terms = 0;
     let orphaned = 0;
@@ -587,7 +587,7 @@ describe("a cluster under random trouble", () => {
     expect(applied / SEEDS).toBeGreaterThan(30);
   });
 
-  test("does the same again from the same seed", () => {
+  test("is deterministic for one seed", () => {
     expect(run(3, 800).describe()).toBe(run(3, 800).describe());
   });
 });

@@ -40,7 +40,7 @@ function quorums(configuration: Configuration): Set<MemberId>[] {
 }
 
 describe("accepted changes", () => {
-  test("keep every invariant, and every quorum meets every quorum of the configuration before", () => {
+  test("keep every invariant, and every quorum intersects every quorum of the previous configuration", () => {
     fc.assert(
       fc.property(fc.array(change, { maxLength: 8 }), (changes) => {
         let now = start;
@@ -95,7 +95,7 @@ describe("accepted changes", () => {
   });
 });
 
-describe("refused changes", () => {
+describe("rejected changes", () => {
   const joint = Configuration.fromConfState(new ConfState([1n, 2n], [], [1n, 2n, 3n]));
   const cases: [string, Configuration, ConfChangeV2, string][] = [
     ["the last voter", Configuration.fromConfState(new ConfState([1n])), v2("r1"), "removed all voters"],
@@ -125,14 +125,14 @@ describe("the entry", () => {
     expect(confChangeOf(entry)?.changes).toEqual([new ConfChangeSingle(ConfChangeType.AddLearnerNode, 9n)]);
   });
 
-  test("that leaves a joint configuration has no bytes", () => {
+  test("that leaves a joint configuration has no data", () => {
     const entry = confChangeEntry(undefined);
     expect(entry.data.length).toBe(0);
     const change = confChangeOf(entry);
     expect(change !== undefined && leavesJoint(change)).toBe(true);
   });
 
-  test("with other bytes is no change", () => {
+  test("with other data is not read as a change", () => {
     const entry = confChangeEntry(new ConfChange(7n, ConfChangeType.AddNode, 9n));
     entry.data = Uint8Array.of(0xff);
     expect(confChangeOf(entry)).toBeUndefined();

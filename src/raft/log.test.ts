@@ -45,7 +45,7 @@ describe("an entry window", () => {
     );
   });
 
-  test("refuses a gap", () => {
+  test("rejects a gap", () => {
     const window = new EntryWindow(5);
     expect(() => window.append(entries(6, [1]))).toThrow(Panic);
     expect(() => window.at(5)).toThrow(Panic);
@@ -71,7 +71,7 @@ describe("memory storage", () => {
     expect(storage.firstWithin(5, 99, 1000)).toBe(4);
   });
 
-  test("knows terms on both sides of its entries", () => {
+  test("returns the terms at both ends of its entries", () => {
     const storage = filled();
     storage.compact(2);
     expect([1, 2, 3, 5, 6].map((index) => storage.term(index))).toEqual([
@@ -126,7 +126,7 @@ describe("the log", () => {
     n: fc.integer({ min: 1, max: 9 }),
   });
 
-  test("reads the same with any part of it stable", () => {
+  test("reads the same whichever part of it is stable", () => {
     fc.assert(
       fc.property(fc.array(action, { maxLength: 40 }), fc.nat(60), (actions, bytesMax) => {
         const storage = new MemoryLogStorage();
@@ -213,7 +213,7 @@ describe("the window of appends in flight", () => {
     );
   });
 
-  test("refuses more when it is full", () => {
+  test("rejects more when it is full", () => {
     const inflights = new Inflights(1, Number.POSITIVE_INFINITY);
     inflights.add(1, 1000);
     expect(() => inflights.add(2, 1)).toThrow(Panic);

@@ -190,7 +190,7 @@ describe("§5.2 Leader election", () => {
     },
   );
 
-  test("a vote counts once, and the first answer of a server is the one that counts", () => {
+  test("a vote counts once, and only the first response of a server counts", () => {
     const lone = new Lone(5);
     lone.node.campaign();
     lone.flush();
@@ -339,7 +339,7 @@ describe("§5.3 Log replication", () => {
     [2, 1, false],
     [3, 2, false],
   ])(
-    "a follower refuses entries unless it has the one before them: index %i, term %i",
+    "a follower rejects entries unless it has the one before them: index %i, term %i",
     (index, logTerm, accepted) => {
       const lone = new Lone(3, { terms: [1, 2], term: 2 });
       const [answer] = lone.get(2n, MessageType.App, { term: 2, index, logTerm });
@@ -480,7 +480,7 @@ describe("§7 Log compaction", () => {
     expect(lone.status.commit).toBe(2);
   });
 
-  test("otherwise the follower discards its entire log", () => {
+  test("a follower discards its entire log if the snapshot is not a prefix of it", () => {
     const lone = new Lone(3, { terms: [1, 1, 1], term: 1 });
     const snapshot = new Snapshot(5, 2, new ConfState([1n, 2n, 3n]));
     lone.get(2n, MessageType.Snap, { term: 2, snapshot });

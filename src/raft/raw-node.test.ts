@@ -61,7 +61,7 @@ describe("a single member", () => {
     expect(node.status().applied).toBe(6);
   });
 
-  test("takes a batch in two rounds: persist, then apply", () => {
+  test("handles a batch in two rounds: persist, then apply", () => {
     const { node, storage } = elected();
     expect(node.propose([utf8("a"), utf8("b"), utf8("c")])).toBe(StepResult.Ok);
 
@@ -90,7 +90,7 @@ describe("a single member", () => {
     expect(node.status().commit).toBe(2);
   });
 
-  test("restarts where it was", () => {
+  test("restarts from its saved state", () => {
     const { node, storage } = elected();
     node.propose([utf8("a")]);
     while (node.hasReady()) round(node, storage);
@@ -99,7 +99,7 @@ describe("a single member", () => {
     expect(texts(again.ready().committedEntries)).toEqual(["a"]);
   });
 
-  test("begins a cluster with one entry per member", () => {
+  test("bootstraps a cluster with one entry per member", () => {
     const storage = new MemoryLogStorage();
     const node = new RawNode({ id: 2n, storage, random: new SeededRandom(1) });
     node.bootstrap([
@@ -173,7 +173,7 @@ describe("three members", () => {
   });
 });
 
-test("a member that misses its leader a moment before the other one is elected, and never counts as cut off", () => {
+test("a member that is first to notice the loss of its leader gets elected, and never counts as partitioned", () => {
   const options = { electionTicks: 10, heartbeatTicks: 1, checkQuorum: true, preVote: true };
   // The shortest timeout and the longest.
   const [early, late] = [0, 9].map((drawn, i) => {

@@ -216,7 +216,7 @@ function survives(member: Member, m: RaftMessage): boolean {
   }
 }
 
-describe("random messages do not stop", () => {
+describe("random messages do not crash", () => {
   test.each(Object.entries(ROLES))("a %s", (_, make) => {
     fc.assert(
       fc.property(fc.boolean(), fc.array(message, { maxLength: 12 }), (isAsync, messages) => {

@@ -19,17 +19,17 @@ function votersAfter(stored: bigint[] | undefined, snapshot: bigint[], entries: 
   return readConfState(records).voters;
 }
 
-test("a database without a configuration, or with that of another cluster, gets that of the log snapshot", () => {
+test("a database with no configuration, or with another cluster's, gets that of the Raft snapshot", () => {
   expect(votersAfter(undefined, [1n, 2n], [])).toEqual([1n, 2n]);
   expect(votersAfter([7n], [1n, 2n], [])).toEqual([1n, 2n]);
 });
 
-test("the end of a joint change names no member, and counts all the same", () => {
+test("the entry that leaves a joint configuration is applied although it names no member", () => {
   const end = new Entry(2, 3, EntryType.ConfChangeV2);
   expect(votersAfter([1n, 2n, 3n], [1n, 2n], [end])).toEqual([1n, 2n, 3n]);
 });
 
-test("a database of etcd 3.4, which stores no configuration, gets what the log has changed up to its applied index", () => {
+test("a database of etcd 3.4, which stores no configuration, gets the changes in the WAL up to its applied index", () => {
   const change = (index: number, type: ConfChangeType, nodeId: bigint): Entry => {
     const writer = new WireWriter(32);
     encodeConfChange(writer, new ConfChange(0n, type, nodeId));

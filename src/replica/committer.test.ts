@@ -31,7 +31,7 @@ function committerOf(
   );
 }
 
-test("the backend rests once after a load, when nothing was written for a while", async () => {
+test("the backend is told once that it is idle when no write follows a burst of load", async () => {
   const backend = await BboltBackend.open({ disk: new MemoryDisk(), path: "/db", inProcess: true });
   const rest = vi.spyOn(backend, "rest");
   const clock = new ManualClock();
@@ -59,7 +59,7 @@ test("the backend rests once after a load, when nothing was written for a while"
   expect(fail).not.toHaveBeenCalled();
 });
 
-test("a long interval between commits ends before proposals have to wait for it", async () => {
+test("a long commit interval is cut short before proposals have to wait for it", async () => {
   const backend = await BboltBackend.open({ disk: new MemoryDisk(), path: "/db", inProcess: true });
   const fail = vi.fn();
   const clock = new ManualClock();
@@ -75,7 +75,7 @@ test("a long interval between commits ends before proposals have to wait for it"
   expect(fail).not.toHaveBeenCalled();
 });
 
-test("a limit below one operation commits each, and then nothing", async () => {
+test("a batch limit below one commits after each operation, and not again when idle", async () => {
   const backend = await BboltBackend.open({ disk: new MemoryDisk(), path: "/db", inProcess: true });
   const commit = vi.spyOn(backend, "commit");
   const fail = vi.fn();

@@ -50,7 +50,7 @@ describe("a receiver of snapshots", () => {
     expect(await disk.list("/snap")).toHaveLength(1);
   });
 
-  test("leaves nothing of a snapshot that breaks off, and says so", async () => {
+  test("removes an interrupted snapshot, and reports it", async () => {
     await receiver.save(7, snapshot(1));
     await expect(receiver.save(7, snapshot(2, new Error("connection lost")))).rejects.toThrow(
       "connection lost",
@@ -60,7 +60,7 @@ describe("a receiver of snapshots", () => {
     expect([statistics.receivedSnapshotSave.count, statistics.receivedSnapshotFsync.count]).toEqual([1, 1]);
   });
 
-  test("fails, and leaves nothing, when the disk refuses a write while the next chunk is awaited", async () => {
+  test("fails and leaves nothing behind when a disk write fails while it waits for the next chunk", async () => {
     const failing = new MemoryDisk();
     await failing.makeDirectory("/snap");
     const open = failing.open.bind(failing);
@@ -81,7 +81,7 @@ describe("a receiver of snapshots", () => {
     expect(await failing.list("/snap")).toEqual([]);
   });
 
-  test("gives its snapshot to the backend, and the file is gone", async () => {
+  test("hands its snapshot to the backend, and leaves no file behind", async () => {
     const sender = await BboltBackend.open({ disk, path: "/sender", inProcess: true });
     sender.put("members", Buffer.from("name"), Buffer.from("value"));
     const view = await sender.openView();
@@ -94,7 +94,7 @@ describe("a receiver of snapshots", () => {
     await Promise.all([sender.close(), backend.close()]);
   });
 
-  test("has what a crash left removed at start", async () => {
+  test("removes the leftovers of a crash at startup", async () => {
     const file = await disk.open(snapshotter.temporaryDatabasePath(7, 0), "w+");
     await file.close();
     await snapshotter.removeLeftovers();

@@ -78,7 +78,7 @@ function hungFollower() {
 }
 
 describe("RaftDriver", () => {
-  test("lets proposals wait while the disk falls behind", async () => {
+  test("holds back proposals while the disk falls behind", async () => {
     const { driver, member, propose } = await leader();
     member.committer.keepsUp = false;
     await propose(3, "p");
@@ -89,7 +89,7 @@ describe("RaftDriver", () => {
     expect(member.applied).toEqual(["p0", "p1", "p2"]);
   });
 
-  test("lets what other members forward wait too, ahead of its own", async () => {
+  test("holds back forwarded proposals too, ahead of its own", async () => {
     const { driver, member, propose } = await leader();
     member.committer.keepsUp = false;
     driver.receive(forwarded("f"));
@@ -101,7 +101,7 @@ describe("RaftDriver", () => {
     expect(member.applied).toEqual(["f", "p0"]);
   });
 
-  test("does not take what another member forwarded and has given up since", async () => {
+  test("drops a forwarded proposal that its sender has since abandoned", async () => {
     const { clock, driver, member } = await leader();
     member.committer.keepsUp = false;
     driver.receive(forwarded("late"));
@@ -112,7 +112,7 @@ describe("RaftDriver", () => {
     expect(member.applied).toEqual([]);
   });
 
-  test("a new member does not warn of its leader's answers, though it knows no members before its snapshot has come", () => {
+  test("a new member does not warn about its leader's responses before its snapshot has brought the member list", () => {
     const member = new PlayedReplica([]);
     member.driver.receive(message(MessageType.Heartbeat));
     member.driver.receive(message(MessageType.ReadIndexResp));
@@ -121,7 +121,7 @@ describe("RaftDriver", () => {
     expect(member.refusals).toMatchObject([{ "remote-peer-id": "3" }]);
   });
 
-  test("does not propose what has timed out while there was no leader", async () => {
+  test("does not propose a request that timed out while there was no leader", async () => {
     const member = new PlayedReplica([1n]);
     await member.propose("old");
     member.proposals.now += 10_000;
@@ -134,7 +134,7 @@ describe("RaftDriver", () => {
     expect(member.applied).toEqual(["new"]);
   });
 
-  test("does not say that entries behind a snapshot are committed before the log has them", async () => {
+  test("does not mark entries after a snapshot as committed before they are in the WAL", async () => {
     const written: string[] = [];
     const note = (name: string, state: HardState | undefined, entries: readonly Entry[]) => {
       written.push(`${name} commit=${state?.commit} entries=${entries.map(({ index }) => index)}`);
@@ -173,7 +173,7 @@ describe("RaftDriver", () => {
     expect(member.applied).toHaveLength(count / 2);
   });
 
-  test("an only voter applies nothing whose fsync never ends", async () => {
+  test("a sole voter applies no entry whose fsync never completes", async () => {
     const { driver, log, member, propose } = await leader();
     log.isHung = true;
     await propose(1, "a");
@@ -250,7 +250,7 @@ describe("RaftDriver", () => {
     expect(driver.backlog.bytes).toBe(0);
   });
 
-  test("a follower takes an offer of leadership only if its disk takes a write in time", async () => {
+  test("a follower accepts a leadership transfer only if its disk completes a write in time", async () => {
     const { driver, log, member } = hungFollower();
     driver.receive(message(MessageType.Heartbeat));
     await turn();
@@ -264,7 +264,7 @@ describe("RaftDriver", () => {
     expect(member.node.term).toBe(3);
   });
 
-  test("an entry is durable only when the write that replaces an older one at its index is", async () => {
+  test("an entry that replaces an older one is durable only when its own write is", async () => {
     const { driver, log } = hungFollower();
     driver.receive(append(1, 0));
     await turn();
@@ -310,7 +310,7 @@ describe("RaftDriver", () => {
     expect(sent(MessageType.ReadIndex)).toHaveLength(2);
   });
 
-  test("a failed write stops the member, and what waits for it is rejected", async () => {
+  test("a failed write stops the member, and waiting requests are rejected", async () => {
     const failure = new Error("EIO");
     const fail = () => Promise.reject(failure);
     const member = new PlayedReplica([1n, 2n, 3n], { save: fail, probe: fail });
@@ -321,7 +321,7 @@ describe("RaftDriver", () => {
     await expect(member.driver.appends.whenDurable(1)).rejects.toBe(failure);
   });
 
-  test("logs messages that raft does not take, and goes on", async () => {
+  test("logs messages that raft rejects, and continues", async () => {
     const { driver, errors, member, propose } = await leader();
     driver.receive(message(MessageType.AppResp));
     driver.receive(message(MessageType.Hup));

@@ -3,7 +3,7 @@ import { SILENT } from "#base";
 import { NO_MEMBER } from "#proto";
 import { LeaderLog } from "./leader-log.js";
 
-test("each change of the leader has a line", () => {
+test("every leader change is logged", () => {
   const lines: string[] = [];
   const log = new LeaderLog(0xa1n, { ...SILENT, info: (text) => void lines.push(text) });
   const isNew = [

@@ -22,15 +22,15 @@ function member(id: number, state: ProgressState, match: number, next: number): 
   return { id: BigInt(id), state, match, received: 0, next } as MemberStatus;
 }
 
-describe("the cut of the log after a snapshot", () => {
+describe("log truncation after a snapshot", () => {
   const cut = (needed: number) => cutIndex(storageOf(100), 100, CATCHUP_ENTRIES, needed);
 
-  test("leaves the last entries for members that lag a little", () => {
+  test("keeps the last entries for members that lag a little", () => {
     expect(cut(Number.POSITIVE_INFINITY)).toBe(90);
     expect(cut(95)).toBe(90);
   });
 
-  test("leaves everything behind the snapshot that a member is receiving", () => {
+  test("keeps all entries after the snapshot that a member is receiving", () => {
     expect(cut(40)).toBe(40);
     expect(cut(0)).toBe(0);
   });
@@ -46,7 +46,7 @@ describe("what connected members need", () => {
   const needed = (...connected: number[]) =>
     neededBehind({ id: 1n, members }, (id) => connected.includes(Number(id)));
 
-  test("is the log behind the last of them", () => {
+  test("is the log after the slowest of them", () => {
     expect(needed()).toBe(Number.POSITIVE_INFINITY);
     expect(needed(2)).toBe(70);
     expect(needed(2, 3)).toBe(50);
@@ -54,7 +54,7 @@ describe("what connected members need", () => {
   });
 });
 
-describe("a member that answers nothing while it installs a snapshot", () => {
+describe("a member that does not respond while it installs a snapshot", () => {
   /** A leader with 100 entries, of which the member has 50, after a log snapshot. */
   async function afterCut(databaseBytes: number, freeBytes = Number.POSITIVE_INFINITY) {
     const disk = new FaultyDisk();
@@ -91,7 +91,7 @@ describe("a member that answers nothing while it installs a snapshot", () => {
     return { clock, disk, members, spilled };
   }
 
-  test("finds the entries behind a large one, until it has them", async () => {
+  test("has the entries after a large snapshot kept for it until it has caught up", async () => {
     const { clock, disk, members, spilled } = await afterCut(SPILL_FROM_BYTES);
     clock.advance(PURGE_INTERVAL_MS);
     expect([spilled.firstIndex(), spilled.memory.firstIndex()]).toEqual([51, 91]);
@@ -105,7 +105,7 @@ describe("a member that answers nothing while it installs a snapshot", () => {
     expect(spilled.firstIndex()).toBe(91);
   });
 
-  test("gets another one if the database is small, or the disk nearly full", async () => {
+  test("gets another snapshot if the database is small or the disk is nearly full", async () => {
     expect((await afterCut(SPILL_FROM_BYTES - 1)).spilled.firstIndex()).toBe(91);
     expect((await afterCut(SPILL_FROM_BYTES, 1000)).spilled.firstIndex()).toBe(91);
   });

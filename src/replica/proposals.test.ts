@@ -34,7 +34,7 @@ class Follower extends PlayedReplica {
 
 const FIRST_OF_TERM = new Uint8Array(0);
 
-test("proposes to the next leader what the last one has lost, and nothing that it has committed", async () => {
+test("proposes to the next leader what the previous one lost, and nothing that it committed", async () => {
   const member = new Follower();
   await member.append(2n, 1, FIRST_OF_TERM);
   await member.propose("kept");
@@ -49,7 +49,7 @@ test("proposes to the next leader what the last one has lost, and nothing that i
   expect(member.outcomes).toEqual(["kept: written", "lost: written"]);
 });
 
-test("does not repeat what the present leader has, although it was proposed before the leader's first entry came", async () => {
+test("does not retry a proposal that the current leader has, even if it preceded the leader's first entry", async () => {
   const member = new Follower();
   await member.append(2n, 1, FIRST_OF_TERM);
   // An entry of the old leader is the first news of the new one.
@@ -59,7 +59,7 @@ test("does not repeat what the present leader has, although it was proposed befo
   expect(member.forwarded.map(({ to }) => to)).toEqual([3n]);
 });
 
-test("does not repeat what a database snapshot may contain", async () => {
+test("does not retry a proposal that a database snapshot may contain", async () => {
   const member = new Follower();
   await member.append(2n, 1, FIRST_OF_TERM);
   await member.propose("old");
@@ -69,7 +69,7 @@ test("does not repeat what a database snapshot may contain", async () => {
   expect([member.outcomes, member.forwarded.length]).toEqual([["old: TimeoutDueToLeaderFail"], 1]);
 });
 
-test("leaves it to the caller to repeat a change of the members", async () => {
+test("leaves the retry of a membership change to the caller", async () => {
   const member = new Follower();
   await member.append(2n, 1, FIRST_OF_TERM);
   member.proposals.proposeConfChange(ConfChangeType.RemoveNode, 3n, utf8("{}"), member.waiter("member 3"));

@@ -48,7 +48,7 @@ describe("LinearizableReads", () => {
     expect([first.outcome, second.outcome, late.outcome]).toEqual(["ready", "ready", "waiting"]);
   });
 
-  test("takes the answer to any attempt for its reads, and never for a read that came after the first", () => {
+  test("accepts the response to any attempt for its reads, but never for a read that arrived after the first", () => {
     const { reads: all, probe } = reads();
     const read = probe(0);
     const first = all.nextAttempt(0);
@@ -64,7 +64,7 @@ describe("LinearizableReads", () => {
     expect(late.outcome).toBe("ready");
   });
 
-  test("takes no response that was meant for another run or member, even if their clocks agree", () => {
+  test("ignores a response that was meant for another run or member, even if their clocks agree", () => {
     const [other, own] = [1, 2].map(
       (seed) => new LinearizableReads(new ManualClock(), 7000, new SeededRandom(seed)),
     );
@@ -95,7 +95,7 @@ describe("LinearizableReads", () => {
       expect(stage.map(({ outcome }) => outcome)).toEqual(["NoLeader", "ready"]);
   });
 
-  test("asks the next leader what the last one has not answered", () => {
+  test("retries with the next leader if the previous one did not respond", () => {
     const { reads: all, probe } = reads();
     const asked = probe(0);
     const attempt = all.nextAttempt(0);
@@ -131,7 +131,7 @@ describe("LinearizableReads", () => {
     expect([all.slowReads, all.failedReads]).toEqual([1, 0]);
   });
 
-  test("remembers until the leader changes as of when it was confirmed", () => {
+  test("remembers when the leader was last confirmed, until the leader changes", () => {
     const { reads: all, probe } = reads();
     expect(all.wasConfirmedWithin(500, 0)).toBe(false);
     probe(100);
@@ -142,7 +142,7 @@ describe("LinearizableReads", () => {
     expect(all.wasConfirmedWithin(500, 600)).toBe(false);
   });
 
-  test("does not keep who only wants the leader confirmed until entries are applied", () => {
+  test("does not make a pure leader confirmation wait for entries to be applied", () => {
     const { reads: all } = reads();
     class Confirmation extends Probe {
       override readonly wantsApplied = false;

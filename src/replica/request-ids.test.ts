@@ -61,7 +61,7 @@ function parsed(data: Uint8Array): ParsedRequest {
 
 describe("a waiting request", () => {
   test.each([14n, 16n, 31n, 32n, 63n])(
-    "does not take an entry with its id from a member whose id differs only in bit %i",
+    "does not match an entry with its id from a member whose id differs only in bit %i",
     (bit) => {
       const [own, other] = [OWN, OWN ^ (1n << bit)].map((id) => new Run(id, new SeededRandom(7)));
       const [ours, theirs] = [own.propose(), other.propose()];
@@ -72,14 +72,14 @@ describe("a waiting request", () => {
     },
   );
 
-  test("does not take an entry with its id from a Go member", () => {
+  test("does not match an entry with its id from a Go member", () => {
     const own = new Run(OWN, new SeededRandom(7));
     const { prefix, counter } = parsed(own.propose().data);
     const theirs = wrapRequest(prefix, counter, EMPTY_BYTES, Operation.Put.field, BODY, 0, BODY.length);
     expect(own.removeWaiter(theirs)).toBeUndefined();
   });
 
-  test("does not take an entry of an earlier run after the clock was set back", () => {
+  test("does not match an entry of an earlier run after the clock was set back", () => {
     for (let seed = 0; seed < 100; seed += 2) {
       const [before, after] = [seed, seed + 1].map((one) => new Run(OWN, new SeededRandom(one)));
       after.propose();
@@ -87,7 +87,7 @@ describe("a waiting request", () => {
     }
   });
 
-  test("takes its entry when the counter wraps", () => {
+  test("matches its entry when the counter wraps", () => {
     const own = new Run(OWN, new SeededRandom(7), RANGE / 256 - 1);
     const waiters = Array.from({ length: 257 }, () => own.propose());
     expect(waiters.slice(-3).map(({ data }) => parsed(data).counter)).toEqual([RANGE - 1, 0, 1]);

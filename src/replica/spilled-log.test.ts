@@ -28,7 +28,7 @@ function begin() {
 
 const brief = ({ index, term, data }: Entry) => [index, term, data.length, data[0]];
 
-test("entries that have left the memory are read from the file, with their terms", async () => {
+test("entries that were evicted from memory are read from the file, with their terms", async () => {
   const { log, cut } = begin();
   expect([await cut(10, 23), await cut(10, 47)]).toEqual([true, true]);
   expect([log.firstIndex(), log.memory.firstIndex(), log.lastIndex()]).toEqual([11, 48, 60]);
@@ -50,7 +50,7 @@ test("entries that have left the memory are read from the file, with their terms
   }
 });
 
-test("a member gets less at a time from the file than from the memory", async () => {
+test("a member gets smaller batches from the file than from memory", async () => {
   const { log, cut } = begin();
   await cut(0, 30);
   log.memory.setConfState(new ConfState([1n, 2n]));
@@ -73,7 +73,7 @@ test("a member gets less at a time from the file than from the memory", async ()
   expect([answer(MessageType.AppResp, 5), answer(MessageType.AppResp, 30)]).toEqual([5, 20]);
 });
 
-test("what no member needs any more leaves the disk", async () => {
+test("entries that no member needs any more are removed from the disk", async () => {
   const { disk, log, cut } = begin();
   await cut(0, 30);
   await cut(35, 40);
@@ -83,7 +83,7 @@ test("what no member needs any more leaves the disk", async () => {
   expect([log.firstIndex(), await disk.stat(PATH)]).toEqual([41, undefined]);
 });
 
-test("damaged entries count as compacted, and the file begins anew", async () => {
+test("corrupt entries count as compacted, and the file is started again", async () => {
   const { disk, log, cut, warnings } = begin();
   await cut(0, 30);
   const file = await disk.open(PATH, "r+");
@@ -98,7 +98,7 @@ test("damaged entries count as compacted, and the file begins anew", async () =>
   expect(log.entries(31, 32, 1)?.map(brief)).toEqual([brief(ALL[30])]);
 });
 
-test("a disk that refuses leaves no gap in the log", async () => {
+test("a failed disk write leaves no gap in the log", async () => {
   const { disk, log, cut, warnings } = begin();
   await cut(0, 20);
   disk.plan = ({ kind }) => (kind === "write" ? { fail: "ENOSPC" } : {});

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ManualClock } from "#testing";
 import { ReplicaStatistics } from "./statistics.js";
 
-test("names what held the member up while a request waited, the longest first", () => {
+test("the causes of a request's delay are listed, the longest first", () => {
   const clock = new ManualClock();
   const { delays, walFsync } = new ReplicaStatistics(clock);
   delays.note("apply", 500);

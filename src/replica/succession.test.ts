@@ -26,7 +26,7 @@ function follower(id: MemberId) {
   return { node, succession, asksForVotes };
 }
 
-test("after a start of all members each voter has its turn, and asks again while it lasts", () => {
+test("after a cold start each voter campaigns in turn, and retries during its turn", () => {
   const { node, succession, asksForVotes } = follower(1n);
   node.forgetLeader();
   succession.scheduleCampaign(1, 0);
@@ -39,7 +39,7 @@ test("after a start of all members each voter has its turn, and asks again while
   expect([asksForVotes(), asked]).toEqual([true, [0, 2, 2, 2, 0]]);
 });
 
-describe("after the end of the leader's process", () => {
+describe("after the leader's process has exited", () => {
   test("the voters stand for election one after another", () => {
     const [first, second] = [follower(1n), follower(2n)];
     for (const { succession } of [first, second]) {
@@ -51,7 +51,7 @@ describe("after the end of the leader's process", () => {
     expect(second.asksForVotes()).toBe(true);
   });
 
-  test("a member that has another leader by then does not", () => {
+  test("a member that already has a new leader does not campaign", () => {
     const { node, succession, asksForVotes } = follower(1n);
     succession.onGone(LEADER, 0);
     const heartbeat = new RaftMessage(MessageType.Heartbeat);
@@ -62,7 +62,7 @@ describe("after the end of the leader's process", () => {
     expect(node.leader).toBe(2n);
   });
 
-  test("the end of another follower changes nothing", () => {
+  test("the exit of another follower changes nothing", () => {
     const { node, succession, asksForVotes } = follower(1n);
     succession.onGone(2n, 0);
     succession.onTick(1000);

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ErrTimeout, ErrTimeoutDueToLeaderFail } from "#proto";
 import { TimeoutCause } from "./timeout-cause.js";
 
-test("a request from about when the leader was lost names that", () => {
+test("a request that times out around the loss of the leader names that as the cause", () => {
   const cause = new TimeoutCause(1000);
   expect(cause.errorFor(5000)).toBe(ErrTimeout);
   cause.electedAt = 10_000;

@@ -29,7 +29,7 @@ const steps = fc.array(
   { maxLength: 200 },
 );
 
-test("is a map in order of arrival", () => {
+test("waiters behave as a map in arrival order", () => {
   fc.assert(
     fc.property(steps, (script) => {
       const waiters = new Waiters(TIMEOUT_MS);
@@ -66,7 +66,7 @@ test("is a map in order of arrival", () => {
   );
 });
 
-test("one that fails may make room for another", () => {
+test("a waiter that is added while the others are being failed is kept", () => {
   const waiters = new Waiters(TIMEOUT_MS);
   const later = new Listener();
   class Again extends Listener {

@@ -24,7 +24,7 @@ function report(seed: number, changes: Partial<SeedReport> = {}): SeedReport {
 }
 
 describe("totals", () => {
-  test("count seeds in order, whichever came in first", () => {
+  test("count seeds in order, whichever finishes first", () => {
     const totals = new CampaignTotals(5);
     totals.add(report(6, { violations: ["lease: late"] }));
     expect([totals.seeds, totals.next, totals.failures.length]).toEqual([0, 5, 0]);
@@ -32,7 +32,7 @@ describe("totals", () => {
     expect([totals.seeds, totals.next, totals.failures.length]).toEqual([2, 7, 1]);
   });
 
-  test("go on from where they were kept", () => {
+  test("resume from their saved state", () => {
     const totals = new CampaignTotals(1);
     totals.add(report(1, { members: 1 }));
     totals.coreMs = 1000;
@@ -50,7 +50,7 @@ describe("totals", () => {
 });
 
 describe("a range of seeds", () => {
-  test("is a range, a number, or without an end", () => {
+  test("is an interval, a single number, or open-ended", () => {
     expect(seedRangeOf("7-9", 1)).toEqual({ first: 7, last: 9 });
     expect(seedRangeOf("3", 100)).toEqual({ first: 100, last: 102 });
     expect(seedRangeOf(undefined, 100)).toEqual({ first: 100, last: Number.POSITIVE_INFINITY });
@@ -59,7 +59,7 @@ describe("a range of seeds", () => {
 });
 
 describe("the table of planted bugs", () => {
-  test("takes the place between its markers", () => {
+  test("replaces the text between its markers", () => {
     const table = describeTable([
       { bug: "one", seeds: 3, found: report(3, { violations: ["raft: a|b"] }) },
       { bug: "two", seeds: 40, found: undefined },

@@ -20,14 +20,17 @@ test.each([
     true,
     1,
   ],
-] as const)("a second vote of a member that %s", (_, votes, isLost, violations) => {
-  const recorder = new Recorder({ say() {}, now: 0 } as unknown as World, drawPlan(1), 1);
-  const vote = (life: Life, candidate: bigint): void => {
-    const type = candidate === life.memberId ? MessageType.Vote : MessageType.VoteResp;
-    recorder.sent(life, Object.assign(new RaftMessage(type, candidate), { term: 9 }));
-  };
-  for (const [life, candidate] of votes) vote(life, candidate);
-  if (isLost) recorder.diskLost(ONE);
-  vote(ONE, 3n);
-  expect(recorder.violations).toHaveLength(violations);
-});
+] as const)(
+  "a second vote in one term is judged correctly for a member that %s",
+  (_, votes, isLost, violations) => {
+    const recorder = new Recorder({ say() {}, now: 0 } as unknown as World, drawPlan(1), 1);
+    const vote = (life: Life, candidate: bigint): void => {
+      const type = candidate === life.memberId ? MessageType.Vote : MessageType.VoteResp;
+      recorder.sent(life, Object.assign(new RaftMessage(type, candidate), { term: 9 }));
+    };
+    for (const [life, candidate] of votes) vote(life, candidate);
+    if (isLost) recorder.diskLost(ONE);
+    vote(ONE, 3n);
+    expect(recorder.violations).toHaveLength(violations);
+  },
+);

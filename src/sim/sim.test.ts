@@ -30,7 +30,7 @@ function groupsOf(first: number, count: number): number[] {
   return Array.from({ length: Math.ceil(count / GROUP) }, (_, i) => first + i * GROUP);
 }
 
-describe("fixed seeds keep all promises", () => {
+describe("fixed seeds cause no violations", () => {
   test.each(groupsOf(1, FIXED_SEEDS))(
     "from %i",
     async (first) => {
@@ -44,7 +44,7 @@ describe("fixed seeds keep all promises", () => {
 });
 
 // A disaster, and a run in which disks are lost or outdated while the list changes.
-test.each([3, 9])("members with --auto-join keep all promises: seed %i of their range", async (offset) => {
+test.each([3, 9])("members with --auto-join cause no violations: seed %i of their range", async (offset) => {
   await expectPromisesKept(FIRST_AUTO_JOIN_SEED + offset);
 });
 

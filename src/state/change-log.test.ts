@@ -44,7 +44,7 @@ function change(type: ConfChangeType, port: number, more: object = {}): unknown[
   return lines.splice(0);
 }
 
-test("members that come, change and go", () => {
+test("adding, updating, promoting and removing a member are logged", () => {
   expect(change(ConfChangeType.AddLearnerNode, 1)).toEqual([
     [
       "added member",
@@ -63,7 +63,7 @@ test("members that come, change and go", () => {
   ]);
 });
 
-test("users, roles and rights", () => {
+test("changes to users, roles and permissions are logged", () => {
   expect(apply(Operation.AuthUserAdd, { name: "root", hashedPassword: "aGFzaA==" })).toEqual([
     ["added a user", { "user-name": "root" }],
   ]);

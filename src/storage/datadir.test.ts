@@ -34,7 +34,7 @@ function recorder(): { logger: Logger; lines: string[] } {
 describe("on real files", () => {
   const disk = new NodeDisk();
 
-  test("is made with private permissions, and a member can use it again after release", async () => {
+  test("the directory is created with private permissions, and can be reused after its release", async () => {
     const dataDir = path.join(temporary, "new/deep/m1.etcd");
     const opened = await openDataDir(disk, { dataDir });
     expect(opened.hasWal).toBe(false);
@@ -57,7 +57,7 @@ describe("on real files", () => {
     expect(fs.readdirSync(opened.memberDirectory).sort()).toEqual([".lock", "snap", "wal"]);
   });
 
-  test("wider permissions are only warned about, and stay", async () => {
+  test("wider permissions cause only a warning, and are not changed", async () => {
     const dataDir = path.join(temporary, "wide");
     fs.mkdirSync(dataDir);
     fs.chmodSync(dataDir, 0o775);
@@ -70,7 +70,7 @@ describe("on real files", () => {
     expect(fs.statSync(dataDir).mode & 0o777).toBe(0o775);
   });
 
-  test("a file in its place, or both kinds of directory in it", async () => {
+  test("a file in its place is rejected, and so is a directory with both member and proxy", async () => {
     const file = path.join(temporary, "file");
     fs.writeFileSync(file, "");
     expect(await refusal(openDataDir(disk, { dataDir: file }))).toBe(
@@ -85,7 +85,7 @@ describe("on real files", () => {
     );
   });
 
-  test("two members may not share a log directory", async () => {
+  test("two members may not share a WAL directory", async () => {
     const walDir = path.join(temporary, "wals/shared");
     const first = await openDataDir(disk, { dataDir: path.join(temporary, "one"), walDir });
     expect(
@@ -115,7 +115,7 @@ describe("on real files", () => {
 });
 
 describe("in memory", () => {
-  test("errors carry the system's words and leave nothing locked", async () => {
+  test("errors carry the system's message and leave nothing locked", async () => {
     const reasons = new Set<string>();
     for (let n = 1; n < 30; n++) {
       const disk = new FaultyDisk();
@@ -137,7 +137,7 @@ describe("in memory", () => {
     ]);
   });
 
-  test("a log elsewhere that cannot be locked leaves nothing locked", async () => {
+  test("a separate WAL directory that cannot be locked leaves nothing locked", async () => {
     const disk = new FaultyDisk();
     const options = { dataDir: "/d", walDir: "/w/wal" };
     disk.plan = ({ path: file }) => (file === "/w/wal.lock" ? { fail: "EACCES" } : {});
@@ -146,7 +146,7 @@ describe("in memory", () => {
     await (await openDataDir(disk, options)).release();
   });
 
-  test("a log that cannot be written is refused; a half-made one is cleared away", async () => {
+  test("an unwritable WAL is rejected, and a partly created one is removed", async () => {
     const disk = new FaultyDisk();
     await disk.makeDirectory("/d/member/wal.tmp");
     const wal = await Wal.create(disk, "/d/member/wal", utf8("m"), { segmentBytes: 4096 });
@@ -161,7 +161,7 @@ describe("in memory", () => {
     expect(await disk.list("/d/member")).toEqual(["snap", "wal"]);
   });
 
-  test("what it made is there after a crash", async () => {
+  test("the created directories survive a crash", async () => {
     for (let seed = 0; seed < 20; seed++) {
       const disk = new FaultyDisk();
       await openDataDir(disk, { dataDir: "/a/b/d" });

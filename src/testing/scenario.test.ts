@@ -22,7 +22,7 @@ a b
 nothing
 `;
 
-test("a scenario that says what happens is its own replay", async () => {
+test("a scenario with the correct output is unchanged by its replay", async () => {
   expect(await replay(SCENARIO, SESSION)).toBe(SCENARIO);
 });
 
@@ -31,7 +31,7 @@ test("output that is missing, wrong or left over is replaced", async () => {
   expect(await replay(wrong, SESSION)).toBe(SCENARIO);
 });
 
-test("a module may have a word for silence; comments are not silence", async () => {
+test("a module may define a placeholder for empty output, and comments are not empty output", async () => {
   expect(await replay("# A comment.\n\nnothing\n", SESSION, "ok")).toBe(
     "# A comment.\n\nnothing\n----\nok\n",
   );

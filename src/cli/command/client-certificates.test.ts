@@ -10,7 +10,7 @@ import { renewedCertificates } from "./client-certificates.js";
 
 const nameOf = (cert: Buffer | undefined): string => new X509Certificate(cert ?? "").subject;
 
-test("renewed files that do not belong together, or that the command does not take, leave the old ones in use", async () => {
+test("the old certificate stays in use if the renewed files do not match or the command rejects them", async () => {
   const root = mkdtempSync(join(tmpdir(), "client-certificates-"));
   const paths = { ca: join(root, "ca"), cert: join(root, "cert"), key: join(root, "key") };
   const write = ({ cert, key }: Identity): void => {

@@ -8,7 +8,7 @@ async function after(line: string): Promise<string> {
   return text.replace(/\t.*/g, "").trimEnd().replaceAll("\n", " ");
 }
 
-describe("what may follow", () => {
+describe("completion candidates", () => {
   test.each([
     ["me", "member"],
     ["member ", "add remove update list promote"],

@@ -49,7 +49,7 @@ async function refusal(line: string): Promise<string> {
   }
 }
 
-describe("a command line names a command", () => {
+describe("a command line resolves to its command", () => {
   test.each([
     ["", "tool()"],
     ["get a b", "tool.get(a,b)"],
@@ -72,7 +72,7 @@ describe("a command line names a command", () => {
   });
 });
 
-describe("a command line is refused", () => {
+describe("a command line is rejected", () => {
   test.each([
     ["--nope", "tool: unknown flag: --nope"],
     ["--nope=1 get a", "tool.get: unknown flag: --nope"],

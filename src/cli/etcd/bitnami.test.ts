@@ -9,7 +9,7 @@ function problemOf(config: Partial<EtcdConfig>, env: Record<string, string>, wal
   return bitnamiProblem({ ...defaultConfig(), ...config }, env, (path) => `${wal}/`.startsWith(`${path}/`));
 }
 
-test("a member that would pass over the data on Bitnami's volume says what to set", () => {
+test("a member that would ignore the data on Bitnami's volume says which setting is needed", () => {
   expect(problemOf({}, {}, BITNAMI)).toContain("set ETCD_DATA_DIR=/bitnami/etcd/data");
   expect(problemOf({ dataDir: "/bitnami/etcd" }, {}, BITNAMI)).toContain("ETCD_DATA_DIR=/bitnami/etcd/data");
 });

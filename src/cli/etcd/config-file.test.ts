@@ -32,7 +32,7 @@ function refusal(text: string | Uint8Array): string {
 }
 
 describe("a configuration file", () => {
-  test("counts alone", () => {
+  test("overrides all flags and environment variables", () => {
     const { config } = read("name: filed\n", ["--name", "flag"], { ETCD_MAX_TXN_OPS: "7" });
     expect([config.name, config.maxTxnOps]).toEqual(["filed", 128]);
   });
@@ -58,7 +58,7 @@ initial-cluster: ${style}
     expect([...parseInitialCluster(config.initialCluster).keys()]).toEqual(["a", "b"]);
   });
 
-  test.each(["", "# name: a\n", "nam: a\n"])("that sets nothing is reported: %j", (text) => {
+  test.each(["", "# name: a\n", "nam: a\n"])("that contains no settings is reported: %j", (text) => {
     const messages = (file: string): string[] => read(file).notices.map(({ message }) => message);
     const report = "the configuration file sets nothing: all defaults apply";
     expect(messages(text)).toContain(report);
@@ -111,7 +111,7 @@ client-transport-security:
     expect(read(empty).config).toEqual(read("").config);
   });
 
-  test("may have names and folders that look a little like numbers", () => {
+  test("may have names and directories that resemble numbers", () => {
     for (const text of ["e1", "E2", "-e3", ".", "1.2.3", "5e"]) {
       expect(read(`name: ${text}\nwal-dir: ${text}\n`).config).toMatchObject({ name: text, walDir: text });
     }
@@ -203,7 +203,7 @@ tls-max-version: 'TLS1.3'
     });
   });
 
-  test("warns of keys that mean nothing", () => {
+  test("causes a warning for each unknown key", () => {
     const { notices } = read("name: a\nsnapshot-cuont: 5\ncompaction: {mode: none}\n");
     const unknown = notices.filter(({ message }) => message.startsWith("unknown key"));
     expect(unknown.map(({ level, fields }) => [level, fields])).toEqual([
@@ -271,7 +271,7 @@ const REFUSALS: readonly (readonly [text: string, reason: string])[] = [
   ["name: *nobody\n", "FILE: Unresolved alias (the anchor must be set before the alias): nobody"],
 ];
 
-describe("a file is read as editors save it:", () => {
+describe("a file is read however an editor has saved it:", () => {
   const text = "# a member\nname: Müller-1\nheartbeat-interval: 50\n";
   const [mark, swapped] = [Buffer.from([0xff, 0xfe]), Buffer.from([0xfe, 0xff])];
   test.each([
@@ -279,13 +279,13 @@ describe("a file is read as editors save it:", () => {
     ["UTF-16", Buffer.concat([mark, Buffer.from(text, "utf16le")])],
     ["UTF-16, the other way round", Buffer.concat([swapped, Buffer.from(text, "utf16le").swap16()])],
     ["no-break spaces of a web page", Buffer.from(text.replaceAll(": ", ":\u00a0"))],
-    ["lines of Windows", Buffer.from(text.replaceAll("\n", "\r\n"))],
-    ["lines of old Macs", Buffer.from(text.replaceAll("\n", "\r"))],
+    ["CRLF line endings", Buffer.from(text.replaceAll("\n", "\r\n"))],
+    ["CR line endings", Buffer.from(text.replaceAll("\n", "\r"))],
   ])("%s", (_, bytes) => {
     expect(read(bytes).config).toMatchObject({ name: "Müller-1", heartbeatIntervalMs: 50 });
   });
 
-  test("the line of the first wrong byte is named, whatever stands before it", () => {
+  test("the error names the line of the first invalid byte, even after multibyte characters", () => {
     const bytes = Buffer.concat([
       Buffer.from(`# 💀\n${text}`),
       Buffer.from("wal-dir: M\xfcller\n", "latin1"),
@@ -296,12 +296,12 @@ describe("a file is read as editors save it:", () => {
   test.each([
     ["Latin-1", Buffer.from(text, "latin1")],
     ["UTF-16 without a mark", Buffer.from(`#\n${text}`, "utf16le")],
-  ])("%s is refused by name", (_, bytes) => {
+  ])("%s is rejected by name", (_, bytes) => {
     expect(refusal(bytes)).toMatch(/^FILE:[12]: invalid leading UTF-8 octet: save the file as UTF-8$/);
   });
 });
 
-describe("a refusal says where, why and what to do:", () => {
+describe("an error gives the position, the cause and the remedy:", () => {
   test.each(REFUSALS)("%j", (text, reason) => {
     expect(refusal(text)).toBe(reason);
   });
@@ -313,13 +313,13 @@ describe("a refusal says where, why and what to do:", () => {
     },
   );
 
-  test("aliases that grow beyond measure", () => {
+  test("excessive alias expansion is rejected", () => {
     const level = (name: string, of: string) => `${name}: &${name} [${Array(9).fill(of).join(", ")}]\n`;
     const bomb = level("a", "x") + level("b", "*a") + level("c", "*b") + level("d", "*c");
     expect(refusal(bomb)).toBe("FILE: Excessive alias count indicates a resource exhaustion attack");
   });
 
-  test("a file that is not there", () => {
+  test("a missing file is reported", () => {
     const parsed = parseArguments(["--config-file", "/nonexistent/file"], {}, "0.0.0");
     expect(parsed).toMatchObject({ reason: "open /nonexistent/file: no such file or directory" });
   });

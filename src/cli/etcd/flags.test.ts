@@ -56,7 +56,7 @@ describe("the table of flags", () => {
     expect(config).toEqual(defaultConfig());
   });
 
-  test("changes the configuration by every setting", () => {
+  test("applies every setting to the configuration", () => {
     for (const flag of ETCD_FLAGS.filter(({ setting }) => setting !== undefined)) {
       const config = defaultConfig();
       applyFlag(config, flag, otherValue(flag));
@@ -80,14 +80,14 @@ test("a setting may be both a flag and a variable only if the values are the sam
   expect(parse("/other").kind).toBe("fatal");
 });
 
-test("a flag that etcd 3.8 will refuse is warned of", () => {
+test("a flag that etcd 3.8 will reject causes a warning", () => {
   const parsed = parseArguments(["--max-snapshots=10"], {}, "");
   const notices = parsed.kind === "print" ? [] : parsed.notices;
   const warning = "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.";
   expect(notices.map(({ message }) => message)).toContain(warning);
 });
 
-test("no password gets into the log", () => {
+test("passwords are never logged", () => {
   const env = {
     ETCD_ROOT_PASSWORD: "secret",
     ETCD_DISCOVERY_PASSWORD: "secret",

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { collectWhenIdle } from "./memory.js";
 
-test("a member collects once after each load, and never during one", () => {
+test("a member collects garbage once after each burst of load, and never during one", () => {
   vi.useFakeTimers({ toFake: ["setInterval"] });
   const cpuUsage = vi.spyOn(process, "cpuUsage");
   onTestFinished(() => {

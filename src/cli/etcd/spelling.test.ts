@@ -50,15 +50,15 @@ test.each([
     "host-whitelist",
     "distributed-tracing-address",
   ],
-])("an empty --%s is none", (name) => {
+])("an empty --%s counts as unset", (name) => {
   expect(configOf([`--${name}=`])).toEqual(configOf([]));
 });
 
-test("a variable from a file with the line ends of Windows", () => {
+test("a variable with a Windows line ending is accepted", () => {
   expect(configOf([], { ETCD_NAME: "m1\r", ETCD_WAL_DIR: "\r" })).toEqual(configOf(["--name=m1"]));
 });
 
-describe("a refusal names the value:", () => {
+describe("the error names the value:", () => {
   test.each([
     ["--max-txn-ops=1__0", 'invalid value "1__0" for flag -max-txn-ops: parse error'],
     ["--max-txn-ops=0128", 'invalid value "0128" for flag -max-txn-ops: parse error'],

@@ -22,8 +22,8 @@ test.each([
   ["UTF-8 with a mark", Buffer.from(`\ufeff${TEXT}`)],
   ["UTF-16", Buffer.from(`\ufeff${TEXT}`, "utf16le")],
   ["UTF-16, the other way round", Buffer.from(`\ufeff${TEXT}`, "utf16le").swap16()],
-  ["lines of Windows", Buffer.from(TEXT.replaceAll("\n", "\r\n"))],
-  ["lines of old Macs", Buffer.from(TEXT.replaceAll("\n", "\r"))],
+  ["CRLF line endings", Buffer.from(TEXT.replaceAll("\n", "\r\n"))],
+  ["CR line endings", Buffer.from(TEXT.replaceAll("\n", "\r"))],
 ])("reads %s", async (_, input) => {
   expect(await linesOf(input)).toEqual(LINES);
 });
@@ -33,7 +33,7 @@ test("keeps bytes that are not UTF-8", async () => {
   expect(Buffer.from(bytesOf(line)).toString("latin1")).toBe("put a M\xfcller");
 });
 
-test("an empty first line needs no other", async () => {
+test("an empty first line is returned without waiting for more input", async () => {
   async function* input(): AsyncGenerator<Uint8Array> {
     yield Buffer.from("\n");
     await new Promise(() => {});
@@ -41,7 +41,7 @@ test("an empty first line needs no other", async () => {
   expect(await new LineReader(input()).line()).toBe("");
 });
 
-test("a large input is read in a moment", async () => {
+test("a large input is read quickly", async () => {
   const pieces = 8000;
   async function* input(): AsyncGenerator<Uint8Array> {
     for (let i = 0; i < pieces; i++) yield Buffer.alloc(16_384);

@@ -15,7 +15,7 @@ test.each([
   expect(await answer).toBe(password);
 });
 
-test("a saved password is the whole line, and text", () => {
+test("a password from a file is the whole trimmed line, and must be UTF-8", () => {
   expect(passwordIn(" my pass phrase \r")).toBe("my pass phrase");
   expect(() => passwordIn(rawText(Buffer.from("caf\xe9", "latin1")))).toThrow("not UTF-8");
 });

@@ -21,7 +21,7 @@ test("counts each key in every prefix above it, down to the depth, the largest f
   });
 });
 
-test("begins behind the given prefix, which may end within a part", () => {
+test("starts after the given prefix, which may end inside a path segment", () => {
   const { prefix, keys, children } = treeOf(["/app/1/a", "/apple/1"], 1, "/app");
   expect([prefix, keys]).toEqual(["/app", 2]);
   expect(children.map((child) => child.prefix)).toEqual(["/app/1/", "/apple/"]);

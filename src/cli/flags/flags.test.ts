@@ -43,7 +43,7 @@ describe("Go values", () => {
     ["", 'time: invalid duration ""'],
     ["x", 'time: invalid duration "x"'],
     ["1x", 'time: unknown unit "x" in duration "1x"'],
-  ])("duration %j is refused in Go's words", (text, message) => {
+  ])("duration %j is rejected in Go's wording", (text, message) => {
     expect(() => parseDuration(text)).toThrow(message);
   });
 
@@ -91,17 +91,17 @@ describe("Go flag syntax", () => {
     [["--time=5"], 'invalid value "5" for flag -time: parse error'],
     [["--state=old"], 'invalid value "old" for flag -state: invalid value'],
     [["---x"], "bad flag syntax: ---x"],
-  ])("%j is refused in Go's words", (args, message) => {
+  ])("%j is rejected in Go's wording", (args, message) => {
     expect(() => parseGoFlags(FLAGS, args)).toThrow(message);
   });
 
-  test("knows when help is wanted", () => {
+  test("recognizes a request for help", () => {
     expect(() => parseGoFlags(FLAGS, ["-h"])).toThrow(expect.objectContaining({ unknownFlag: "h" }));
   });
 });
 
 describe("environment", () => {
-  test("fills what the command line leaves, and reports the rest", () => {
+  test("fills in the flags that the command line omits, and reports the other variables", () => {
     const values = new FlagValues(FLAGS);
     values.set("name", "cli");
     values.set("state", "new");

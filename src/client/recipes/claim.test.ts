@@ -36,7 +36,7 @@ test.each([
     (session: Session, signal: AbortSignal) =>
       new Election(session.client, "l").campaign(session, "", { signal }),
   ],
-])("a %s that is given up is free, also when the answer to its request was lost", async (_what, take) => {
+])("an abandoned %s is released, even if the response to its request was lost", async (_what, take) => {
   const cluster = new FakeCluster();
   const abort = new AbortController();
   const deleted: unknown[] = [];
@@ -60,7 +60,7 @@ test.each([
 });
 
 test.each(["Txn", "Range"])(
-  "a lock that is given up during its %s is free when the call ends",
+  "a lock that is abandoned during its %s is free when the call returns",
   async (last) => {
     const cluster = new FakeCluster();
     let abort = new AbortController();
@@ -98,32 +98,35 @@ test.each(["Txn", "Range"])(
 test.each([
   ["given up", (mutex: Mutex, signal: AbortSignal) => mutex.lock({ signal }).catch(() => undefined)],
   ["tried", (mutex: Mutex) => mutex.tryLock()],
-])("a lock that is %s in an outage is free after it, though its session goes on", async (_how, take) => {
-  const cluster = new FakeCluster();
-  const holder = { kvs: [{ key: Buffer.from("l/1"), createRevision: 3n }], header: { revision: 5n } };
-  const own = { kvs: [{ key: Buffer.from("l/7"), createRevision: 5n }] };
-  const responses = [own, holder].map((value) => ({ response: { case: "responseRange" as const, value } }));
-  const abort = new AbortController();
-  let deletions = 0;
-  cluster.handler = (_port, path, _settings, request) => {
-    if (path.endsWith("Range")) {
-      abort.abort();
-      return toBinary(rpcpb.RangeResponseSchema, create(rpcpb.RangeResponseSchema, holder));
-    }
-    const [first] = decodeTxnRequest(request)?.success ?? [];
-    if (first instanceof DeleteRangeRequest && ++deletions < 3)
-      return new CallFailure(StatusCode.Unavailable, "connection reset");
-    return toBinary(rpcpb.TxnResponseSchema, create(rpcpb.TxnResponseSchema, { responses }));
-  };
-  const client = cluster.client([1], { maxUnaryRetries: 1 });
-  const { signal: lost } = new AbortController();
-  const session = { client, lease: 7n, metadata: undefined, lost, ended: lost } as Session;
-  expect(await take(new Mutex(session, "l"), abort.signal)).toBe(undefined);
-  await until(() => deletions === 3);
-  client.close();
-});
+])(
+  "a lock that is %s in an outage is free afterwards, although its session continues",
+  async (_how, take) => {
+    const cluster = new FakeCluster();
+    const holder = { kvs: [{ key: Buffer.from("l/1"), createRevision: 3n }], header: { revision: 5n } };
+    const own = { kvs: [{ key: Buffer.from("l/7"), createRevision: 5n }] };
+    const responses = [own, holder].map((value) => ({ response: { case: "responseRange" as const, value } }));
+    const abort = new AbortController();
+    let deletions = 0;
+    cluster.handler = (_port, path, _settings, request) => {
+      if (path.endsWith("Range")) {
+        abort.abort();
+        return toBinary(rpcpb.RangeResponseSchema, create(rpcpb.RangeResponseSchema, holder));
+      }
+      const [first] = decodeTxnRequest(request)?.success ?? [];
+      if (first instanceof DeleteRangeRequest && ++deletions < 3)
+        return new CallFailure(StatusCode.Unavailable, "connection reset");
+      return toBinary(rpcpb.TxnResponseSchema, create(rpcpb.TxnResponseSchema, { responses }));
+    };
+    const client = cluster.client([1], { maxUnaryRetries: 1 });
+    const { signal: lost } = new AbortController();
+    const session = { client, lease: 7n, metadata: undefined, lost, ended: lost } as Session;
+    expect(await take(new Mutex(session, "l"), abort.signal)).toBe(undefined);
+    await until(() => deletions === 3);
+    client.close();
+  },
+);
 
-test("a session that leads goes on leading when a further campaign of it is given up", async () => {
+test("a session keeps its leadership when it abandons a second campaign", async () => {
   const cluster = new FakeCluster();
   const abort = new AbortController();
   const range = { kvs: [{ key: Buffer.from("l/7"), createRevision: 5n }] };
@@ -145,14 +148,14 @@ test("a session that leads goes on leading when a further campaign of it is give
   client.close();
 });
 
-test("a session that is lost holds nothing, and says why", () => {
+test("a lost session holds no lock, and reports the cause", () => {
   const session = { lost: AbortSignal.abort(new Error("not renewed")) } as Session;
   expect(() => new Hold(session, { key: Buffer.from("l/7"), revision: 3 }, "the lock")).toThrow(
     "not renewed",
   );
 });
 
-test("a holder learns of its loss from a write that is refused, before its watch tells", async () => {
+test("a holder learns of its loss from a rejected write before its watch reports it", async () => {
   const cluster = new FakeCluster();
   const key = { kvs: [{ key: Buffer.from("l/7"), createRevision: 5n }] };
   const responses = [1, 2].map(() => ({ response: { case: "responseRange" as const, value: key } }));
@@ -177,7 +180,7 @@ test("a holder learns of its loss from a write that is refused, before its watch
   client.close();
 });
 
-test("a program that waits for a lock leaves a member that is cut off from the others", async () => {
+test("a client that waits for a lock moves away from a partitioned member", async () => {
   const cluster = new FakeCluster();
   const older = { kvs: [{ key: Buffer.from("l/1"), createRevision: 3n }], header: { revision: 5n } };
   const responses = [1, 2].map(() => ({ response: { case: "responseRange" as const, value: older } }));

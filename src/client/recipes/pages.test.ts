@@ -6,7 +6,7 @@ import { ErrCompacted, rpcpb } from "#proto";
 import { FakeCluster } from "../testkit.js";
 import { CallFailure } from "../transport.js";
 
-test("a list of many keys begins again when its revision is compacted", async () => {
+test("a paginated list restarts when its revision is compacted", async () => {
   const cluster = new FakeCluster();
   let revision = 7n;
   cluster.handler = (_port, _path, _settings, request) => {

@@ -6,7 +6,7 @@ import { turns, until } from "#testing";
 import { FakeCluster } from "../testkit.js";
 import { CallFailure } from "../transport.js";
 
-test("an update that overtakes the writing of a lost key is not undone by it", async () => {
+test("restoring a lost key does not undo an update that overtook it", async () => {
   const cluster = new FakeCluster();
   let value = "";
   let writes = 0;
@@ -58,7 +58,7 @@ test("an update that overtakes the writing of a lost key is not undone by it", a
   client.close();
 });
 
-test("of two updates at the same time the later one stays", async () => {
+test("the later of two concurrent updates wins", async () => {
   const cluster = new FakeCluster();
   const granted = create(rpcpb.LeaseGrantResponseSchema, { ID: 7n, TTL: 60n });
   const range = { kvs: [{ key: Buffer.from("k"), createRevision: 5n }] };
@@ -84,7 +84,7 @@ test("of two updates at the same time the later one stays", async () => {
   client.close();
 });
 
-test("a registration whose watch could not begin in an outage still learns that its key is gone", async () => {
+test("a registration whose watch could not start during an outage still notices that its key is gone", async () => {
   const cluster = new FakeCluster();
   const bytes = {
     LeaseGrant: toBinary(
@@ -122,7 +122,7 @@ test("a registration whose watch could not begin in an outage still learns that 
   client.close();
 });
 
-test("an old lease is given up only when the key hangs on a new one", async () => {
+test("an old lease is revoked only after the key is attached to a new one", async () => {
   const cluster = new FakeCluster();
   let leases = 6n;
   const written = create(rpcpb.TxnResponseSchema, {

@@ -4,7 +4,7 @@ import { rpcpb } from "#proto";
 import { until } from "#testing";
 import { FakeCluster } from "../testkit.js";
 
-test("a view shows what a restore with raised revisions has brought back", async () => {
+test("a view shows the data that a restore with bumped revisions has brought back", async () => {
   const cluster = new FakeCluster();
   let latest = 50n;
   let kv = { key: Buffer.from("k"), value: Buffer.from("lost"), modRevision: 50n };

@@ -249,16 +249,16 @@ async function wrong(call: () => Promise<unknown>): Promise<string> {
   }
 }
 
-test("a program sees the same with etcd3 and with ours", async () => {
+test("an application gets the same results from etcd3 and from our replacement", async () => {
   expect(await results(ours as unknown as Library)).toEqual(await results(original));
 });
 
-test("every class and function of etcd3 is there", () => {
+test("every class and function of etcd3 is exported", () => {
   const missing = Object.keys(original).filter((name) => !(name in ours));
   expect(missing).toEqual([]);
 });
 
-test("a watch goes on after a compaction while it was disconnected", async () => {
+test("a watch resumes after a compaction that ran while it was disconnected", async () => {
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-compat-"));
   const start = (port: number) =>
     Etcd.start({ ...LISTEN, listenClientUrls: [`http://127.0.0.1:${port}`], dataDir: join(dataDir, "m") });
@@ -310,7 +310,7 @@ test("a watch goes on after a compaction while it was disconnected", async () =>
   rmSync(dataDir, { recursive: true });
 });
 
-test("a watch goes on with the data of a server that has lost its own", async () => {
+test("a watch resumes with the new data of a server that has lost its old data", async () => {
   let server = await Etcd.start(LISTEN, { memory: true });
   const listenClientUrls = [`http://127.0.0.1:${server.clientPort()}`];
   const client = new ours.Etcd3({ hosts: listenClientUrls });
@@ -334,7 +334,7 @@ test("a watch goes on with the data of a server that has lost its own", async ()
   await server.stop();
 });
 
-test("a lock is free when the answer to its request was lost", async () => {
+test("a lock is free when the response to its request was lost", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   let calls = 0;
   const execute = async (call: () => Promise<unknown>) => {
@@ -372,7 +372,7 @@ test("a lease that is granted to a client that was closed meanwhile is not kept 
   await turns();
 });
 
-test("a lease that cannot be had is lost once, and not at once", async () => {
+test("a lease that cannot be granted is reported as lost, but not immediately", async () => {
   const client = new ours.Etcd3({ hosts: "127.0.0.1:1" });
   const begun = performance.now();
   const lease = client.lease(1);
@@ -382,13 +382,13 @@ test("a lease that cannot be had is lost once, and not at once", async () => {
   client.close();
 });
 
-test("the certificate of a server may be for another name than its host", () => {
+test("the server's certificate may have a name other than its host", () => {
   const grpcOptions = { "grpc.ssl_target_name_override": "etcd.example.com" };
   const credentials = { rootCertificate: Buffer.from("pem") };
   expect(clientConfig({ credentials, grpcOptions }).tls?.serverName).toBe("etcd.example.com");
 });
 
-test("the compiler knows the events", async () => {
+test("the events are typed", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new ours.Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const watcher = client.watch().watcher();
@@ -428,7 +428,7 @@ test("a campaign whose key is gone fails instead of leading", async () => {
   client.close();
 });
 
-test("a campaign that waits while its client is closed does not end the program", async () => {
+test("closing the client during a waiting campaign does not crash the application", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new ours.Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const election = client.election("job");
@@ -444,7 +444,7 @@ test("a campaign that waits while its client is closed does not end the program"
   expect(second.listenerCount("error")).toBe(0);
 });
 
-test("a watch that ends before it has begun rejects its creation", async () => {
+test("a watch that ends before it has started rejects its creation promise", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new ours.Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const watcher = client.watch().key("k").watcher();
@@ -456,7 +456,7 @@ test("a watch that ends before it has begun rejects its creation", async () => {
   await creation;
 });
 
-test("an observer of an election keeps the latest leader when answers overtake each other", async () => {
+test("an election observer keeps the latest leader when responses arrive out of order", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new ours.Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const election = client.election("job");
@@ -493,7 +493,7 @@ test("an observer of an election keeps the latest leader when answers overtake e
   client.close();
 });
 
-test("a watcher that is cancelled while it compares ends", async () => {
+test("a watcher that is cancelled during its comparison ends", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new ours.Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const watcher = await client.watch().prefix("k").create();
@@ -513,7 +513,7 @@ test("a watcher that is cancelled while it compares ends", async () => {
   client.close();
 });
 
-test("a watch that begins in history that is gone fails instead of missing changes", async () => {
+test("a watch that starts in compacted history fails instead of missing changes", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new ours.Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const before = await client.put("k").value("seen");
@@ -525,7 +525,7 @@ test("a watch that begins in history that is gone fails instead of missing chang
   client.close();
 });
 
-test("a watch that was reading old events goes on from the last one after a compaction", async () => {
+test("a watch that was reading old events resumes from the last one after a compaction", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new ours.Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const watcher = await client.watch().prefix("k").create();
@@ -546,7 +546,7 @@ test("a watch that was reading old events goes on from the last one after a comp
   client.close();
 });
 
-test("a client can be given the answers of a server as texts", async () => {
+test("mocked responses may have strings in place of buffers", async () => {
   const client = new ours.Etcd3();
   const answer = { kvs: [{ key: "k", value: "v" }], count: "1" };
   client.mock({ exec: async <T>() => answer as T });
@@ -560,7 +560,7 @@ test("a client can be given the answers of a server as texts", async () => {
   client.close();
 });
 
-test("a client without calls connects to nothing", async () => {
+test("a client opens no connection before its first call", async () => {
   let connections = 0;
   const server = createServer(() => connections++).listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -589,7 +589,7 @@ test("nothing is written after its deadline", async () => {
   client.close();
 });
 
-test("a lease is asked for until its deadline only", async () => {
+test("a lease grant is retried only until its deadline", async () => {
   const client = new ours.Etcd3({ hosts: "127.0.0.1:1" });
   const lease = client.lease(600, { deadline: Date.now() + 100 });
   lease.on("lost", () => {});
@@ -617,7 +617,7 @@ test("with certificates a client uses TLS", () => {
   expect(clientConfig({ hosts: "http://a:1", credentials }).endpoints).toEqual(["https://a:1"]);
 });
 
-test("metadata of a call does not log its user out", async () => {
+test("the metadata of a call does not replace its user's token", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const hosts = `127.0.0.1:${server.clientPort()}`;
   const client = new ours.Etcd3({ hosts, auth: { username: "root", password: "secret" } });
@@ -630,7 +630,7 @@ test("metadata of a call does not log its user out", async () => {
   client.close();
 });
 
-test("the compiler takes calls of one service as etcd3 does", async () => {
+test("calls of a single service have the same types as in etcd3", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new ours.Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const { leader } = await client.maintenance.status({ deadline: Date.now() + 10_000 });
@@ -639,7 +639,7 @@ test("the compiler takes calls of one service as etcd3 does", async () => {
   client.close();
 });
 
-test("a lease tells that no server can be reached, and the options of a login count", async () => {
+test("a lease reports an unreachable server, and the call options of a login apply", async () => {
   const server = await Etcd.start(LISTEN, { memory: true });
   const hosts = `127.0.0.1:${server.clientPort()}`;
   const client = new ours.Etcd3({ hosts });

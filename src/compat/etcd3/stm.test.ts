@@ -18,7 +18,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-test("the last write of a key counts", async () => {
+test("the last write to a key wins", async () => {
   await client.put("a").value("old");
   await client.stm().transact(async (tx) => {
     await tx.put("a").value("1");
@@ -30,7 +30,7 @@ test("the last write of a key counts", async () => {
   expect(await client.getAll()).toEqual({ a: "2" });
 });
 
-test("what another client has written meanwhile is not deleted", async () => {
+test("a key that another client has written meanwhile is not deleted", async () => {
   await client.put("a").value("1");
   await client.put("b").value("old");
   const seen: unknown[] = [];
@@ -44,7 +44,7 @@ test("what another client has written meanwhile is not deleted", async () => {
   expect(seen).toEqual(["1", "1", "1"]);
 });
 
-test("results that there cannot be are refused", async () => {
+test("impossible results are rejected", async () => {
   await client.put("a").value("1");
   const previous = client.stm().transact((tx) => tx.put("a").value("2").getPrevious());
   await expect(previous).rejects.toThrow("does not support prev_kv");

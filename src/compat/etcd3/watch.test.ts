@@ -13,7 +13,7 @@ import { Etcd3, EtcdError } from "./index.js";
 
 const LISTEN = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" as const };
 
-test("a watcher begins without being told", async () => {
+test("a watcher connects without an explicit start", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const watcher = client.watch().key("k").watcher();
@@ -24,7 +24,7 @@ test("a watcher begins without being told", async () => {
   client.close();
 });
 
-test("a program gets old events however late it gets its watcher", async () => {
+test("an application gets old events however late it receives its watcher", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   await client.put("k").value("v");
@@ -36,7 +36,7 @@ test("a program gets old events however late it gets its watcher", async () => {
   client.close();
 });
 
-test("a watcher tells that it is connected again although nothing changes", async () => {
+test("a watcher reports a reconnection even if nothing changes", async () => {
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-compat-"));
   const start = (port: number) =>
     Etcd.start({ ...LISTEN, listenClientUrls: [`http://127.0.0.1:${port}`], dataDir: join(dataDir, "m") });
@@ -89,7 +89,7 @@ test("after a compaction, keys from before the watch are reported as deleted too
   rmSync(dataDir, { recursive: true });
 });
 
-test("an exception of a listener does not end the watch", async () => {
+test("an exception in a listener does not end the watch", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const watcher = await client.watch().key("k").create();
@@ -112,7 +112,7 @@ test("an exception of a listener does not end the watch", async () => {
   client.close();
 });
 
-test("a refused watch has the error that etcd3 gives it", async () => {
+test("a rejected watch has the same error as in etcd3", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const { header } = await client.put("k").value("1");
@@ -123,7 +123,7 @@ test("a refused watch has the error that etcd3 gives it", async () => {
   client.close();
 });
 
-test("nothing comes after the end of a watch", async () => {
+test("no event is emitted after a watch has ended", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const watcher = await client.watch().prefix("k").create();
@@ -152,7 +152,7 @@ test("nothing comes after the end of a watch", async () => {
   client.close();
 });
 
-test("a watch reports what a restore with raised revisions has brought back", async () => {
+test("a watch reports the data that a restore with bumped revisions has brought back", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   const client = new Etcd3({ hosts: `127.0.0.1:${server.clientPort()}` });
   const watcher = await client.watch().prefix("k").create();

@@ -23,7 +23,7 @@ test("keys whose hashes are all the same overflow into the ordered keys", () => 
   for (let n = 1; n < 300; n++) table.remove(0xdeadbeef, refs[n]);
 });
 
-test("inserts and removals in random order, against a map", () => {
+test("inserts and removals in random order match a map", () => {
   const random = new SeededRandom(3);
   const entries = new KeyEntries();
   const table = new KeyTable(entries);

@@ -117,7 +117,7 @@ function someKeys(random: Random, howMany: number): Uint8Array[] {
   return [...texts].map((text) => Uint8Array.from(text, (letter) => letter.charCodeAt(0)));
 }
 
-test("a walk does not look at each deleted key", () => {
+test("a scan does not visit every deleted key", () => {
   const index = new KeyIndex();
   const keys = Array.from({ length: 5000 }, (_, i) => utf8(`jobs/${1000 + i}`));
   for (const key of keys) index.put(key, index.find(key), 2, 0, 0n);
@@ -130,7 +130,7 @@ test("a walk does not look at each deleted key", () => {
 });
 
 describe("small histories", () => {
-  test.each(seeds(1, 1))("compacted at every revision, seed %i", (seed) => {
+  test.each(seeds(1, 1))("match the model when compacted at every revision, seed %i", (seed) => {
     const keys = someKeys(new SeededRandom(seed), 8);
     for (let revision = 1; revision <= 40; revision++) {
       const random = new SeededRandom(seed);
@@ -159,7 +159,7 @@ describe("small histories", () => {
 });
 
 describe("large indexes", () => {
-  test.each(seeds(11, 1))("random changes, ranges and compactions, seed %i", (seed) => {
+  test.each(seeds(11, 1))("match the model under random changes, ranges and compactions, seed %i", (seed) => {
     const random = new SeededRandom(seed);
     const keys = someKeys(random, 900);
     const pair = new Pair();
@@ -177,7 +177,7 @@ describe("large indexes", () => {
     pair.checkReads(keys.slice(0, 40));
   });
 
-  test("100 000 keys in random order, then all deleted and compacted away", () => {
+  test("hold 100 000 keys in random order, and drop them after deletion and compaction", () => {
     const index = new KeyIndex();
     const total = 100_000;
     const key = (n: number) => utf8(`key/${(Math.imul(n, 2_654_435_761) >>> 0).toString(16)}`);
@@ -200,7 +200,7 @@ describe("large indexes", () => {
     expect(index.entries.memory.bytesUsed).toBe(0);
   });
 
-  test("a key with 100 000 revisions", () => {
+  test("hold a key with 100 000 revisions", () => {
     const index = new KeyIndex();
     const key = utf8("hot");
     const total = 100_000;
@@ -279,7 +279,7 @@ function reloaded(pair: Pair): KeyIndex {
 
 describe.each([
   ["restored from records", restored],
-  ["kept in pieces", reloaded],
+  ["restored from its saved chunks", reloaded],
 ])("%s", (_, make) => {
   test.each([
     [0, 0],
@@ -288,7 +288,7 @@ describe.each([
     [20, 5],
     [300, 900],
     [900, 300],
-  ])("%i keys, %i changes: the same index, which goes on as before", (howMany, changes) => {
+  ])("an index of %i keys and %i changes is restored unchanged, and keeps working", (howMany, changes) => {
     const random = new SeededRandom(howMany + changes);
     const keys = someKeys(random, howMany);
     const pair = new Pair();
@@ -307,7 +307,7 @@ describe.each([
     }
   });
 
-  test("keys whose hashes collide, more than the table takes", () => {
+  test("more colliding keys than the hash table holds are restored", () => {
     const colliding = collidingKeys(400);
     const pair = new Pair();
     for (const key of [utf8("first"), ...colliding, utf8("last"), ...colliding])
@@ -320,7 +320,7 @@ describe.each([
   });
 });
 
-test("what is kept in pieces has the layout of its number: a change of this sum raises LAYOUT in restore.ts", () => {
+test("the saved format is unchanged; if this checksum changes, increment LAYOUT in restore.ts", () => {
   const pair = new Pair();
   for (const key of ["a", "b", "a", "c"]) pair.put(utf8(key), ++pair.main, 0);
   pair.tombstone(utf8("b"), ++pair.main, 0);
@@ -332,7 +332,7 @@ test("what is kept in pieces has the layout of its number: a change of this sum 
   expect(sum).toBe(1038785977);
 });
 
-describe("walks that pause", () => {
+describe("paused scans", () => {
   test.each(seeds(21, 1))("see their revision whatever happens meanwhile, seed %i", (seed) => {
     const random = new SeededRandom(seed);
     const keys = someKeys(random, 400);
@@ -370,7 +370,7 @@ describe("walks that pause", () => {
   });
 });
 
-test("leases per key", () => {
+test("the index tracks the lease of each key", () => {
   const index = new KeyIndex();
   const key = utf8("k");
   index.put(key, 0, 2, 0, 77n);
@@ -385,7 +385,7 @@ test("leases per key", () => {
   expect(index.leaseOf(index.find(key))).toBe(0n);
 });
 
-test("leases per key after a restore", () => {
+test("a restore keeps only the latest lease of each key", () => {
   const index = new KeyIndex();
   index.beginRestore();
   const restore = (text: string, main: number, tombstone: boolean, lease: bigint) =>

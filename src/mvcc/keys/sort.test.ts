@@ -21,13 +21,13 @@ function distinct(texts: Iterable<string>): Uint8Array[] {
 }
 
 describe("sorting keys", () => {
-  test("none, one, two", () => {
+  test("sorts zero, one and two keys", () => {
     check([]);
     check([utf8("a")]);
     check([utf8("b"), utf8("a")]);
   });
 
-  test("any keys", () => {
+  test("sorts arbitrary keys", () => {
     const letter = fc.constantFrom("a", "b", "\0", "\xff", "abcdefg", "\0\0\0\0\0\0\0");
     const key = fc.array(letter, { minLength: 1, maxLength: 8 }).map((parts) => parts.join(""));
     fc.assert(
@@ -36,14 +36,14 @@ describe("sorting keys", () => {
     );
   });
 
-  test("keys that end in zero bytes come after those that end before them", () => {
+  test("puts a key with trailing zero bytes after its prefix", () => {
     const keys: Uint8Array[] = [];
     for (let length = 1; length <= 200; length++) keys.push(new Uint8Array(length));
     check(keys.toReversed());
     check(keys);
   });
 
-  test("keys that differ only far behind what they share, in several places", () => {
+  test("sorts keys that differ only after long common prefixes", () => {
     const random = new SeededRandom(5);
     const texts: string[] = [];
     for (let n = 0; n < 5000; n++) {
@@ -55,7 +55,7 @@ describe("sorting keys", () => {
     check(distinct(texts));
   });
 
-  test("20 000 keys in falling, rising and random order", () => {
+  test("sorts 20 000 keys from descending, ascending and random order", () => {
     const rising = distinct(Array.from({ length: 20_000 }, (_, n) => `key/${String(n).padStart(20, "0")}`));
     check(rising);
     check(rising.toReversed());

@@ -371,7 +371,7 @@ const promises = fc.property(
 const RUNS = { numRuns: cases(300), seed: 20240 };
 
 describe("watch", () => {
-  test("keeps its promises", () => {
+  test("keeps its guarantees", () => {
     fc.assert(promises, RUNS);
   });
 });

@@ -69,7 +69,7 @@ test("finds exactly the watchers of a key", () => {
   );
 });
 
-test("many ranges and keys stay quick to search, in whatever order they came", () => {
+test("lookups stay fast with many ranges and keys, in any insertion order", () => {
   const index = new WatcherIndex(random);
   const count = 20_000;
   const keyOf = (n: number) => Buffer.from(String(n).padStart(6, "0"));

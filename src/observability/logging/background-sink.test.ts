@@ -17,7 +17,7 @@ function hungSink() {
   return { sink: new BackgroundSink(output, (lines) => dropped.push(lines)), events, dropped, thaw };
 }
 
-test("lines wait for a hung output and keep their order; reopening and closing wait too", async () => {
+test("lines wait in order for a hung output, and so do reopening and closing", async () => {
   const { sink, events, thaw } = hungSink();
   sink.write("a");
   await turns();

@@ -53,7 +53,7 @@ test.runIf(process.platform === "linux")("a server that has stopped keeps no log
   expect(readFileSync(path, "utf8")).not.toContain("too late");
 });
 
-test("rotates before a line that would be too much, compresses, and keeps the newest", async () => {
+test("rotates before a line would exceed the size limit, compresses, and keeps the newest files", async () => {
   const file = new LogFile(path, ROTATION);
   for (let i = 0; i < 5; i++) {
     file.write(i + LINE);
@@ -81,7 +81,7 @@ test("never rotates a pipe", () => {
   closeSync(reader);
 });
 
-test("counts what an earlier life has written", async () => {
+test("counts the bytes that an earlier run has written", async () => {
   new LogFile(path, ROTATION).write(LINE);
   const file = new LogFile(path, ROTATION);
   file.write(LINE);
@@ -89,7 +89,7 @@ test("counts what an earlier life has written", async () => {
   expect(readFileSync(path, "utf8")).toBe(LINE);
 });
 
-test("rotates to a new file, and makes its folder, when another program has removed the old one", async () => {
+test("rotates to a new file, and makes its directory, when another program has removed the old one", async () => {
   path = join(folder, "logs/etcd.log");
   expect(() => new LogFile(path)).toThrow("no such file or directory");
   const file = new LogFile(path, ROTATION);
@@ -100,7 +100,7 @@ test("rotates to a new file, and makes its folder, when another program has remo
   expect(readFileSync(path, "utf8")).toBe(`2${LINE}`);
 });
 
-test("goes on in a new file after it was renamed", () => {
+test("continues in a new file after the old one was renamed", () => {
   const file = new LogFile(path);
   file.write("one\n");
   renameSync(path, `${path}.1`);
@@ -110,16 +110,16 @@ test("goes on in a new file after it was renamed", () => {
   expect([readFileSync(`${path}.1`, "utf8"), readFileSync(path, "utf8")]).toEqual(["one\ntwo\n", "three\n"]);
 });
 
-test.runIf(existsSync("/proc/self"))("a log that rotates gives up where no folder can be made", () => {
+test.runIf(existsSync("/proc/self"))("a rotating log fails if its directory cannot be created", () => {
   expect(() => new LogFile("/proc/none/etcd.log", ROTATION)).toThrow("/proc/none");
 });
 
-test("the names in a configuration of rotation may have any case", () => {
+test("the keys of a rotation configuration are case-insensitive", () => {
   const { maxBytes, maxBackups, maxAgeMs } = parseRotation('{"MaxSize": 5, "maxBackups": 3, "maxage": null}');
   expect([maxBytes, maxBackups, maxAgeMs]).toEqual([5 * 1024 * 1024, 3, 0]);
 });
 
-describe("a configuration of rotation is refused", () => {
+describe("an invalid rotation configuration is rejected", () => {
   test.each([
     [["default"], "{}", "--log-outputs requires a single file path when --log-rotate-config-json is defined"],
     [

@@ -32,7 +32,7 @@ describe("logger", () => {
     expect(lines[0].endsWith("\n")).toBe(true);
   });
 
-  test("a line that may be left out in a flood names who writes it", () => {
+  test("a rate-limited line names its caller", () => {
     const { lines, logger } = capture("json");
     new LimitedLog(logger, { now: () => 0 }).warn("again", () => ({}));
     expect(JSON.parse(lines[0]).caller).toMatch(/^logging\/logger\.test\.ts:\d+$/);
@@ -44,14 +44,14 @@ describe("logger", () => {
     expect(JSON.parse(lines[0])).toMatchObject({ error: "boom", stack: "Error: boom\n    at there" });
   });
 
-  test("cuts long values, which clients may have chosen", () => {
+  test("truncates long values, which clients may control", () => {
     const { lines, logger } = capture("json");
     logger.warn("invalid authentication was requested", { user: "u".repeat(1_000_000) });
     expect(lines[0].length).toBeLessThan(5000);
     expect(lines[0]).toContain("uu... (1000000 characters)");
   });
 
-  test("writes the console form with tabs", () => {
+  test("writes the console format with tabs", () => {
     const { lines, logger } = capture("console");
     logger.warn("slow", { took: "1s", urls: ["a,b", "c"] });
     logger.fatal("gone");
@@ -60,7 +60,7 @@ describe("logger", () => {
     expect(lines[1]).toMatch(/^\S+Z\tfatal\tlogging\/logger\.test\.ts:\d+\tgone\n$/);
   });
 
-  test("drops what is below the level", () => {
+  test("drops lines below the log level", () => {
     const { lines, logger } = capture("json");
     logger.debug("quiet");
     expect(lines).toEqual([]);

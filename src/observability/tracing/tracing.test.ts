@@ -90,7 +90,7 @@ test("a call belongs to the trace of its caller", async () => {
   expect(collector.spans[0].tookMs).toBeGreaterThan(0);
 });
 
-test("the rate is for calls whose caller has not decided", async () => {
+test("the sampling rate applies to calls whose caller has made no sampling decision", async () => {
   const [nothing, collector] = [await collect(), await collect()];
   const [none, all] = [await serve(nothing.address, 0), await serve(collector.address, 1_000_000)];
   for (const header of [undefined, `00-${TRACE}-${CALLER}-00`, `00-${"0".repeat(32)}-${CALLER}-01`, "?"]) {
@@ -104,7 +104,7 @@ test("the rate is for calls whose caller has not decided", async () => {
   expect(new Set(collector.spans.map(({ traceId }) => traceId)).size).toBe(3);
 });
 
-test("without a collector the calls are answered, and one line tells of the loss", async () => {
+test("without a collector calls are still served, and one line reports the lost spans", async () => {
   const collector = await collect();
   const { address } = collector;
   await collector.close();
@@ -114,7 +114,7 @@ test("without a collector the calls are answered, and one line tells of the loss
   expect(losses()).toEqual([expect.objectContaining({ level: "warn", collector: address })]);
 });
 
-test("spans beyond the queue are dropped", async () => {
+test("spans are dropped when the queue is full", async () => {
   const collector = await collect();
   const tracing = { ...defaultConfig().tracing, address: collector.address };
   const exporter = new SpanExporter(tracing, loggerOfLines());

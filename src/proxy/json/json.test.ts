@@ -29,7 +29,7 @@ async function read<D extends DescMessage>(schema: D, text: string | Buffer, siz
 
 const RANGE = rpcpb.RangeRequestSchema;
 
-test("a body has objects, which may come in any pieces", async () => {
+test("a body is split into its objects, however it is chunked", async () => {
   const text = ' {"key":"YQ==","x":"\\"}{"}\n{"limit":5,"y":[{},{"z":2}]}  {}';
   for (const size of [1, 7, 1000]) {
     expect(await read(RANGE, text, size)).toMatchObject([
@@ -41,7 +41,7 @@ test("a body has objects, which may come in any pieces", async () => {
   expect(await read(RANGE, "")).toEqual([]);
 });
 
-test("a request has either spelling of names, numbers as strings or not, and unknown fields", async () => {
+test("a request may use either spelling of names, quoted or bare numbers, and unknown fields", async () => {
   const text =
     '{"key":"_-8","rangeEnd":"YQ==","limit":1e2,"revision":"7","sort_order":"DESCEND","sortTarget":"NEW","x":{"y":[1]}}';
   expect(await read(RANGE, text)).toMatchObject([
@@ -55,14 +55,14 @@ test("a request has either spelling of names, numbers as strings or not, and unk
   ]);
 });
 
-test("null is as if left out", async () => {
+test("null is treated as an omitted field", async () => {
   const text =
     '{"success":[{"request_put":null,"request_range":{"key":"YQ==","limit":null}}],"failure":null}';
   const request = { case: "requestRange", value: { key: utf8("a"), limit: 0n } };
   expect(await read(rpcpb.TxnRequestSchema, text)).toMatchObject([{ success: [{ request }], failure: [] }]);
 });
 
-test("no digit of a long number is lost, and none in a text is taken for one", async () => {
+test("a long number loses no digits, and digits in a string are not treated as a number", async () => {
   expect(await read(RANGE, '{"limit":9007199254740993,"revision": -9007199254740993 }')).toMatchObject([
     { limit: 9007199254740993n, revision: -9007199254740993n },
   ]);
@@ -81,11 +81,11 @@ test.each([
   ["[]", "RangeRequest"],
   ["nonsense", "something else than JSON objects"],
   [`{"x":[${Array(300_000).fill("{}").join()}]}`, "more than 500000 names and values"],
-])("a request is refused with the fault: %.20s", async (text, fault) => {
+])("an invalid request is rejected with the cause: %.20s", async (text, fault) => {
   expect(await read(RANGE, text)).toContain(fault);
 });
 
-test("names are in UTF-8, escaped or not", async () => {
+test("names are decoded as UTF-8, escaped or not", async () => {
   const schema = rpcpb.AuthUserAddRequestSchema;
   expect(await read(schema, '{"name":"Jürgen 😀\\ud83d\\ude00 \ufffd"}')).toMatchObject([
     { name: "Jürgen 😀😀 \ufffd" },
@@ -95,7 +95,7 @@ test("names are in UTF-8, escaped or not", async () => {
   expect(await read(schema, '{"name":"\\ud83d"}')).toContain("invalid UTF8");
 });
 
-test("a response is printed as protobuf prescribes, whole or in pieces", () => {
+test("a response is printed as protobuf prescribes, whole or in chunks", () => {
   const schema = rpcpb.WatchResponseSchema;
   const text =
     '{"header":{"cluster_id":"18446744073709551615","revision":"-1"},"watch_id":"5","created":true,"cancel_reason":"\\"é",' +

@@ -21,14 +21,14 @@ function problem(index: number, term: number, state: ConfState, logs: Record<str
 const THREE = new ConfState([1n, 2n, 3n]);
 
 describe("a commit", () => {
-  test("needs a majority", () => {
+  test("needs a quorum", () => {
     const logs = { 1: logOf([1, 1]), 2: logOf([1]) };
     expect(problem(2, 1, THREE, logs)).toBe("it is on 1 of 3 voters");
     expect(problem(2, 1, THREE, { ...logs, 3: logOf([1, 1]) })).toBeUndefined();
     expect(problem(1, 1, THREE, { ...logs, 2: logOf([1, 1, 1], 3) })).toBeUndefined();
   });
 
-  test("does not count learners, nor another entry at the same place", () => {
+  test("does not count learners, nor another entry at the same index", () => {
     const state = new ConfState([1n, 2n, 3n], [4n]);
     const logs = { 1: logOf([1, 2]), 2: logOf([1]), 3: logOf([1, 1]), 4: logOf([1, 2]) };
     expect(problem(2, 2, state, logs)).toBe("it is on 1 of 3 voters");

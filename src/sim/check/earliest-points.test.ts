@@ -33,7 +33,7 @@ function linearizable(seed: number): History {
   return script.history;
 }
 
-describe("a history without times of its entries", () => {
+describe("a history without entry timestamps", () => {
   test("is accepted if some order explains it", () => {
     const script = new Script();
     script.put("a", "1", { called: 1000, returned: 1100 });
@@ -46,7 +46,7 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).toEqual([]);
   });
 
-  test("is accepted if of two equal writes the first was answered last", () => {
+  test("is accepted if the first of two equal writes returned last", () => {
     const script = new Script();
     script.write(deleteOp("a"), { called: 1000, returned: 1400 });
     script.write(deleteOp("b"), { called: 1010, returned: 1100 });
@@ -54,7 +54,7 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).toEqual([]);
   });
 
-  test("is accepted if of two equal writes the second was called first and answered last", () => {
+  test("is accepted if the second of two equal writes was called first and returned last", () => {
     const script = new Script();
     script.write(deleteOp("a"), { called: 1100, returned: 1110 });
     script.write(deleteOp("b"), { called: 1200, returned: 1210 });
@@ -62,7 +62,7 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).toEqual([]);
   });
 
-  test("is refused if two equal writes were answered before the call of a write that the log has between them", () => {
+  test("is rejected if two equal writes returned before the call of a write that the log has between them", () => {
     const script = new Script();
     script.write(deleteOp("a"), { called: 1100, returned: 1110 });
     script.write(deleteOp("b"), { called: 1200, returned: 1210 });
@@ -70,18 +70,18 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).not.toEqual([]);
   });
 
-  test("is refused if the log has a write twice that was called once", () => {
+  test("is rejected if the log has a write twice that was called once", () => {
     const script = new Script();
     script.write(deleteOp("a"), { called: 1000, returned: 1400 });
     script.entry(deleteOp("a"));
     expect(check(script.history)).toHaveLength(1);
   });
 
-  test("is accepted whenever each call took effect while it lasted, however many are equal", () => {
+  test("is accepted whenever each call took effect before it returned, however many are equal", () => {
     for (let seed = 1; seed <= 2000; seed++) expect(check(linearizable(seed)), `seed ${seed}`).toEqual([]);
   });
 
-  test("is accepted if an equal write was never answered, whether it has an entry or not", () => {
+  test("is accepted if an equal write never returned, whether it has an entry or not", () => {
     for (const hasEntry of [true, false]) {
       const script = new Script();
       if (hasEntry) script.write(deleteOp("a"), { called: 1000, outcome: UNKNOWN });
@@ -100,7 +100,7 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).toEqual([]);
   });
 
-  test("is refused if a read misses a write that was acknowledged before", () => {
+  test("is rejected if a read misses a write that was acknowledged before", () => {
     const script = new Script();
     script.put("a", "1", { called: 1000, returned: 1010 });
     const { outcome } = script.read(rangeOp("a"), { called: 1012, returned: 1014 });
@@ -109,7 +109,7 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).not.toEqual([]);
   });
 
-  test("is refused if a read shows a write before it was asked for", () => {
+  test("is rejected if a read shows a write before it was called", () => {
     const script = new Script();
     script.put("a", "1", { called: 1000, returned: 1010 });
     script.put("a", "2", { called: 1100, returned: 1110 });
@@ -117,21 +117,21 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).not.toEqual([]);
   });
 
-  test("is refused if the log has two writes in the opposite order of their calls", () => {
+  test("is rejected if the log has two writes in the opposite order of their calls", () => {
     const script = new Script();
     script.put("a", "1", { called: 1100, returned: 1110 });
     script.put("a", "2", { called: 1000, returned: 1010 });
     expect(check(script.history)).not.toEqual([]);
   });
 
-  test("is refused if an acknowledged write is not in the log", () => {
+  test("is rejected if an acknowledged write is not in the log", () => {
     const script = new Script();
     script.put("a", "1");
     script.history.log.clear();
     expect(check(script.history)).toHaveLength(1);
   });
 
-  test("may have a transaction that did not come to its range of a compacted revision", () => {
+  test("may have a transaction that did not execute its range of a compacted revision", () => {
     const script = new Script();
     script.put("a", "1");
     script.put("a", "2");
@@ -142,7 +142,7 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).toEqual([]);
   });
 
-  test("may have a lease that expired before a call to revoke it, which was never answered", () => {
+  test("may have a lease that expired before a revocation that never returned", () => {
     const script = new Script();
     script.write({ type: "leaseGrant", id: 7n, ttl: 2 });
     script.entry({ type: "leaseRevoke", id: 7n });
@@ -151,7 +151,7 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).toEqual([]);
   });
 
-  test("may refuse a read of a revision that did not exist when it was called", () => {
+  test("may reject a read of a revision that did not exist when it was called", () => {
     const script = new Script();
     script.put("a", "1", { called: 1000, returned: 1100 });
     const text = "etcdserver: mvcc: required revision is a future revision";
@@ -159,7 +159,7 @@ describe("a history without times of its entries", () => {
     expect(check(script.history)).toEqual([]);
   });
 
-  test("has the expiries that nothing shows at its end, where watchers no longer wait for them", () => {
+  test("has unobserved expiries placed at its end, where watchers no longer wait for them", () => {
     const script = new Script();
     script.write({ type: "leaseGrant", id: 7n, ttl: 2 });
     script.write({ type: "leaseGrant", id: 8n, ttl: 2 });

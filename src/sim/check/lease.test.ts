@@ -55,7 +55,7 @@ function none(script: Script): void {
   expect(findings(lease, script.history)).toEqual([]);
 }
 
-describe("never early", () => {
+describe("a lease never expires early", () => {
   test("a lease lives for its TTL after the grant, within the drift of clocks", () => {
     const good = granted();
     expire(good, GRANTED + 10_000);
@@ -68,7 +68,7 @@ describe("never early", () => {
     only(bad, /never early: lease 7 \(TTL 10 s\) expired 9800 ms after its grant/);
   });
 
-  test("and after every renewal that was answered", () => {
+  test("a lease lives for its TTL after every acknowledged renewal", () => {
     const good = granted();
     renew(good, 8000);
     expire(good, 18_001);
@@ -83,7 +83,7 @@ describe("never early", () => {
     none(unanswered);
   });
 
-  test("a new leader gives the full time again, or what a checkpoint left: an older leader's revocation has no effect", () => {
+  test("a new leader grants the full TTL or the checkpointed rest, and an older leader's revocation has no effect", () => {
     const good = granted();
     good.event("leader", 1, 9000, "3");
     good.term = 3;
@@ -96,7 +96,7 @@ describe("never early", () => {
     only(bad, /expired 2500 ms after the leader of term 3 was elected, who owed it 9899 ms/);
   });
 
-  test("what a client revokes may go at any time", () => {
+  test("a lease that a client revokes may end at any time", () => {
     const script = granted();
     revoke(script, 2000);
     none(script);
@@ -106,8 +106,8 @@ describe("never early", () => {
   });
 });
 
-describe("never forgotten", () => {
-  test("a lease ends in time once there are no faults any more", () => {
+describe("a lease always expires eventually", () => {
+  test("a lease expires on time once the faults have stopped", () => {
     const good = granted();
     expire(good, 31_000);
     good.finish(20_000);
@@ -121,7 +121,7 @@ describe("never forgotten", () => {
     only(never, /never forgotten: lease 7 \(TTL 10 s\) was still there 30000 ms after/);
   });
 
-  test("renewals, even possible ones, and elections put it off", () => {
+  test("renewals, even unconfirmed ones, and elections postpone the expiry", () => {
     for (const outcome of [renewal(TTL), UNKNOWN]) {
       const script = granted();
       renew(script, 30_000, outcome);
@@ -138,8 +138,8 @@ describe("never forgotten", () => {
   });
 });
 
-describe("what members say of a lease", () => {
-  test("a dead one cannot be renewed, a live one is not denied", () => {
+describe("what members report about a lease", () => {
+  test("an expired lease cannot be renewed, and a live one is not reported as missing", () => {
     const good = granted();
     renew(good, 2000);
     revoke(good, 3000);
@@ -157,13 +157,13 @@ describe("what members say of a lease", () => {
     only(unheard, /but was never granted/);
   });
 
-  test("its granted TTL stays", () => {
+  test("its granted TTL does not change", () => {
     const script = granted();
     renew(script, 2000, renewal(5));
     only(script, /lease 7 has TTL 5, but 10 was granted/);
   });
 
-  test("its remaining time is neither more than can be nor less than was promised", () => {
+  test("its remaining TTL is neither more than is possible nor less than was promised", () => {
     const good = granted();
     renew(good, 8000);
     remaining(good, 9000, { ttl: 8 });
@@ -180,7 +180,7 @@ describe("what members say of a lease", () => {
     only(gone, /lease 7 was denied/);
   });
 
-  test("after an election it has what a checkpoint left", () => {
+  test("after an election it has the checkpointed remaining TTL", () => {
     const told = (ttl: number, change: (script: Script) => void = () => {}) => {
       const script = granted();
       script.checkpoint(ID, 4, 7000);
@@ -222,7 +222,7 @@ describe("what members say of a lease", () => {
     only(stale, /has keys \[a b\], at revision 4 \[a\] are attached/);
   });
 
-  test("the list is that of some moment", () => {
+  test("the list of leases matches some point in time", () => {
     const list = (...ids: bigint[]) => {
       const script = granted();
       script.write({ type: "leaseGrant", id: 8n, ttl: TTL });
@@ -238,7 +238,7 @@ describe("what members say of a lease", () => {
 });
 
 describe("the log", () => {
-  test("has the grants and revocations that were answered, and no other grants", () => {
+  test("has the acknowledged grants and revocations, and no other grants", () => {
     const lost = granted();
     const result = { type: "leaseGrant", revision: 3, id: 9n, ttl: TTL } as const;
     lost.call({ type: "leaseGrant", id: 0n, ttl: TTL }, { kind: "ok", result });
@@ -304,7 +304,7 @@ describe("attachment at the end", () => {
     expect(messages[0]).toMatch(/member 2: key a hangs on lease 7, which is gone/);
   });
 
-  test("keys that were deleted or put without a lease are free of it", () => {
+  test("excludes keys that were deleted or put without a lease", () => {
     const script = granted();
     script.write(deleteOp("a"));
     script.put("b", "free");

@@ -50,7 +50,7 @@ describe("a linearizable history", () => {
     expect(findings(linearizability, goodScript().history)).toEqual([]);
   });
 
-  test("may hold unknown calls that happened, happened late, or never happened", () => {
+  test("may contain calls with an unknown outcome that took effect, took effect late, or never did", () => {
     const messages = bad((script) => {
       script.put("u", "happened", { outcome: UNKNOWN });
       script.put("u", "late", { called: 2000, applied: 9000, returned: 2002, outcome: UNKNOWN });
@@ -59,7 +59,7 @@ describe("a linearizable history", () => {
     expect(messages).toEqual([]);
   });
 
-  test("may refuse for want of space, before the log or when the entry is applied", () => {
+  test("may reject a write for lack of space, before it is proposed or when it is applied", () => {
     const messages = bad((script) => {
       script.put("s", "before", { applied: Number.POSITIVE_INFINITY, outcome: refusal(Refusal.NoSpace) });
       script.raiseNoSpace();
@@ -79,7 +79,7 @@ describe("a linearizable history", () => {
     expect(messages).toEqual([]);
   });
 
-  test("matches many equal calls to their entries, whichever was first to be answered", () => {
+  test("matches many equal calls to their entries, whichever returned first", () => {
     const messages = bad((script) => {
       const from = script.now;
       for (let i = 0; i < 10; i++)
@@ -105,7 +105,7 @@ describe("a linearizable history", () => {
 });
 
 describe("writes", () => {
-  test("an answer without an entry", () => {
+  test("a response without an entry is a violation", () => {
     const result = { type: "put", revision: 99, prevKv: undefined } as const;
     only(
       bad((script) => script.call(putOp("lost", "x"), { kind: "ok", result })),
@@ -113,18 +113,18 @@ describe("writes", () => {
     );
   });
 
-  test("an answer before any member has applied the entry", () => {
+  test("a response before any member has applied the entry is a violation", () => {
     const messages = bad((script) => script.put("a", "x", { called: 5000, applied: 5010, returned: 5005 }));
     expect(messages[0]).toMatch(/the answer came before any member had applied the entry/);
   });
 
-  test("an effect before its call", () => {
+  test("an effect before its call is a violation", () => {
     expect(bad((script) => script.put("a", "x", { called: 5000, applied: 4000 }))[0]).toMatch(
       /the entry was applied before the call/,
     );
   });
 
-  test("a wrong revision, a wrong previous value, a wrong branch, a wrong inner response", () => {
+  test("a wrong revision, previous value, branch or inner response is a violation", () => {
     const edit =
       (at: number, change: (result: ReturnType<typeof okResult>) => object) => (script: Script) => {
         const operation = script.history.operations[at];
@@ -144,14 +144,14 @@ describe("writes", () => {
     expect(bad(edit(7, () => ({ deleted: 1 })))[0]).toMatch(/deleted is 1, not 0/);
   });
 
-  test("an entry without a call", () => {
+  test("an entry without a call is a violation", () => {
     only(
       bad((script) => script.entry(putOp("ghost", "x"))),
       /entry \d+ \(put\) took effect at revision \d+, but no call that could own it is left/,
     );
   });
 
-  test("a call that happened twice", () => {
+  test("a call that took effect twice is a violation", () => {
     only(
       bad((script) => {
         script.put("twice", "x", { outcome: UNKNOWN });
@@ -161,20 +161,20 @@ describe("writes", () => {
     );
   });
 
-  test("a refused call that happened", () => {
+  test("a rejected call that took effect is a violation", () => {
     only(
       bad((script) => script.put("a", "x", { outcome: refusal("etcdserver: too many requests") })),
       /no call that could own it is left/,
     );
   });
 
-  test("a refusal that the state does not explain", () => {
+  test("a rejection that the state does not explain is a violation", () => {
     expect(bad((script) => script.put("a", "x", { outcome: refusal(Refusal.LeaseNotFound) }))[0]).toMatch(
       /was refused, but refused \(etcdserver: requested lease not found\), not success/,
     );
   });
 
-  test("a success that the state does not explain", () => {
+  test("a success that the state does not explain is a violation", () => {
     const result = { type: "put", revision: 5, prevKv: undefined } as const;
     expect(
       bad((script) => script.put("x", "x", { op: { lease: 5n }, outcome: { kind: "ok", result } }))[0],
@@ -183,7 +183,7 @@ describe("writes", () => {
 });
 
 describe("reads", () => {
-  test("a value that is not the one at its revision", () => {
+  test("a value other than the one at its revision is a violation", () => {
     only(
       bad((script) => {
         const result = script.model.range(rangeOp("a"));
@@ -194,7 +194,7 @@ describe("reads", () => {
     );
   });
 
-  test("a stale read: older than what had been applied before the call", () => {
+  test("a read that is older than what was applied before its call is a violation", () => {
     only(
       bad((script) => {
         const result = script.model.range(rangeOp("a"));
@@ -205,7 +205,7 @@ describe("reads", () => {
     );
   });
 
-  test("a read of the future: newer than anything applied by its return", () => {
+  test("a read that is newer than anything applied by its return is a violation", () => {
     only(
       bad((script) => {
         const { now } = script;
@@ -216,7 +216,7 @@ describe("reads", () => {
     );
   });
 
-  test("a serializable read that fits no revision", () => {
+  test("a serializable read that matches no revision is a violation", () => {
     only(
       bad((script) => {
         const result = script.model.range(rangeOp("a", { serializable: true }));
@@ -233,7 +233,7 @@ describe("reads", () => {
     );
   });
 
-  test("a compacted revision that is read, and one that is refused without being compacted", () => {
+  test("reading a compacted revision, or rejecting an uncompacted one, is a violation", () => {
     only(
       bad((script) => script.read(rangeOp("a", { revision: 2 }))),
       /of revision 2 was answered, but 3 was compacted before/,
@@ -244,14 +244,14 @@ describe("reads", () => {
     );
   });
 
-  test("a revision refused as of the future that was there", () => {
+  test("rejecting an existing revision as a future one is a violation", () => {
     only(
       bad((script) => script.call(rangeOp("a", { revision: 5 }), refusal(Refusal.FutureRev))),
       /was refused as of the future, but 5 was there/,
     );
   });
 
-  test("a read-only transaction whose branch or reads are wrong", () => {
+  test("a read-only transaction with a wrong branch or wrong reads is a violation", () => {
     const op: TxnOp = { type: "txn", compare: [ABSENT], success: [rangeOp("a")], failure: [rangeOp("n")] };
     const check = (change: (history: Script) => object) =>
       bad((script) => {
@@ -291,7 +291,7 @@ describe("reads", () => {
   });
 });
 
-describe("what one member says", () => {
+describe("the responses of one member", () => {
   function twoReads(between: (script: Script) => void): History {
     const script = goodScript();
     const result = script.model.range(rangeOp("a", { serializable: true }));
@@ -302,7 +302,7 @@ describe("what one member says", () => {
     return script.history;
   }
 
-  test("its revision may not go back", () => {
+  test("its revision must not decrease", () => {
     only(
       findings(
         linearizability,
@@ -312,7 +312,7 @@ describe("what one member says", () => {
     );
   });
 
-  test("unless it was started again", () => {
+  test("its revision may decrease after a restart", () => {
     expect(
       findings(
         linearizability,

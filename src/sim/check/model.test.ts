@@ -45,7 +45,7 @@ describe("writes", () => {
     expect(model.get("a", 2)).toEqual(kv("a", "1", 2, 2, 1));
   });
 
-  test("takes no revision for what changes nothing", () => {
+  test("uses no revision for a write that changes nothing", () => {
     const model = new Model(2);
     expect(ok(model.apply(deleteOp("a")))).toEqual({ type: "delete", revision: 1, deleted: 0, prevKvs: [] });
     expect(ok(model.apply(txn([], [rangeOp("a"), deleteOp("x")])))?.type).toBe("txn");
@@ -82,7 +82,7 @@ describe("writes", () => {
     expect(model.lastEvents[1].prevKv).toEqual(kv("a", "1", 2, 2, 1));
   });
 
-  test("refuses a transaction as a whole, before anything is written", () => {
+  test("rejects a transaction as a whole, before anything is written", () => {
     const model = new Model(2);
     model.apply(putOp("a", "1"));
     model.apply(putOp("a", "2"));
@@ -124,14 +124,14 @@ describe("comparisons", () => {
     expect(of("lease", "!=", 0n)).toBe(false);
   });
 
-  test("takes a missing key for one of zeros, but for its value, of which nothing holds", () => {
+  test("compares a missing key as zeros, except that every comparison of its value fails", () => {
     expect(of("version", "=", 0, "x")).toBe(true);
     expect(of("mod", "<", 1, "x")).toBe(true);
     expect(of("lease", "=", 0n, "x")).toBe(true);
     expect(of("value", "!=", "1", "x")).toBe(false);
   });
 
-  test("wants every key of a range to pass", () => {
+  test("requires every key of a range to pass", () => {
     const compare = { target: "value", result: "=", key: "a", rangeEnd: "\0", operand: "2" } as const;
     expect(holds(compare)).toBe(true);
     expect(holds({ ...compare, target: "version", operand: 2 })).toBe(false);
@@ -143,7 +143,7 @@ describe("ranges", () => {
   for (const [key, value] of ["b3", "a2", "c1", "a4"]) model.apply(putOp(key, value));
   // a: create 3, mod 5, version 2, value 4; b: 2, 2, 1, 3; c: 4, 4, 1, 1
 
-  test("answers in key order, cut at the limit, with the count of all", () => {
+  test("returns keys in order up to the limit, with the total count", () => {
     const result = model.range(rangeOp("a", { ...ALL, limit: 2 }));
     expect(result).toMatchObject({ more: true, count: 3, revision: 5 });
     expect(keysOf(result)).toBe("ab");
@@ -152,7 +152,7 @@ describe("ranges", () => {
     expect(keysOf(model.range(rangeOp("a", { ...ALL, sortOrder: SortOrder.Descend })))).toBe("cba");
   });
 
-  test("sorts by other properties, upwards if no order is given, and then only what the limit lets in", () => {
+  test("sorts by other properties, ascending by default, and then only the keys within the limit", () => {
     const by = (sortTarget: number, sortOrder: number, limit = 0) =>
       keysOf(model.range(rangeOp("a", { ...ALL, sortTarget, sortOrder, limit })));
     expect(by(SortTarget.Mod, SortOrder.Descend)).toBe("acb");
@@ -162,7 +162,7 @@ describe("ranges", () => {
     expect(by(SortTarget.Value, SortOrder.None, 1)).toBe("b");
   });
 
-  test("filters before it cuts; the count does not know of filters", () => {
+  test("filters before it applies the limit, and the count ignores filters", () => {
     const result = model.range(rangeOp("a", { ...ALL, minModRevision: 4, limit: 1 }));
     expect(result).toMatchObject({ more: true, count: 3 });
     expect(keysOf(result)).toBe("a");
@@ -171,7 +171,7 @@ describe("ranges", () => {
     );
   });
 
-  test("reads the past, keys only, or nothing but the count", () => {
+  test("reads past revisions, keys only, or the count only", () => {
     expect(model.range(rangeOp("a", { revision: 3 })).kvs).toEqual([kv("a", "2", 3, 3, 1)]);
     expect(model.range(rangeOp("a", { keysOnly: true })).kvs).toEqual([kv("a", "", 3, 5, 2)]);
     expect(model.range(rangeOp("a", { ...ALL, countOnly: true, limit: 1 }))).toMatchObject({
@@ -183,7 +183,7 @@ describe("ranges", () => {
 });
 
 describe("leases, compaction, alarms", () => {
-  test("ends a lease with its keys, in their order, in one revision", () => {
+  test("revokes a lease with its keys, in key order and in one revision", () => {
     const model = new Model(2);
     expect(ok(model.apply({ type: "leaseGrant", id: 7n, ttl: 1 }))).toMatchObject({
       id: 7n,
@@ -202,7 +202,7 @@ describe("leases, compaction, alarms", () => {
     expect(model.get("b", 6)).toBeDefined();
   });
 
-  test("moves the compaction mark only forwards and not beyond the newest revision", () => {
+  test("moves the compaction revision only forwards, and not beyond the newest revision", () => {
     const model = new Model(2);
     model.apply(putOp("a", "1"));
     const compact = (revision: number) => model.apply({ type: "compact", revision, physical: false }).error;
@@ -214,7 +214,7 @@ describe("leases, compaction, alarms", () => {
     ]);
   });
 
-  test("refuses growth under NOSPACE and everything under CORRUPT", () => {
+  test("rejects growth under NOSPACE and everything under CORRUPT", () => {
     const model = new Model(2);
     const alarm = (raise: boolean, type: number) =>
       model.apply({ type: "alarmChange", raise, alarm: type, memberId: 9n });

@@ -71,7 +71,7 @@ describe("a good history", () => {
 describe("agreement", () => {
   const find = (history: History) => findings(agreement, history)[0];
 
-  test("same entry, same outcome, on every member", () => {
+  test("the same entry must have the same outcome on every member", () => {
     const other = (more: object) =>
       changed((history) => {
         history.applied[4] = { ...history.applied[4], ...more };
@@ -84,14 +84,14 @@ describe("agreement", () => {
     expect(find(other({ index: 99 }))).toMatch(/applied entry 99, which is not in the history/);
   });
 
-  test("in order, each once in a life", () => {
+  test("entries must be applied in order, and once per run", () => {
     const again = (life: number) =>
       changed((history) => history.applied.push({ ...history.applied[0], life, time: 99_000 }));
     expect(find(again(1))).toMatch(/member 0 \(life 1\) applied entry 11 after/);
     expect(find(again(2))).toBeUndefined();
   });
 
-  test("one HashKV for one revision and mark", () => {
+  test("HashKV must be equal for the same revision and compaction revision", () => {
     const hash = (hashRevision: number, compactRevision: number, value: number) =>
       changed((history) => {
         const result = { type: "hashKv", revision: 5, hash: value, hashRevision, compactRevision } as const;
@@ -103,7 +103,7 @@ describe("agreement", () => {
     expect(find(hash(4, 3, 1))).toBeUndefined();
   });
 
-  test("members are alike at rest, in every respect", () => {
+  test("idle members must be identical in every respect", () => {
     const respects: Partial<FinalState>[] = [
       { appliedIndex: 3 },
       { revision: 4 },
@@ -125,7 +125,7 @@ describe("agreement", () => {
     }
   });
 
-  test("and what the model makes of the log, even if they are all wrong", () => {
+  test("members must match the model's replay of the log, even if they all agree", () => {
     const all = (more: Partial<FinalState>) =>
       changed((history) => {
         history.finals.splice(0, 3, ...history.finals.map((one) => ({ ...one, ...more })));
@@ -165,19 +165,19 @@ describe("durability", () => {
     expect(find(seen("delete", 2))).toMatch(/showed that a was deleted at 2: it was not/);
   });
 
-  test("no entry that clients saw the effect of is replaced in a later life", () => {
+  test("an entry whose effect clients saw must not be replaced after a restart", () => {
     const replaced = changed((history) => {
       history.applied.push({ ...history.applied[0], life: 2, time: 9000, entryHash: 1 });
     });
     expect(find(replaced)).toMatch(/entry 11, whose effect clients had seen, was replaced/);
   });
 
-  test("no member ends short of what clients saw", () => {
+  test("no member may end up behind what clients saw", () => {
     expect(find(final(1, { revision: 3 }))).toMatch(/member 1 ended at revision 3; clients had seen 5/);
     expect(find(final(1, { appliedIndex: 12 }))).toMatch(/member 1 ended at entry 12; 15 was acknowledged/);
   });
 
-  test("no member ends with other keys than the log makes", () => {
+  test("no member may end up with other keys than the log produces", () => {
     const [kv] = goodHistory().finals[0].kvs;
     expect(find(final(0, { kvs: [] }))).toMatch(/member 0 ended without a=2@4/);
     expect(find(final(0, { kvs: [{ ...kv, value: "x" }] }))).toMatch(/a is a=x@4.*, not a=2@4/);
@@ -191,13 +191,13 @@ describe("raft history", () => {
     history.memberEvents.push({ time, member, kind: "leader", detail: String(term) });
   };
 
-  test("one leader in a term, and terms that rise", () => {
+  test("a term has at most one leader, and terms increase", () => {
     expect(find(changed(leader(1, 2, 2000)))).toMatch(/members 0 and 1 both led term 2/);
     expect(find(changed(leader(0, 1, 2000)))).toMatch(/member 0 led term 1 after term 2/);
     expect(find(changed(leader(1, 3, 2000)))).toBeUndefined();
   });
 
-  test("terms do not fall along the log, and each had a leader", () => {
+  test("terms do not decrease along the log, and each had a leader", () => {
     const withTerms = (...terms: number[]) =>
       changed((history) => {
         leader(1, 3, 600)(history);
@@ -245,7 +245,7 @@ describe("liveness", () => {
       });
     });
 
-  test("calls of the second phase are answered in 10 s", () => {
+  test("calls of the second phase return within 10 s", () => {
     expect(find(late(9000))).toBeUndefined();
     expect(find(late(11_000))).toMatch(/call 0 \(put to member 0\) had no answer for 11000 ms/);
     expect(find(late(Number.POSITIVE_INFINITY))).toMatch(/had no answer/);
@@ -283,7 +283,7 @@ describe("liveness", () => {
     expect(find(failing(6, { ...noLeader, isDefinite: true }))).toBeUndefined();
   });
 
-  test("members stay, and are there at the end", () => {
+  test("members keep running until the end", () => {
     const ended = changed((history) => {
       const time = history.livenessFrom + 11_000;
       history.memberEvents.push({ time, member: 1, kind: "fatal", detail: "Panic: no" });
@@ -294,7 +294,7 @@ describe("liveness", () => {
 });
 
 describe("resources", () => {
-  test("are given back", () => {
+  test("are released", () => {
     expect(findings(resources, final(1, { resources: { watchers: 2 } }))).toEqual([
       "member 1 still has 2 watchers after all clients have gone",
     ]);

@@ -83,7 +83,7 @@ describe("a good stream", () => {
 });
 
 describe("events", () => {
-  test("ordered: none after a later one", () => {
+  test("ordered: no event follows a later one", () => {
     only(
       check((stream, at) =>
         stream.created(1, 2, LATE).events(1, LATE, at(2)).events(1, LATE, at(3)).events(1, LATE, at(2)),
@@ -92,21 +92,21 @@ describe("events", () => {
     );
   });
 
-  test("unique: none twice", () => {
+  test("unique: no event is delivered twice", () => {
     only(
       check((stream, at) => stream.created(1, 2, LATE).events(1, LATE, at(2)).events(1, LATE, at(2))),
       /unique: put a@2 came again/,
     );
   });
 
-  test("reliable: none left out", () => {
+  test("reliable: no event is skipped", () => {
     only(
       check((stream, at) => stream.created(1, 2, LATE).events(1, LATE, at(2)).events(1, LATE, at(5))),
       /reliable: delete a@5 came, but not put b@3/,
     );
   });
 
-  test("resumable: the first is the first", () => {
+  test("resumable: a watch starts with the first event from its revision", () => {
     only(
       check((stream, at) => stream.created(1, 2, LATE).events(1, LATE, at(3))),
       /resumable: put b@3 came, but not put a@2/,
@@ -124,7 +124,7 @@ describe("events", () => {
     );
   });
 
-  test("filter: nothing older than the start, of other keys, or of a kind that is not wanted", () => {
+  test("filtered: no event precedes the start, concerns other keys, or has an excluded type", () => {
     const ask = createAsk({ rangeEnd: "c", startRevision: 3 });
     only(
       check((stream, at) => stream.created(1, 2, LATE).events(1, LATE, at(2)), [ask]),
@@ -145,7 +145,7 @@ describe("events", () => {
     expect(check(onlyDeletes, [{ ...ask, noPut: true }])).toEqual([]);
   });
 
-  test("are those of the log: value, create flag, kind, existence", () => {
+  test("match the log in value, create flag, type and existence", () => {
     const changed = (change: (event: WatchEventRecord) => WatchEventRecord) =>
       check((stream, at) => stream.created(1, 2, LATE).events(1, LATE, at(2).map(change)));
     only(
@@ -166,7 +166,7 @@ describe("events", () => {
     );
   });
 
-  test("are shown when they are committed, under a header not older than they are", () => {
+  test("are delivered once committed, under a header that is not older than they are", () => {
     const early: Tell = (stream, at) => stream.created(1, 1, 1000).events(1, 1000.5, at(2), { revision: 1 });
     expect(check(early)[0]).toMatch(/header says 1, below its event of 2/);
     only(
@@ -175,7 +175,7 @@ describe("events", () => {
     );
   });
 
-  test("carry the previous value, if asked for; it may be compacted away", () => {
+  test("carry the previous value on request, unless it was compacted", () => {
     const ask = createAsk({ rangeEnd: "c", startRevision: 5, prevKv: true });
     const withPrev: Tell = (stream, _at, script) => {
       const previous = (key: string) => script.model.get(key, 4);
@@ -203,7 +203,7 @@ describe("events", () => {
 describe("progress", () => {
   const ask = createAsk({ rangeEnd: "c", progressNotify: true });
 
-  test("passes over nothing", () => {
+  test("skips no event", () => {
     expect(
       check((stream, at) => stream.created(1, 2, LATE).events(1, LATE, at(2)).progress(1, 2, LATE), [ask]),
     ).toEqual([]);
@@ -213,7 +213,7 @@ describe("progress", () => {
     );
   });
 
-  test("for the whole stream holds for all of its watchers, and is asked for", () => {
+  test("for the whole stream holds for all of its watchers, and comes only on request", () => {
     const asks: WatchStreamRecord["asks"] = [
       createAsk({ rangeEnd: "c" }),
       createAsk({ watchId: 2, key: "c", rangeEnd: "" }),
@@ -237,7 +237,7 @@ describe("progress", () => {
     );
   });
 
-  test("does not come to a watcher of the future, or to one that wants none, and does not go back", () => {
+  test("never decreases, and is not sent to a watcher of a future revision or to one that did not ask for it", () => {
     only(
       check((stream) => stream.created(1, 2, LATE).progress(1, 3, LATE), [{ ...ask, startRevision: 9 }]),
       /bookmarkable: notice of 3 to a watcher from 9 on/,
@@ -275,7 +275,7 @@ describe("created and canceled", () => {
     );
   });
 
-  test("refusals have a cause, and causes a refusal", () => {
+  test("a watch is rejected exactly if there is a cause", () => {
     const refuse: Tell = (stream) => stream.created(-1, 2, LATE, { canceled: true, cancelReason: "no" });
     only(check(refuse), /refused without a cause/);
     for (const broken of [{ startRevision: -1 }, { rangeEnd: "a" }]) {
@@ -294,7 +294,7 @@ describe("created and canceled", () => {
     ).toEqual([]);
   });
 
-  test("a cancellation is asked for, and ends the watcher", () => {
+  test("a cancellation must be requested, and ends the watcher", () => {
     const asks: WatchStreamRecord["asks"] = [
       createAsk({ rangeEnd: "c" }),
       { kind: "cancel", time: 5, watchId: 1 },
@@ -318,7 +318,7 @@ describe("compaction", () => {
   const cancel = (stream: StreamScript, compactRevision: number, more = {}) =>
     stream.response({ time: LATE, canceled: true, revision: 0, compactRevision, ...more });
 
-  test("cancels a watcher that lacks what is gone", () => {
+  test("cancels a watcher that still needs compacted events", () => {
     expect(
       check((stream, at, script) => {
         compact(script, 5);
@@ -328,7 +328,7 @@ describe("compaction", () => {
     ).toEqual([]);
   });
 
-  test("cancels no other watcher, and gives the right mark and reason", () => {
+  test("cancels no other watcher, and gives the right compaction revision and reason", () => {
     only(
       check((stream, at, script) => {
         compact(script, 5);
@@ -355,7 +355,7 @@ describe("compaction", () => {
     );
   });
 
-  test("leaves no events for a watcher that begins below its member's mark", () => {
+  test("leaves no events for a watcher that starts below its member's compaction revision", () => {
     const below = createAsk({ rangeEnd: "c", time: 5000, startRevision: 3 });
     only(
       check(
@@ -378,11 +378,11 @@ describe("a stream that works to the end", () => {
     return script.finish();
   }
 
-  test("has everything", () => {
+  test("has delivered every event", () => {
     expect(findings(watch, atRest(good))).toEqual([]);
   });
 
-  test("is not silent: events, creations and cancellations come", () => {
+  test("must deliver its events, creations and cancellations", () => {
     const short: Tell = (stream, at) => stream.created(1, 2, 1100).events(1, 1100, [...at(2), ...at(3)]);
     only(findings(watch, atRest(short)), /silence: delete a@5 never came/);
     only(
@@ -399,7 +399,7 @@ describe("a stream that works to the end", () => {
     only(findings(watch, atRest(good, asks)), /a cancellation was never answered/);
   });
 
-  test("is left in peace if it was stalled, or broke", () => {
+  test("is not checked if it stalled or broke", () => {
     const short: Tell = (stream, at) => stream.created(1, 2, 1100).events(1, 1100, at(2));
     const stalled = atRest(short);
     stalled.watches[0].stalls.push({ from: 1200, to: Number.POSITIVE_INFINITY });

@@ -44,7 +44,7 @@ describe("the crash model", () => {
     { maxLength: 25 },
   );
 
-  test("a sector is what the last good sync saved, or something written since; what a sync lost is gone", async () => {
+  test("a sector holds what the last successful fsync saved or a later write, and what an fsync lost is gone", async () => {
     await fc.assert(
       fc.asyncProperty(steps, fc.integer(), async (list, seed) => {
         const disk = new FaultyDisk();
@@ -82,7 +82,7 @@ describe("the crash model", () => {
     );
   });
 
-  test("names survive from some point on, a rename never by half", async () => {
+  test("directory changes survive up to some point, and a rename is atomic", async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < cases(40); seed++) {
       const disk = new FaultyDisk();

@@ -10,7 +10,7 @@ import { search } from "./search.js";
 
 const LIMITS = { statesMax: 1e6, endsAtMs: Number.POSITIVE_INFINITY };
 
-test("two members keep all promises in every state, whatever is lost and whenever the power fails", () => {
+test("two members keep all invariants in every state, whatever is lost and whenever the power fails", () => {
   const bounds = { name: "pair", members: 2, messages: 2, timeouts: 1, writes: 1, crashes: 1 };
   const { isComplete, found, states } = search(bounds, LIMITS);
   expect(found).toBeUndefined();
@@ -18,7 +18,7 @@ test("two members keep all promises in every state, whatever is lost and wheneve
   expect(states).toBeGreaterThan(100);
 });
 
-test("a search says where it gave up", () => {
+test("an incomplete search reports where it stopped", () => {
   const bounds = { name: "elections", members: 3, messages: 3, timeouts: 2 };
   expect(search(bounds, { ...LIMITS, statesMax: 100 })).toMatchObject({
     isComplete: false,
@@ -26,7 +26,7 @@ test("a search says where it gave up", () => {
   });
 });
 
-test.each(PLANTED.map(({ bug }) => bug))("$name fits the code", ({ patches }) => {
+test.each(PLANTED.map(({ bug }) => bug))("$name applies to the current code", ({ patches }) => {
   const files = new Map<string, string>();
   for (const patch of patches)
     files.set(

@@ -15,7 +15,7 @@ const open = (disk: FaultyDisk): Promise<BboltBackend> =>
   BboltBackend.open({ disk, path: PATH, inProcess: true });
 const value = Uint8Array.of(1);
 
-test("a commit makes durable what a view, still to be opened, has taken along", async () => {
+test("a commit also makes durable the writes that a pending view has taken over", async () => {
   const disk = new FaultyDisk();
   const backend = await open(disk);
   backend.appendRevision(1, 0, false, value);
@@ -29,7 +29,7 @@ test("a commit makes durable what a view, still to be opened, has taken along", 
   await Promise.allSettled([first, view]);
 });
 
-test("after an uncertain end of a transaction there is no other", async () => {
+test("no transaction starts after one whose outcome is unknown", async () => {
   const disk = new FaultyDisk();
   const backend = await open(disk);
   backend.appendRevision(1, 0, false, value);
@@ -43,7 +43,7 @@ test("after an uncertain end of a transaction there is no other", async () => {
   await expect(backend.commit()).rejects.toThrow(Panic);
 });
 
-test("an uncertain end is not forgotten when nothing is written for a while", async () => {
+test("an unknown transaction outcome is remembered through an idle period", async () => {
   const disk = new FaultyDisk();
   const backend = await open(disk);
   backend.appendRevision(1, 0, false, value);
@@ -56,7 +56,7 @@ test("an uncertain end is not forgotten when nothing is written for a while", as
   await expect(backend.commit()).rejects.toThrow(Panic);
 });
 
-test("a read that the disk refuses stops the member, as damage does", async () => {
+test("a failed disk read stops the member, as corruption does", async () => {
   const disk = new FaultyDisk();
   const long = new Uint8Array(20_000).fill(1); // with pages of its own: a start reads those of the last one
   const backend = await open(disk);
@@ -71,7 +71,7 @@ test("a read that the disk refuses stops the member, as damage does", async () =
   expect(reopened.readRevision(1, 0)).toEqual(long);
 });
 
-test("after a replacement that failed nothing is committed, whichever file is in place", async () => {
+test("nothing is committed after a failed replacement, whichever file is in place", async () => {
   for (const kind of ["rename", "syncdir"]) {
     const disk = new FaultyDisk();
     const backend = await open(disk);
@@ -90,7 +90,7 @@ test("after a replacement that failed nothing is committed, whichever file is in
 });
 
 test.runIf(process.platform === "linux")(
-  "a thread that could not open the file leaves nothing open, and the next one may",
+  "a thread that could not open the file leaves nothing open, so the next one can open it",
   async () => {
     const directory = mkdtempSync(join(tmpdir(), "commits-"));
     const path = join(directory, "db");
@@ -167,7 +167,7 @@ test("a defragmentation waits for the member's own brief view, which keeps the f
   await backend.close();
 });
 
-test("a defragmentation gives the space back to the disk without waiting for more writes", async () => {
+test("a defragmentation frees disk space without waiting for more writes", async () => {
   const disk = new FaultyDisk();
   const backend = await open(disk);
   for (let main = 1; main <= 20; main++) {

@@ -301,7 +301,7 @@ describe.each([
     await reopened.close();
   });
 
-  test.each([5])("shows consistent views, as records and as an image (seed %i)", async (seed) => {
+  test.each([5])("shows consistent views, as records and as a snapshot (seed %i)", async (seed) => {
     const subject = subjectOf();
     const run = new Run(new SeededRandom(seed), subject, await subject.open());
     for (let i = 0; i < 300; i++) run.step();
@@ -379,7 +379,7 @@ describe.each([
     await run.backend.close();
   });
 
-  test("takes an image while a defragmentation runs, and a defragmentation while an image arrives", async () => {
+  test("a snapshot can be installed during a defragmentation, and the other way round", async () => {
     const subject = subjectOf();
     const backend = await subject.open();
     for (let main = 1; main <= 3000; main++)
@@ -411,7 +411,7 @@ describe.each([
     await reopened.close();
   });
 
-  test("tells a damaged image, and goes on with its own content", async () => {
+  test("reports a corrupt snapshot, and keeps its own content", async () => {
     const subject = subjectOf();
     const backend = await subject.open();
     backend.appendRevision(3, 0, false, bytesOf("stays"));
@@ -449,7 +449,7 @@ describe.each([
     await backend.close();
   });
 
-  test("refuses an append left of the right edge, after a restart too", async () => {
+  test("rejects an append left of the right edge, after a restart too", async () => {
     const subject = subjectOf();
     let backend = await subject.open();
     backend.appendRevision(5, 1, false, bytesOf("x"));

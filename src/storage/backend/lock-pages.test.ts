@@ -9,7 +9,7 @@ const LARGEST_PAGE = 65_536;
 
 // Other users may lock 8 MB.
 test.runIf(process.platform === "linux" && process.getuid?.() === 0)(
-  "maps begin at whole pages of kernels with the largest ones",
+  "mappings are aligned to the largest page size of any kernel",
   () => {
     const folder = mkdtempSync(join(tmpdir(), "etcd-lock-pages-"));
     const path = join(folder, "db");

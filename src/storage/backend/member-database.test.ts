@@ -45,7 +45,7 @@ async function rewrite(from: string, to: string, changes?: DatabaseChanges): Pro
   source.close();
 }
 
-test("a damaged database is refused and left alone", async () => {
+test("a corrupt database is rejected and left alone", async () => {
   const damaged = new Uint8Array(20_000).fill(7);
   writeFileSync(join(directory, "db"), damaged);
   await expect(openMemberDatabase(directory)).rejects.toThrow(CorruptBackendError);
@@ -73,7 +73,7 @@ test.runIf(process.platform === "linux")(
 );
 
 test.runIf(process.platform === "linux")(
-  "a database that another etcd has open is refused untouched, also by programs that only read",
+  "a database that another etcd has open is rejected untouched, also by programs that only read",
   async () => {
     const path = join(directory, "db");
     await (await openMemberDatabase(directory)).close();
@@ -90,7 +90,7 @@ test.runIf(process.platform === "linux")(
   },
 );
 
-test("the journal of a server in memory is read, also with a torn end, and not when it is damaged", async () => {
+test("the journal of an in-memory server is read even with a torn tail, but not if it is corrupt", async () => {
   const journal = join(directory, "db.journal");
   copyFileSync(join(import.meta.dirname, "testdata/db.journal"), journal);
   const bytes = readFileSync(journal);

@@ -9,7 +9,7 @@ function record(main: number, sub: number, length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => main * 31 + sub * 7 + i);
 }
 
-test("gives back what it was given or nothing", () => {
+test("returns the stored record or nothing", () => {
   const steps = fc.array(
     fc.record({
       main: fc.oneof(fc.integer({ min: 1, max: 50 }), fc.integer({ min: 2 ** 40, max: 2 ** 40 + 50 })),
@@ -46,7 +46,7 @@ test("gives back what it was given or nothing", () => {
   );
 });
 
-test("keeps the newest, within its bound", () => {
+test("keeps the newest records within its size limit", () => {
   const cache = new RecordCache();
   const bytes = new Uint8Array(300);
   for (let main = 1; main <= 200_000; main++) {
@@ -75,7 +75,7 @@ test("keeps a large record from its second read on", () => {
   expect(equalBytes(cache.get(7, 0)!, bytes)).toBe(true);
 });
 
-test("a small one that is filled gives way to a large one", () => {
+test("a small cache is replaced by a large one when it fills up", () => {
   let cache = RecordCache.after(undefined);
   const first = cache;
   for (let main = 1; main <= 2000; main++) {

@@ -129,7 +129,7 @@ function revision(main: number, isTombstone: boolean): Uint8Array {
 }
 
 describe("database file", () => {
-  test.each(seeds(1, 2))("holds what a map holds, through crashes and moves (seed %i)", async (seed) => {
+  test.each(seeds(1, 2))("behaves as a map through crashes and page moves (seed %i)", async (seed) => {
     const run = new Run(seed);
     await run.open();
     for (let round = 0; round < 60; round++) {
@@ -168,7 +168,7 @@ describe("database file", () => {
     await database.close();
   });
 
-  test("gives the end of the file back once pages have moved down", async () => {
+  test("shrinks once pages have moved towards its start", async () => {
     const run = new Run(7);
     await run.open();
     const changes = new Changes();
@@ -233,7 +233,7 @@ describe("database file", () => {
     expect(readLines(database)).toEqual(["key"]);
   });
 
-  test("has the same image however often it is read, with its page table", async () => {
+  test("gives the same snapshot however often it is read, with its page table", async () => {
     const run = new Run(11);
     await run.open();
     const { reader } = run.database;
@@ -266,7 +266,7 @@ describe("database file", () => {
     await run.database.close();
   });
 
-  test("does not take a client's value for a meta page", async () => {
+  test("does not mistake a client's value for a meta page", async () => {
     const run = new Run(10);
     await run.open();
     // Its run of pages begins near the start of the file, and covers where the second meta page of a file
@@ -286,7 +286,7 @@ describe("database file", () => {
     await run.database.close();
   });
 
-  test("names the place of any flipped bit, or is not harmed by it", async () => {
+  test("reports the position of any flipped bit, or is not affected by it", async () => {
     const run = new Run(8);
     await run.open();
     for (let i = 0; i < 12; i++) {
@@ -315,7 +315,7 @@ describe("database file", () => {
   });
 });
 
-describe("damaged checksums", () => {
+describe("corrupt checksums", () => {
   async function written(seed: number): Promise<{ run: Run; table: number[] }> {
     const run = new Run(seed);
     await run.open();
@@ -336,7 +336,7 @@ describe("damaged checksums", () => {
     return { run, table: [...pages] };
   }
 
-  test("are not made anew of pages that may be damaged too", async () => {
+  test("are not rebuilt from pages that may be corrupt too", async () => {
     const { run, table } = await written(11);
     for (let i = 0; i < cases(50); i++) {
       const disk = run.disk.clone();
@@ -350,7 +350,7 @@ describe("damaged checksums", () => {
     }
   });
 
-  test("are made anew where an etcd has begun to write", async () => {
+  test("are rebuilt if an etcd has begun to write the file", async () => {
     const { run, table } = await written(12);
     for (const page of table) {
       // Pages 1 to 3 of a run of etcd's cover it, or it begins one.

@@ -32,7 +32,7 @@ async function answers(image: Uint8Array): Promise<boolean> {
   }
 }
 
-test("a file of etcd is read, also with a hash behind it, and not when it ends early", async () => {
+test("a file of etcd is read even with a trailing hash, but not if it is truncated", async () => {
   const lines = await linesOfSnapshot(ETCD);
   expect(lines.filter((line) => line.startsWith("key "))).toHaveLength(26);
   expect(lines.filter((line) => line.startsWith("auth"))).not.toHaveLength(0);
@@ -41,7 +41,7 @@ test("a file of etcd is read, also with a hash behind it, and not when it ends e
     expect(await answers(ETCD.subarray(0, ETCD.length - cut))).toBe(false);
 });
 
-test("flipped bits and random bytes are answered", async () => {
+test("flipped bits and random bytes never crash the check", async () => {
   const random = new SeededRandom(11);
   let errors = 0;
   for (let i = 0; i < cases(200); i++) {
@@ -54,7 +54,7 @@ test("flipped bits and random bytes are answered", async () => {
   expect(errors).toBeGreaterThan(5);
 });
 
-test("one whole meta page is enough", async () => {
+test("one intact meta page is enough", async () => {
   const copy = ETCD.slice();
   copy[16 + 20] ^= 1;
   expect((await linesOfSnapshot(copy)).length).toBeGreaterThan(30);
@@ -62,7 +62,7 @@ test("one whole meta page is enough", async () => {
   await expect(linesOfSnapshot(copy)).rejects.toThrow("no valid meta page");
 });
 
-test("a tree whose leaves lie at different depths is refused", async () => {
+test("a tree whose leaves lie at different depths is rejected", async () => {
   const disk = new MemoryDisk();
   const database = await Database.open(disk, "/db");
   const changes = new Changes();

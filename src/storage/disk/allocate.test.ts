@@ -8,7 +8,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 afterEach(() => void vi.resetModules());
 
 test.skipIf(process.platform !== "linux")(
-  "a process that can start no other gets no space this way",
+  "preallocation reports failure if no child process can be started",
   async () => {
     // A module that has no shell yet, and an environment that is too long for one.
     vi.resetModules();
@@ -37,7 +37,7 @@ test.skipIf(process.platform !== "linux")("files are preallocated on a system wi
   expect(await allocate(join(directory, "missing"), 1 << 20)).toBe(false);
 });
 
-test.skipIf(process.platform !== "linux")("a call through koffi that hangs is given up", async () => {
+test.skipIf(process.platform !== "linux")("a call through koffi that hangs is abandoned", async () => {
   const directory = mkdtempSync(join(tmpdir(), "etcd-test-allocate-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, "segment");

@@ -70,14 +70,14 @@ test("appends of any length are in the file, followed by zeros", async () => {
 });
 
 test.each([0, 1, 2, 3, 31])(
-  "a file system that takes direct write %i no more gets it through the cache",
+  "if the file system rejects direct write %i, it goes through the page cache",
   async (refused) => {
     const file = await appendAndCompare(`refused-${refused}`, (path) => openStrict(path, refused));
     expect(file.isDirect).toBe(false);
   },
 );
 
-test("short writes take zeros along now and then, until they are long on average", async () => {
+test("short writes are padded with zeros now and then, until writes are long on average", async () => {
   const path = join(directory, "ahead");
   const size = 3_000_001;
   fs.writeFileSync(path, "");
@@ -104,7 +104,7 @@ test("short writes take zeros along now and then, until they are long on average
   expect(found.subarray(end).every((byte) => byte === 0)).toBe(true);
 });
 
-test("any other failure is that of the write", async () => {
+test("any other error fails the write", async () => {
   const path = join(directory, "failing");
   fs.writeFileSync(path, "");
   const [first, second] = [openStrict(path, 0, "EIO"), openStrict(path, 0, "ENOSPC")];

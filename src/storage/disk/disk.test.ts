@@ -75,7 +75,7 @@ describe.each(DISKS)("%s", (_name, make) => {
     await file.close();
   });
 
-  test("open modes", async () => {
+  test("each open mode creates, truncates or rejects as specified", async () => {
     expect(await codeOf(disk.open(`${root}/a`, "r"))).toBe("ENOENT");
     expect(await codeOf(disk.open(`${root}/a`, "r+"))).toBe("ENOENT");
     expect(await codeOf(disk.open(`${root}/none/a`, "w+"))).toBe("ENOENT");
@@ -103,7 +103,7 @@ describe.each(DISKS)("%s", (_name, make) => {
     expect(await disk.stat(`${root}/d/none`)).toBeUndefined();
   });
 
-  test("names: list, rename, remove", async () => {
+  test("files can be listed, renamed and removed", async () => {
     for (const name of ["b", "a", "c"]) await (await disk.open(`${root}/${name}`, "w+")).close();
     await disk.makeDirectory(`${root}/d/e`);
     await (await disk.open(`${root}/d/e/f`, "w+")).close();
@@ -122,7 +122,7 @@ describe.each(DISKS)("%s", (_name, make) => {
     expect(await codeOf(disk.list(`${root}/none`))).toBe("ENOENT");
   });
 
-  test("a lock is held by one, and can be had again after its release", async () => {
+  test("a lock has one holder, and can be acquired again after its release", async () => {
     const lock = await disk.lock(`${root}/lock`);
     expect(lock).toBeDefined();
     expect(await disk.lock(`${root}/lock`)).toBeUndefined();
@@ -151,7 +151,7 @@ describe("the lock of a process", () => {
     return child;
   }
 
-  test("keeps others out until its process ends, however it ends", async () => {
+  test("excludes others until its process exits, however it exits", async () => {
     // A path far longer than a socket's may be, reached through another name.
     const deep = path.join(temporary, "x".repeat(100), "y".repeat(100));
     fs.mkdirSync(deep, { recursive: true });
@@ -171,7 +171,7 @@ describe("the lock of a process", () => {
     expect(fs.lstatSync(path.join(deep, "lock")).isFile()).toBe(true);
   });
 
-  test("is respected where an earlier release has it, a socket, and takes the place of a stale one", async () => {
+  test("respects the socket lock of an earlier release, and replaces a stale one", async () => {
     const disk = new NodeDisk();
     const file = path.join(temporary, "lock");
     const earlier = net.createServer();
@@ -204,7 +204,7 @@ describe("the lock of a process", () => {
     },
   );
 
-  test("files get their space without a write, whatever their names, where the system has a program for that", async () => {
+  test("files are preallocated without a write, whatever their names, if the system has a tool for that", async () => {
     const disk = new NodeDisk();
     const isPossible = spawnSync("fallocate", ["-l", "4096", path.join(temporary, "probe")]).status === 0;
     const files = ["space", ' a "b" $(c) \\ * '].map((name) => path.join(temporary, name));
@@ -215,20 +215,20 @@ describe("the lock of a process", () => {
     for (const file of files) expect(fs.statSync(file).size).toBe(isPossible ? 1 << 20 : 0);
   });
 
-  test("is refused on a system that cannot take it", () => {
+  test("is rejected on a system that does not support it", () => {
     const fd = fs.openSync(path.join(temporary, "unlockable"), "w");
     expect(() => flock(fd, "exclusive", [() => undefined])).toThrow("Remedy: install util-linux, or koffi");
     fs.closeSync(fd);
   });
 
-  test("gives up where no folder can be made", async () => {
+  test("fails if the directory cannot be created", async () => {
     fs.symlinkSync(path.join(temporary, "none"), path.join(temporary, "dangling"));
     const disk = new NodeDisk();
     expect(await codeOf(disk.makeDirectory(path.join(temporary, "dangling/a/b")))).toBe("EEXIST");
     if (fs.existsSync("/proc/self")) expect(await codeOf(disk.makeDirectory("/proc/none/a"))).toBe("ENOENT");
   });
 
-  test("whose lock file belongs to a stranger is reported by etcd's kind of lock", async () => {
+  test("the holder of an flock, which etcd uses, is identified", async () => {
     const file = path.join(temporary, "flocked");
     fs.writeFileSync(file, "");
     expect(await flockOwner([file, path.join(temporary, "none")])).toBeUndefined();

@@ -7,7 +7,7 @@ afterEach(() => {
   sumLongInputBy(undefined);
 });
 
-test("gives the sums of the tables, for any length, place and memory", () => {
+test("matches the table-based checksums for any length, offset and kind of memory", () => {
   const random = new SeededRandom(1);
   for (const memory of [new ArrayBuffer(20_000), new SharedArrayBuffer(20_000)]) {
     const bytes = new Uint8Array(memory).map(() => random.below(256));
@@ -26,7 +26,7 @@ test("gives the sums of the tables, for any length, place and memory", () => {
   }
 });
 
-test("gives the CRC-32 of zlib, before and after so much that the package is loaded", () => {
+test("matches the CRC-32 of zlib, before and after the native package is loaded", () => {
   const random = new SeededRandom(2);
   const bytes = new Uint8Array(new SharedArrayBuffer(1 << 20)).map(() => random.below(256));
   for (let i = 0; i < 200; i++) {

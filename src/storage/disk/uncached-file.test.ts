@@ -86,7 +86,7 @@ async function* chunksOf(bytes: Uint8Array, length: number): AsyncGenerator<Uint
     yield memory.subarray(0, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).copy(memory, 0, at));
 }
 
-test.skipIf(!hasDirect)("reads of any place and length give the bytes of the file", async () => {
+test.skipIf(!hasDirect)("reads at any offset and of any length return the bytes of the file", async () => {
   const file = await disk.open(PATH, "r");
   const uncached = (await openUncached(file, "r")) as UncachedFile;
   await readAndCompare(uncached);
@@ -95,18 +95,18 @@ test.skipIf(!hasDirect)("reads of any place and length give the bytes of the fil
   await file.close();
 });
 
-test("they are made in whole blocks, and through the cache if those are refused", async () => {
+test("reads use whole blocks, and fall back to the page cache if direct reads are rejected", async () => {
   await withStrict(undefined, readAndCompare);
   await withStrict("EINVAL", readAndCompare);
 });
 
-test("any other failure is that of the read", () =>
+test("any other error fails the read", () =>
   withStrict("EIO", async (file) => {
     expect(() => file.readSync(0, new Uint8Array(1), 0, 1)).toThrow("EIO");
     await expect(file.read(0, 1)).rejects.toMatchObject({ code: "EIO" });
   }));
 
-test("a walk in order reads each block once, though it strays", () =>
+test("a mostly sequential scan reads each block once", () =>
   withStrict(undefined, (file, direct) => {
     const leaf = new Uint8Array(16_384);
     for (let at = 0; at < 8 << 20; at += leaf.length) {
@@ -117,7 +117,7 @@ test("a walk in order reads each block once, though it strays", () =>
     expect(direct.bytes).toBeLessThanOrEqual(9 << 20);
   }));
 
-test("a walk with short runs reads little ahead", () =>
+test("a scan with short runs reads little ahead", () =>
   withStrict(undefined, (file, direct) => {
     const leaf = new Uint8Array(16_384);
     for (let run = 16; run > 0; run--)
@@ -125,7 +125,7 @@ test("a walk with short runs reads little ahead", () =>
     expect(direct.bytes).toBe(16 * 65_536);
   }));
 
-test("a file that another has replaced, or a file in memory, has no such way", async () => {
+test("a replaced file or an in-memory file cannot be opened uncached", async () => {
   const path = join(directory, "replaced");
   const file = await disk.open(path, "w+");
   fs.rmSync(path);
@@ -141,19 +141,22 @@ test.each([
   [UNSYNCED_BYTES_MAX, 65_536, true],
   [SOURCE.length, 70_001, true],
   [SOURCE.length, 5 << 20, false],
-])("%i bytes in chunks of %i are written whole, and synced on the way", async (size, length, passes) => {
-  const path = join(directory, "long");
-  const file = await disk.open(path, "w+");
-  const [syncs, uncached] = [vi.spyOn(file, "datasync"), vi.spyOn(UncachedFile.prototype, "write")];
-  expect(await writeLong(file, chunksOf(SOURCE.subarray(0, size), length), () => passes)).toBe(size);
-  await file.close();
-  expect(fs.readFileSync(path).equals(SOURCE.subarray(0, size))).toBe(true);
-  const pieces = Math.floor(size / UNSYNCED_BYTES_MAX);
-  expect(syncs).toHaveBeenCalledTimes(pieces);
-  expect(uncached).toHaveBeenCalledTimes(passes && hasDirect ? pieces : 0);
-});
+])(
+  "%i bytes in chunks of %i are written completely, with fsyncs along the way",
+  async (size, length, passes) => {
+    const path = join(directory, "long");
+    const file = await disk.open(path, "w+");
+    const [syncs, uncached] = [vi.spyOn(file, "datasync"), vi.spyOn(UncachedFile.prototype, "write")];
+    expect(await writeLong(file, chunksOf(SOURCE.subarray(0, size), length), () => passes)).toBe(size);
+    await file.close();
+    expect(fs.readFileSync(path).equals(SOURCE.subarray(0, size))).toBe(true);
+    const pieces = Math.floor(size / UNSYNCED_BYTES_MAX);
+    expect(syncs).toHaveBeenCalledTimes(pieces);
+    expect(uncached).toHaveBeenCalledTimes(passes && hasDirect ? pieces : 0);
+  },
+);
 
-test.each([0, 4])("the failure of piece %i is that of the long write", async (failing) => {
+test.each([0, 4])("a failure of chunk %i fails the whole write", async (failing) => {
   const file = await new MemoryDisk().open("/long", "w+");
   vi.spyOn(file, "write").mockImplementation(async (at) => {
     if (at === failing * UNSYNCED_BYTES_MAX) throw new DiskError("ENOSPC", "write", file.path);
@@ -161,7 +164,7 @@ test.each([0, 4])("the failure of piece %i is that of the long write", async (fa
   await expect(writeLong(file, chunksOf(SOURCE, 1 << 20), () => true)).rejects.toThrow("ENOSPC");
 });
 
-test("a snapshot is read back past the cache, and any changed byte shows", async () => {
+test("a snapshot is read back without the page cache, and any changed byte is detected", async () => {
   const pages = SOURCE.subarray(0, 3 << 20);
   const whole = Buffer.concat([pages, createHash("sha256").update(pages).digest()]);
   const file = await disk.open(join(directory, "snapshot"), "w+");
@@ -176,45 +179,48 @@ test("a snapshot is read back past the cache, and any changed byte shows", async
   await file.close();
 });
 
-test.skipIf(!hasDirect)("a database passes the cache by only if it is larger than the memory", async () => {
-  const backend = await BboltBackend.open({ disk, path: join(directory, "db"), inProcess: true });
-  for (let main = 1; main < 400; main++)
-    backend.appendRevision(main, 0, false, SOURCE.subarray(main, main + 15_000));
-  const view = await backend.openView();
-  const [reads, writes, closes] = (["read", "write", "close"] as const).map((name) =>
-    vi.spyOn(UncachedFile.prototype, name),
-  );
-  const path = join(directory, "image");
-  const copy = async (): Promise<Buffer> => {
-    const file = await disk.open(path, "w+");
-    await writeSnapshot(file, (await view.exportSnapshot()).chunks);
-    await file.close();
-    return fs.readFileSync(path);
-  };
-  const image = await copy();
-  await backend.checkFile(path);
-  expect(reads.mock.calls.length + writes.mock.calls.length).toBe(0);
+test.skipIf(!hasDirect)(
+  "a database bypasses the page cache only if it is larger than the memory",
+  async () => {
+    const backend = await BboltBackend.open({ disk, path: join(directory, "db"), inProcess: true });
+    for (let main = 1; main < 400; main++)
+      backend.appendRevision(main, 0, false, SOURCE.subarray(main, main + 15_000));
+    const view = await backend.openView();
+    const [reads, writes, closes] = (["read", "write", "close"] as const).map((name) =>
+      vi.spyOn(UncachedFile.prototype, name),
+    );
+    const path = join(directory, "image");
+    const copy = async (): Promise<Buffer> => {
+      const file = await disk.open(path, "w+");
+      await writeSnapshot(file, (await view.exportSnapshot()).chunks);
+      await file.close();
+      return fs.readFileSync(path);
+    };
+    const image = await copy();
+    await backend.checkFile(path);
+    expect(reads.mock.calls.length + writes.mock.calls.length).toBe(0);
 
-  vi.spyOn(process, "constrainedMemory").mockReturnValue(image.length - 1);
-  expect((await copy()).equals(image)).toBe(true);
-  expect([reads.mock.calls.length > 0, writes.mock.calls.length, closes.mock.calls.length]).toEqual([
-    true,
-    3,
-    2,
-  ]);
-  reads.mockClear();
-  await backend.checkFile(path);
-  expect(reads).toHaveBeenCalled();
-  fs.writeFileSync(
-    path,
-    concatBytes([image.subarray(0, 3e6), Buffer.from("damage"), image.subarray(3e6 + 6)]),
-  );
-  await expect(backend.checkFile(path)).rejects.toThrow("checksum mismatch");
+    vi.spyOn(process, "constrainedMemory").mockReturnValue(image.length - 1);
+    expect((await copy()).equals(image)).toBe(true);
+    expect([reads.mock.calls.length > 0, writes.mock.calls.length, closes.mock.calls.length]).toEqual([
+      true,
+      3,
+      2,
+    ]);
+    reads.mockClear();
+    await backend.checkFile(path);
+    expect(reads).toHaveBeenCalled();
+    fs.writeFileSync(
+      path,
+      concatBytes([image.subarray(0, 3e6), Buffer.from("damage"), image.subarray(3e6 + 6)]),
+    );
+    await expect(backend.checkFile(path)).rejects.toThrow("checksum mismatch");
 
-  // A reader that gives up leaves no file open.
-  closes.mockClear();
-  for await (const _ of (await view.exportSnapshot()).chunks) break;
-  expect(closes).toHaveBeenCalledOnce();
-  await view.close();
-  await backend.close();
-});
+    // A reader that gives up leaves no file open.
+    closes.mockClear();
+    for await (const _ of (await view.exportSnapshot()).chunks) break;
+    expect(closes).toHaveBeenCalledOnce();
+    await view.close();
+    await backend.close();
+  },
+);

@@ -63,7 +63,7 @@ describe.each([
     expect(reader.buckets()).toHaveLength(10);
   }
 
-  test("is taken over whole, also after a loss of power before any step", async () => {
+  test("is migrated completely, even after a power loss before any step", async () => {
     const whole = await diskWith(file);
     const before = whole.operations;
     await expectTakenOver(whole);
@@ -82,7 +82,7 @@ describe.each([
     }
   });
 
-  test("is taken over too where it is an image that the member had yet to install", async () => {
+  test("is also migrated if it is a snapshot that the member had yet to install", async () => {
     const disk = await diskWith(file);
     const image = await disk.open(IMAGE, "w+");
     await image.write(0, file);
@@ -113,7 +113,7 @@ describe.each([
     expect(refused).toBeGreaterThan(0);
   });
 
-  test("gives way to a file that has applied more of the log", async () => {
+  test("is superseded by a file that has applied more of the log", async () => {
     for (const [index, isNewer] of [
       [1, false],
       [1_000_000, true],

@@ -26,7 +26,7 @@ async function emptyDisk(): Promise<FaultyDisk> {
 
 const valid = (...indexes: number[]): WalSnapshot[] => indexes.map((index) => new WalSnapshot(index, 1));
 
-test("the newest file that the log vouches for", async () => {
+test("the newest snapshot that the WAL records is loaded", async () => {
   const disk = await emptyDisk();
   const snaps = new Snapshotter(disk, DIRECTORY);
   expect(await snaps.loadNewest(valid(1))).toBeUndefined();
@@ -42,7 +42,7 @@ test("the newest file that the log vouches for", async () => {
   expect(await snaps.loadNewest([new WalSnapshot(30, 2)])).toBeUndefined();
 });
 
-test("a member starts from the newest file with a record in the log, wherever that record is", async () => {
+test("a member starts from the newest snapshot with a record in the WAL, wherever that record is", async () => {
   const disk = await emptyDisk();
   const snaps = new Snapshotter(disk, DIRECTORY);
   const log = "/member/wal";
@@ -70,7 +70,7 @@ test("a member starts from the newest file with a record in the log, wherever th
   await wal.close();
 });
 
-test("every bit flipped: the file is put aside and the one before it taken", async () => {
+test("a file with any flipped bit is moved aside, and the previous one is loaded", async () => {
   const bytes = encodeSnapFile(snapshot(20));
   for (let bit = 0; bit < bytes.length * 8; bit++) {
     const damaged = Uint8Array.from(bytes);
@@ -86,14 +86,14 @@ test("every bit flipped: the file is put aside and the one before it taken", asy
   expect(await disk.list(DIRECTORY)).toContain("0000000000000001-0000000000000014.snap.broken");
 });
 
-test("cut at every byte: refused", () => {
+test("a file that is truncated at any byte is rejected", () => {
   const bytes = encodeSnapFile(snapshot(20));
   for (let size = 0; size < bytes.length; size++) {
     expect(() => decodeSnapFile(bytes.subarray(0, size)), `cut at ${size}`).toThrow(SnapError);
   }
 });
 
-test("a crash or an error at every operation of a save: the old one or the new one, whole", async () => {
+test("a crash or an error at any step of a save leaves the old or the new snapshot intact", async () => {
   for (let n = 1; n <= 8; n++) {
     for (let seed = 0; seed < 20; seed++) {
       const disk = await emptyDisk();
@@ -121,7 +121,7 @@ test("a crash or an error at every operation of a save: the old one or the new o
   }
 });
 
-test("leftovers and surplus are removed, files in use are not", async () => {
+test("leftover and surplus files are removed, and files in use are kept", async () => {
   const disk = await emptyDisk();
   const snaps = new Snapshotter(disk, DIRECTORY);
   for (const index of [10, 20, 30, 40]) await snaps.save(snapshot(index));

@@ -137,7 +137,7 @@ async function stopped(work: Promise<void>): Promise<boolean> {
   }
 }
 
-test.each(seeds(1, 2))("a crash at every operation, seed %i", async (seed) => {
+test.each(seeds(1, 2))("the WAL recovers from a crash at any operation, seed %i", async (seed) => {
   let crashes = 0;
   for (let n = 1; n <= OPERATIONS; n++) {
     const random = new SeededRandom(seed * 10_000 + n);
@@ -167,7 +167,7 @@ test.each([
   ["EIO", 2],
   ["ENOSPC", 1],
   ["ENOSPC", 2],
-] as const)("%s at every operation, seed %i", async (code, seed) => {
+] as const)("the WAL recovers from %s at any operation, seed %i", async (code, seed) => {
   let failures = 0;
   for (let n = 1; n <= OPERATIONS; n++) {
     const random = new SeededRandom(seed * 777 + n);
@@ -185,7 +185,7 @@ test.each([
   expect(failures).toBeGreaterThan(30);
 });
 
-test("a failed sync poisons the log: every later call fails and nothing is synced again", async () => {
+test("a failed fsync poisons the WAL: every later call fails, and no fsync is retried", async () => {
   const disk = new FaultyDisk();
   const failures: Panic[] = [];
   const wal = await Wal.create(disk, DIRECTORY, METADATA, {
@@ -204,7 +204,7 @@ test("a failed sync poisons the log: every later call fails and nothing is synce
   await wal.close();
 });
 
-test("a segment whose name may not be durable is made so before it is used", async () => {
+test("a segment's directory entry is made durable before the segment is used", async () => {
   const disk = await newDisk();
   const wal = await Wal.create(disk, DIRECTORY, METADATA, OPTIONS);
   disk.plan = ({ kind, path }) => (kind === "syncdir" && path === DIRECTORY ? { fail: "EIO" } : {});
@@ -222,32 +222,35 @@ test("a segment whose name may not be durable is made so before it is used", asy
   }
 });
 
-test.each([10, 30])("%i lost megabytes are written again before anybody is told", async (megabytes) => {
-  const disk = await newDisk();
-  const options = { segmentBytes: 40 << 20 };
-  const wal = await Wal.create(disk, DIRECTORY, METADATA, options);
-  // Too long for the first segment, which is a short one. The second has room for the batch too.
-  await wal.save(new HardState(1, VOTER, 0), [entry(1, 1, 8 << 20)]);
-  disk.plan = ({ kind }) => (kind === "datasync" ? { fail: "EIO" } : {});
-  const batch = Array.from({ length: megabytes }, (_, i) => entry(2 + i, 1, 1 << 20));
-  await expect(wal.save(undefined, batch)).rejects.toThrow("EIO");
-  await wal.close();
-  // The next process sees the bytes that the medium does not have.
-  const same = disk.kill();
-  const { wal: second, contents } = await Wal.open(same, DIRECTORY, undefined, options);
-  expect(contents.entries.length).toBeGreaterThan(10);
-  const { wal: third, contents: kept } = await Wal.open(
-    same.crash(new SeededRandom(1)),
-    DIRECTORY,
-    undefined,
-    options,
-  );
-  expect(kept.entries.length).toBe(contents.entries.length);
-  await second.close();
-  await third.close();
-});
+test.each([10, 30])(
+  "%i lost megabytes are written again before anything is acknowledged",
+  async (megabytes) => {
+    const disk = await newDisk();
+    const options = { segmentBytes: 40 << 20 };
+    const wal = await Wal.create(disk, DIRECTORY, METADATA, options);
+    // Too long for the first segment, which is a short one. The second has room for the batch too.
+    await wal.save(new HardState(1, VOTER, 0), [entry(1, 1, 8 << 20)]);
+    disk.plan = ({ kind }) => (kind === "datasync" ? { fail: "EIO" } : {});
+    const batch = Array.from({ length: megabytes }, (_, i) => entry(2 + i, 1, 1 << 20));
+    await expect(wal.save(undefined, batch)).rejects.toThrow("EIO");
+    await wal.close();
+    // The next process sees the bytes that the medium does not have.
+    const same = disk.kill();
+    const { wal: second, contents } = await Wal.open(same, DIRECTORY, undefined, options);
+    expect(contents.entries.length).toBeGreaterThan(10);
+    const { wal: third, contents: kept } = await Wal.open(
+      same.crash(new SeededRandom(1)),
+      DIRECTORY,
+      undefined,
+      options,
+    );
+    expect(kept.entries.length).toBe(contents.entries.length);
+    await second.close();
+    await third.close();
+  },
+);
 
-test("acknowledged entries behind many lost megabytes are not cut off", async () => {
+test("acknowledged entries after many lost megabytes are not truncated", async () => {
   const disk = await newDisk();
   const options = { segmentBytes: 40 << 20 };
   const wal = await Wal.create(disk, DIRECTORY, METADATA, options);

@@ -50,14 +50,14 @@ async function open(disk: FaultyDisk): Promise<WalContents | WalError> {
   }
 }
 
-test("an undamaged log comes back whole", async () => {
+test("an intact WAL is read back completely", async () => {
   const disk = pristine.clone();
   expect(await open(disk)).toEqual(contents);
   expect(await disk.stat(`${lastSegment}.broken`)).toBeUndefined();
 });
 
 describe("a torn tail", () => {
-  test("cut at every byte of the last three records: repaired, nothing before is lost", async () => {
+  test("is repaired without earlier losses, wherever the last three records are cut", async () => {
     expect(offsets.length).toBeGreaterThan(5);
     for (let size = offsets[offsets.length - 3]; size < dataEnd; size++) {
       const disk = pristine.clone();
@@ -75,7 +75,7 @@ describe("a torn tail", () => {
     }
   });
 
-  test("any sector of the last record never written: repaired", async () => {
+  test("is repaired whichever sector of the last record was never written", async () => {
     const big = pristine.clone();
     await (await big.open(lastSegment, "r+")).truncate(4096);
     const { wal } = await Wal.open(big, DIRECTORY, new WalSnapshot(), { segmentBytes: 4096 });
@@ -94,7 +94,7 @@ describe("a torn tail", () => {
     expect(tried).toBeGreaterThan(2);
   });
 
-  test("on a full disk: repaired without a copy", async () => {
+  test("is repaired without a copy on a full disk", async () => {
     const disk = pristine.clone();
     await (await disk.open(lastSegment, "r+")).truncate(dataEnd - 8);
     disk.plan = ({ kind, path }) => (kind === "write" && path.endsWith(".broken") ? { fail: "ENOSPC" } : {});
@@ -105,7 +105,7 @@ describe("a torn tail", () => {
     expect(await open(disk), "a second start finds nothing to repair").toEqual(result);
   });
 
-  test("zeros are left behind the cut, and the log goes on from there", async () => {
+  test("is replaced by zeros, and the WAL continues from there", async () => {
     const disk = pristine.clone();
     await (await disk.open(lastSegment, "r+")).truncate(dataEnd - 8);
     const { wal, contents: found } = await Wal.open(disk, DIRECTORY, new WalSnapshot(), OPTIONS);
@@ -119,7 +119,7 @@ describe("a torn tail", () => {
     expect(sameEntry(again.entries[again.entries.length - 1], next)).toBe(true);
   });
 
-  test("reading alone changes nothing and takes a torn tail as the end", async () => {
+  test("is treated as the end by a reader, which changes nothing", async () => {
     const disk = pristine.clone();
     await (await disk.open(lastSegment, "r+")).truncate(dataEnd - 8);
     const before = await readFile(disk, lastSegment);
@@ -128,8 +128,8 @@ describe("a torn tail", () => {
   });
 });
 
-describe("damage", () => {
-  test("flipped bits in every byte of both segments: refused with its place, or put aside as a torn tail", async () => {
+describe("corruption", () => {
+  test("a flipped bit in any byte of both segments is rejected with its position, or moved aside as a torn tail", async () => {
     const wrong: string[] = [];
     let refused = 0;
     let disk = pristine.clone();
@@ -165,7 +165,7 @@ describe("damage", () => {
     expect(refused).toBeGreaterThan(BITS * 1536);
   });
 
-  test("a length beyond the file is refused without reading that much", async () => {
+  test("a length beyond the file is rejected without reading that much", async () => {
     const disk = pristine.clone();
     disk.corrupt(lastSegment, offsets[3] + 3, 0x40);
     const result = await open(disk);
@@ -173,14 +173,14 @@ describe("damage", () => {
     expect(String(result)).toContain(`at position: ${offsets[3]}`);
   });
 
-  test("a segment missing in the middle, or at the start", async () => {
+  test("a missing first segment is rejected", async () => {
     const disk = pristine.clone();
     const [first] = await disk.list(DIRECTORY);
     await disk.remove(`${DIRECTORY}/${first}`);
     expect(String(await open(disk))).toContain("wal: file not found which matches the snapshot index '0'");
   });
 
-  test("metadata of another member", async () => {
+  test("a segment with another member's metadata is rejected", async () => {
     const disk = pristine.clone();
     await disk.removeTree("/other");
     await disk.makeDirectory("/other");

@@ -60,7 +60,7 @@ async function diskWith(bytes: Uint8Array): Promise<MemoryDisk> {
   return disk;
 }
 
-test("what is encoded comes back, for any records", async () => {
+test("any records survive a round trip", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(items, { maxLength: 20 }), async (list) => {
       const encoder = new RecordEncoder(0);
@@ -85,7 +85,7 @@ test("what is encoded comes back, for any records", async () => {
 });
 
 describe("bytes", () => {
-  test("the first 80 bytes of a log that etcd 3.5.30 wrote", () => {
+  test("the first 80 bytes match a WAL that etcd 3.5.30 wrote", () => {
     const written = [
       ["0400000000000084", "08041000", "00000000"],
       ["2000000000000000", "080110a7a2c3d8031a16", "0897f1e08ef3b3c896be0110a7e6bce0b9a1a2c5be01"],
@@ -98,7 +98,7 @@ describe("bytes", () => {
     expect(hexOf(encoder.out.view())).toBe(written.flat().join(""));
   });
 
-  test("a number is taken only in its shortest form, a record only in its fixed order", () => {
+  test("a number is accepted only in its shortest form, and a record only in its fixed field order", () => {
     const head = new RecordHead();
     const accepts = (...bytes: number[]): boolean =>
       parseRecordHead(Uint8Array.from(bytes), 0, bytes.length, head);
@@ -111,7 +111,7 @@ describe("bytes", () => {
   });
 });
 
-test("any bytes at all: a clean error or records, never a crash or a loop", async () => {
+test("arbitrary bytes give records or a clean error, never a crash or a loop", async () => {
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 2000 }), fc.boolean(), async (noise, isPrefixed) => {
       const encoder = new RecordEncoder(0);

@@ -45,7 +45,7 @@ async function offsetsOf(disk: FaultyDisk): Promise<number[]> {
   return [...offsets, end?.offset ?? 0];
 }
 
-describe("damage in a synced write is refused although it looks torn", () => {
+describe("corruption in an fsynced write is rejected although it looks torn", () => {
   let log: FaultyDisk;
   let offsets: number[];
 
@@ -59,7 +59,7 @@ describe("damage in a synced write is refused although it looks torn", () => {
     offsets = await offsetsOf(log);
   });
 
-  test("a flipped bit in a value with a sector of zeros", async () => {
+  test("with a flipped bit in a value that has a sector of zeros", async () => {
     for (let index = 0; index < 16; index++) {
       const disk = log.clone();
       const record = offsets[3 + 2 * index];
@@ -73,7 +73,7 @@ describe("damage in a synced write is refused although it looks torn", () => {
     }
   });
 
-  test("a page of zeros in the middle of the log", async () => {
+  test("with a page of zeros in the middle of the WAL", async () => {
     for (let at = 4096; at < offsets[30]; at += 4096) {
       const disk = log.clone();
       await (await disk.open(SEGMENT, "r+")).write(at, new Uint8Array(4096));
@@ -82,7 +82,7 @@ describe("damage in a synced write is refused although it looks torn", () => {
   });
 });
 
-describe("a torn write of several records is cut off, whichever sectors reached the disk", () => {
+describe("a torn write of several records is truncated, whichever sectors reached the disk", () => {
   test.each([1, 2, 3, 4])("seed %i", async (seed) => {
     const random = new SeededRandom(seed);
     const disk = new FaultyDisk();
@@ -117,7 +117,7 @@ describe("a torn write of several records is cut off, whichever sectors reached 
   });
 });
 
-describe("a value that holds a piece of a real log", () => {
+describe("a value that contains part of a real WAL", () => {
   const HOLE = 2 * SECTOR;
   let log: FaultyDisk;
   let piece: Uint8Array;

@@ -49,7 +49,7 @@ async function count(disk: FaultyDisk, kind: string, work: () => Promise<unknown
 const state = (term: number, commit: number): HardState => new HardState(term, VOTER, commit);
 const indexes = (entries: readonly Entry[]): number[] => entries.map(({ index }) => index);
 
-test("a log is made once", async () => {
+test("a WAL can be created only once", async () => {
   const { disk, wal } = await newWal();
   await wal.close();
   await expect(Wal.create(disk, DIRECTORY, METADATA, SMALL)).rejects.toThrow("wal: file exists");
@@ -59,7 +59,7 @@ test("a log is made once", async () => {
   expect(await disk.stat(`${DIRECTORY}.tmp`)).toBeUndefined();
 });
 
-test("what was saved, in both ways, comes back across segments", async () => {
+test("records that were saved in either way are read back across segments", async () => {
   const { disk, wal } = await newWal();
   const saved: Entry[] = [];
   for (let i = 1; i <= 200; i++) {
@@ -72,7 +72,7 @@ test("what was saved, in both ways, comes back across segments", async () => {
   expect(await reopen(disk)).toEqual({ metadata: METADATA, hardState: state(1, 199), entries: saved });
 });
 
-test("a received snapshot takes the place of entries that conflict with it", async () => {
+test("a received snapshot replaces the entries that conflict with it", async () => {
   const { disk, wal } = await newWal();
   await wal.save(state(1, 3), [entry(1, 1), entry(2, 1), entry(3, 1), entry(4, 1), entry(5, 1), entry(6, 1)]);
   await wal.saveSnapshot(new WalSnapshot(5, 2), state(2, 5));
@@ -84,8 +84,8 @@ test("a received snapshot takes the place of entries that conflict with it", asy
   expect((await reopen(disk, new WalSnapshot(5, 2))).entries).toEqual([entry(6, 2)]);
 });
 
-describe("syncs", () => {
-  test("entries, term and vote are synced; a commit index alone is not even written by itself", async () => {
+describe("fsyncs", () => {
+  test("entries, term and vote are fsynced, and a commit index alone causes no write", async () => {
     const { disk, wal } = await newWal();
     const writes = (work: () => Promise<unknown>): Promise<number> => count(disk, "write", work);
     expect(await count(disk, "datasync", () => wal.save(state(1, 0), [entry(1)]))).toBe(1);
@@ -118,7 +118,7 @@ describe("syncs", () => {
     expect((await reopen(disk)).entries.length).toBe(20);
   });
 
-  test("without fsync everything is still written, and nothing is synced", async () => {
+  test("with fsync disabled everything is still written, and nothing is fsynced", async () => {
     const disk = new FaultyDisk();
     const unsafe = await Wal.create(disk, DIRECTORY, METADATA, { ...SMALL, unsafeNoFsync: true });
     const syncs = await count(disk, "datasync", async () => {
@@ -163,7 +163,7 @@ describe("syncs", () => {
 });
 
 describe("segments", () => {
-  test("each opens with the sum so far, the metadata and the state, and is cut to its size", async () => {
+  test("each starts with the running checksum, the metadata and the state, and is truncated to its size", async () => {
     const { disk, wal } = await newWal();
     for (let i = 1; i <= 30; i++) await wal.save(state(3, i - 1), [entry(i, 3, 300)]);
     await wal.close();
@@ -218,7 +218,7 @@ describe("segments", () => {
     expect(await wal.purge(1), "shutdown and purge may overlap").toEqual([]);
   });
 
-  test("one that has another name, as in a backup of hard links, stays whole under that", async () => {
+  test("one with another hard link, as in a backup, stays intact under that name", async () => {
     const directory = mkdtempSync(join(tmpdir(), "wal-"));
     const [name, copy] = ["0.wal", join(directory, "copy")];
     writeFileSync(join(directory, name), "");
@@ -249,7 +249,7 @@ describe("segments", () => {
     expect((await reopen(disk)).entries.length).toBe(6);
   });
 
-  test("no write goes past the space of its segment, where a full disk would refuse it", async () => {
+  test("no write exceeds the preallocated space of its segment, where a full disk would fail it", async () => {
     const disk = new FaultyDisk();
     const wal = await Wal.create(disk, DIRECTORY, METADATA, SMALL);
     let index = 0;
@@ -266,7 +266,7 @@ describe("segments", () => {
     expect((await reopen(disk)).entries.length).toBe(index);
   });
 
-  test("the next one gets its space without being written, if the disk can do that", async () => {
+  test("the next one is preallocated without writes, if the disk supports that", async () => {
     for (const [canAllocate, expected] of [
       [true, 0],
       [false, 1 << 20],
@@ -294,7 +294,7 @@ describe("segments", () => {
     }
   });
 
-  test("the next one is not begun on a disk that it would fill", async () => {
+  test("the next one is not prepared on a disk that it would fill", async () => {
     const disk = new FaultyDisk();
     const log = await Wal.create(disk, DIRECTORY, METADATA, SMALL);
     let writes = 0;
@@ -309,7 +309,7 @@ describe("segments", () => {
     await log.close();
   });
 
-  test("room that comes back while the log changes over to the next one spoils nothing", async () => {
+  test("space that is freed during the switch to the next one does no harm", async () => {
     const disk = new FaultyDisk();
     const log = await Wal.create(disk, DIRECTORY, METADATA, SMALL);
     disk.space = SMALL.segmentBytes;
@@ -333,7 +333,7 @@ describe("segments", () => {
     expect(indexes((await reopen(disk)).entries)).toEqual([1, 2]);
   });
 
-  test("those that a crash or an etcd left prepared give their space back", async () => {
+  test("those that a crash or an etcd left preallocated are freed", async () => {
     const disk = new FaultyDisk();
     await (await Wal.create(disk, DIRECTORY, METADATA, SMALL)).close();
     for (const name of ["0.tmp", "1.tmp"]) await (await disk.open(`${DIRECTORY}/${name}`, "w+")).close();
@@ -342,7 +342,7 @@ describe("segments", () => {
     await wal.close();
   });
 
-  test("the next one is tried again only once the disk has room for two", async () => {
+  test("the next one is retried only once the disk has space for two", async () => {
     const disk = new FaultyDisk();
     const log = await Wal.create(disk, DIRECTORY, METADATA, SMALL);
     await log.save(undefined, [entry(1)]);
@@ -370,7 +370,7 @@ describe("segments", () => {
 });
 
 describe("snapshots", () => {
-  test("count only up to the commit index that the log tells", async () => {
+  test("count only up to the commit index in the WAL", async () => {
     const { disk, wal } = await newWal();
     await wal.save(state(1, 0), [entry(1), entry(2), entry(3)]);
     await wal.save(state(1, 2), []);
@@ -385,7 +385,7 @@ describe("snapshots", () => {
     expect(await verifyWal(disk, DIRECTORY, new WalSnapshot(3, 1))).toEqual(state(1, 3));
   });
 
-  test("one that is not in the log, or at another term, is refused", async () => {
+  test("one that is not in the WAL, or has another term, is rejected", async () => {
     const { disk, wal } = await newWal();
     await wal.save(state(1, 0), [entry(1), entry(2)]);
     await wal.saveSnapshot(new WalSnapshot(1, 1));
@@ -397,7 +397,7 @@ describe("snapshots", () => {
     );
   });
 
-  test("from the leader, beyond the end of the log: the log goes on behind it", async () => {
+  test("the WAL continues after one from the leader that lies beyond its end", async () => {
     const { disk, wal } = await newWal();
     await wal.save(state(1, 0), [entry(1)]);
     await wal.saveSnapshot(new WalSnapshot(100, 4));
@@ -409,7 +409,7 @@ describe("snapshots", () => {
     expect((await segments(disk))[1]).toBe("0000000000000001-0000000000000067.wal");
   });
 
-  test("entries behind one that were overwritten before it do not come back", async () => {
+  test("entries after one that were overwritten before it do not come back", async () => {
     const { disk, wal } = await newWal();
     await wal.save(state(2, 10), [...Array.from({ length: 14 }, (_, i) => entry(i + 1, 2))]);
     await wal.save(state(3, 10), [entry(12, 3)]);
@@ -420,7 +420,7 @@ describe("snapshots", () => {
   });
 });
 
-test("a log whose committed end is gone is refused, not taken for a shorter one", async () => {
+test("a WAL whose committed end is missing is rejected, not mistaken for a shorter one", async () => {
   const { disk, wal } = await newWal();
   await wal.save(state(1, 0), [entry(1)]);
   await wal.save(new HardState(1, VOTER, 7), [entry(2)]);

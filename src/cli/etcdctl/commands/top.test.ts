@@ -16,14 +16,14 @@ etcd_disk_wal_fsync_duration_seconds_sum ${syncSeconds}
   return { nowMs, members: [one, { ...one, id: "2", name: "m2", failure: "refused", metrics: {} }] };
 }
 
-test("rates are those between two looks", () => {
+test("rates are computed between two samples", () => {
   const [leader, down] = loadsOf(facts(0, 100, 10, 1), facts(2000, 300, 30, 1.1));
   expect(leader).toMatchObject({ role: "leader", behind: 2, writes: 100, reads: undefined });
   expect(leader.syncMs).toBeCloseTo(5);
   expect(down).toMatchObject({ name: "m2", role: "down", writes: undefined });
 });
 
-test("a member that has started anew has no rates yet", () => {
+test("a member that has restarted has no rates yet", () => {
   expect(loadsOf(facts(0, 100, 10, 1), facts(2000, 5, 1, 0.1))[0]).toMatchObject({
     writes: undefined,
     syncMs: undefined,

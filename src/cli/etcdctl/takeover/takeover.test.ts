@@ -120,7 +120,7 @@ test.each(["/opt/start-etcd.sh", '/bin/sh -c "cd /opt && etcd"', '/bin/sh -c "et
   },
 );
 
-test("a running member is found in its unit or container, and a proxy is none", () => {
+test("a running member is found in its unit or container, and a proxy is not taken for a member", () => {
   const root = machine({
     "etc/passwd": "store:x:4711:0::/:/bin/sh\n",
     "proc/11/comm": "etcd\n",
