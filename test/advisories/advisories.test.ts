@@ -204,7 +204,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test.each(ADVISORIES)("$id: $mistake", async ({ check, expected, mistaken }) => {
+test.each(ADVISORIES)("prevents $id ($mistake)", async ({ check, expected, mistaken }) => {
   expect(await check(sound)).toEqual(expected);
   expect(await check(planted)).toEqual(mistaken);
 });

@@ -84,7 +84,7 @@ describe.each(selectedTargets())("%s", (name) => {
     );
   });
 
-  test("a token counts for more than the certificate", async () => {
+  test("a token takes precedence over the certificate", async () => {
     const { token } = await client.must(AUTH.authenticate, { name: "root", password: "root" });
     expect(await client.unary(KV.range, { key: z }, { metadata: { token } })).toHaveProperty("response");
     expect(await client.unary(KV.range, { key: m }, { metadata: { token: "x" } })).toHaveProperty(
@@ -93,7 +93,7 @@ describe.each(selectedTargets())("%s", (name) => {
     );
   });
 
-  test("a request through the gateway has no user but by its token", async () => {
+  test("a request through the gateway is authenticated only by its token", async () => {
     expect(await rangeByGateway(unnamed)).toContain("etcdserver: user name is empty");
     expect(await rangeByGateway(alice)).toContain("CommonName of client sending a request against gateway");
   });

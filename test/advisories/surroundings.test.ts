@@ -397,7 +397,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test.each(ADVISORIES)("$id: $mistake", async ({ check, expected, mistaken }) => {
+test.each(ADVISORIES)("prevents $id ($mistake)", async ({ check, expected, mistaken }) => {
   const [right, wrong] = await Promise.all([check(sound), check(planted)]);
   expect(right).toEqual(expected);
   expect(wrong).toEqual(mistaken);

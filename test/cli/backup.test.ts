@@ -50,7 +50,7 @@ test("lists backups, the newest first", async () => {
   expect((await list(folder, "-w", "table")).stdout).toContain("CLUSTER ID");
 });
 
-test("a backup is copied when it is whole", async () => {
+test("a backup is copied if it is intact", async () => {
   const before = process.cwd();
   const here = mkdtempSync(join(tmpdir(), "etcdctl-here-"));
   onTestFinished(() => {
@@ -83,7 +83,7 @@ test("a backup is copied when it is whole", async () => {
   expect(readdirSync(here)).toEqual([]);
 });
 
-test("says what is wrong with the folder or the format", async () => {
+test("says what is wrong with the directory or the format", async () => {
   expect(await list()).toMatchObject({ code: 128, stdout: "" });
   const missing = await list(join(folder, "none"));
   expect([missing.code, missing.stderr]).toEqual([
@@ -95,7 +95,7 @@ test("says what is wrong with the folder or the format", async () => {
   expect(await list(folder, "-w", "fields")).toMatchObject({ code: 4, stdout: "" });
 });
 
-test("a saved snapshot is verified, and a damaged one fails with its reason", async () => {
+test("a saved snapshot is verified, and a corrupt one fails with its reason", async () => {
   const etcd = await Etcd.start(
     { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"] },
     { memory: true },
@@ -138,7 +138,7 @@ test("a saved snapshot is verified, and a damaged one fails with its reason", as
   });
 });
 
-test("a snapshot that changes on its way gets no name", async () => {
+test("a snapshot that is corrupted in transit does not get its final name", async () => {
   const member = new FakeCluster();
   const file = join(folder, "on-its-way.db");
   const saving = runOurs({ args: ["--endpoints=127.0.0.1:1", "snapshot", "save", file] }, member);
@@ -158,7 +158,7 @@ test("a snapshot that changes on its way gets no name", async () => {
   expect(readdirSync(folder).filter((name) => name.startsWith("on-its-way"))).toEqual([]);
 });
 
-test("a snapshot that a signal breaks off leaves no file", async () => {
+test("a snapshot that a signal interrupts leaves no file", async () => {
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());
   const member = new FakeCluster();

@@ -47,21 +47,21 @@ test.each<[command: string, counts: Record<string, number>]>([
   expect(Math.min(...summaries.map(({ slowest }) => slowest))).toBeGreaterThan(0);
 });
 
-test("ends at once when no server answers", async () => {
+test("exits at once when no server responds", async () => {
   const args = "benchmark put --total 50 --command-timeout 300ms --endpoints 127.0.0.1:1".split(" ");
   const { code, stdout, stderr } = await runOurs({ args });
   expect([code, stdout]).toEqual([1, ""]);
   expect(stderr).toMatch(/^\{.*connection refused.*\}\nError: context deadline exceeded\n$/);
 });
 
-test("loads whose parts are left to chance", async () => {
+test("randomized workloads run and report their request counts", async () => {
   const mixed = JSON.parse((await run("txn-mixed", "--total", "40", "-w", "json")).stdout) as Run;
   expect(mixed.summaries.reduce((sum, { count }) => sum + count, 0)).toBe(40);
   const gets = JSON.parse((await run("watch-get", "--watchers", "20", "-w", "json")).stdout) as Run;
   expect(gets.summaries[0].count).toBeGreaterThan(0);
 });
 
-test("the report is a page of its own, and shows an earlier run beside this one", async () => {
+test("the report is a self-contained page, and compares this run with an earlier one", async () => {
   const [first, second] = ["first.html", "second.html"].map((name) => join(folder, name));
   const { stdout } = await run("put", "--total", "20", "--report", first);
   expect(stdout).toMatch(/^ {2}Requests\/sec:\t\d+\.\d+$/m);
@@ -82,7 +82,7 @@ test("the report is a page of its own, and shows an earlier run beside this one"
   });
 });
 
-test("a report that cannot be written is refused before the run", async () => {
+test("a report that cannot be written is rejected before the run", async () => {
   const report = join(folder, "nowhere", "report.html");
   expect(await run("put", "--total", "10", "--report", report)).toEqual({
     stdout: "",
@@ -91,7 +91,7 @@ test("a report that cannot be written is refused before the run", async () => {
   });
 });
 
-test("flags that contradict each other are refused", async () => {
+test("flags that contradict each other are rejected", async () => {
   expect((await run("put", "--key-space-size", "0")).stderr).toContain(
     "expected positive --key-space-size, got (0)",
   );

@@ -79,7 +79,7 @@ test.each<[string, Layout, string]>([
   expect(await fail("member", "m1", "10.0.0.1", "--overwrite")).toContain(cause);
 });
 
-test("renew reports a file that it cannot read, and passes over copies of the CA", async () => {
+test("renew reports a file that it cannot read, and skips copies of the CA", async () => {
   write("der.pem", certificate("m1").raw);
   write("ca1.pem", text("ca.pem"));
   expect(await warnings("renew")).toMatch(/^Warning: skipped \S+der.pem: it is in DER[^\n]*\n$/);

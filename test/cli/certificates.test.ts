@@ -44,7 +44,7 @@ async function expectNoInterruption(steps: readonly TlsRules[]): Promise<void> {
     ]);
 }
 
-test("the CAs, a member and clients", async () => {
+test("the CAs and the certificates of a member and of clients are issued and listed", async () => {
   expect(await succeed("authority")).toMatch(
     /^authority.pem, valid until \d{4}-\d\d-\d\d, etcd CA \S+ \w+\nauthority.peer.pem, .*, etcd peer CA .*\n$/,
   );

@@ -69,7 +69,7 @@ const CLUSTERS: readonly TargetName[][] = [
 // 3.7 only.
 const clusters = CLUSTERS.filter(([kind]) => hasReference && (kind === "reference" || !isOld()));
 
-describe.each(clusters)("etcdctl does as the reference does at %s, %s, %s", (...kinds) => {
+describe.each(clusters)("etcdctl behaves like the reference on %s, %s, %s", (...kinds) => {
   beforeAll(async () => {
     cluster = await TestCluster.start(kinds);
   });
@@ -98,7 +98,7 @@ describe.each(clusters)("etcdctl does as the reference does at %s, %s, %s", (...
     expect({ ...actual, stdout }).toEqual(expected);
   });
 
-  test("endpoint health --cluster", async () => {
+  test("for endpoint health --cluster", async () => {
     // The lines are in the order of the answers.
     const lines = async (tool: Run): Promise<string[]> =>
       blotted(await run(tool, "endpoint health --cluster"))
@@ -107,7 +107,7 @@ describe.each(clusters)("etcdctl does as the reference does at %s, %s, %s", (...
     expect(await lines(runOurs)).toEqual(await lines(runReference));
   });
 
-  test("move-leader", async () => {
+  test("for move-leader", async () => {
     const { leader, followers } = await roles();
     const there = await run(runOurs, `move-leader ${followers[0]}`);
     expect(there.stdout).toBe(`Leadership transferred from ${leader} to ${followers[0]}\n`);
@@ -116,7 +116,7 @@ describe.each(clusters)("etcdctl does as the reference does at %s, %s, %s", (...
     expect((await run(runOurs, "move-leader -w json 1234")).code).not.toBe(0);
   });
 
-  test.each(["simple", "json"])("member add, update, promote and remove -w %s", async (format) => {
+  test.each(["simple", "json"])("for member add, update, promote and remove -w %s", async (format) => {
     const outcomes: Outcome[][] = [];
     for (const tool of [runReference, runOurs]) {
       const step = async (line: string): Promise<Outcome> => blotted(await run(tool, `${line} -w ${format}`));
@@ -136,7 +136,7 @@ describe.each(clusters)("etcdctl does as the reference does at %s, %s, %s", (...
     expect(outcomes[1]).toEqual(outcomes[0]);
   });
 
-  test("downgrade validate, enable and cancel", async () => {
+  test("for downgrade validate, enable and cancel", async () => {
     // The etcdctl of 3.5 has no such commands, but its server does.
     if (!isOld()) {
       for (const line of ["validate 3.6", "validate 3.9", "enable", "enable 3.6 -w json"]) {
@@ -170,7 +170,7 @@ describe.skipIf(!hasReference)("etcdctl check", () => {
   });
   afterAll(() => cluster?.destroy());
 
-  test("datascale writes, measures and tidies up", async () => {
+  test("datascale writes, measures and cleans up", async () => {
     const { stdout, stderr, code } = await run(runOurs, "check datascale --load small --auto-compact");
     expect(stderr).toBe("");
     expect(code).toBe(0);
@@ -182,7 +182,7 @@ describe.skipIf(!hasReference)("etcdctl check", () => {
     expect((await run(runOurs, "get / --prefix --count-only -w fields")).stdout).toContain('"Count" : 0');
   });
 
-  test("datascale refuses a prefix that has keys", async () => {
+  test("datascale rejects a prefix that has keys", async () => {
     await run(runOurs, "put /etcdctl-check-datascale/1 x");
     const refused = await run(runOurs, "check datascale");
     expect(refused).toEqual(await run(runReference, "check datascale"));

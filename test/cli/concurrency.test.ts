@@ -77,7 +77,7 @@ describe.skipIf(!hasReference)("etcdctl lock and elect", () => {
     expect((await theirs).stdout).toBe("mine\n");
   });
 
-  test("lock is given back when its command cannot be started", async () => {
+  test("lock is released when its command cannot be started", async () => {
     expect(await runOurs({ args: at("lock", "free", "") })).toMatchObject({ code: 1 });
     expect((await client.kv.get("free/", { prefix: true })).count).toBe(0);
   });
@@ -159,7 +159,7 @@ describe.skipIf(!hasReference)("etcdctl make-mirror", () => {
     await copy.destroy();
   });
 
-  test("refuses two wishes for the prefix", async () => {
+  test("rejects conflicting prefix flags", async () => {
     const args = at("make-mirror", "--dest-prefix", "x", "--no-dest-prefix", "127.0.0.1:1");
     expect((await runOurs({ args })).code).toBe(128);
   });

@@ -100,6 +100,6 @@ async function compare({
   expect(seen(actual, ours)).toEqual(seen(expected, reference));
 }
 
-describe.runIf(have("reference"))("etcdctl does as the reference does", () => {
+describe.runIf(have("reference"))("etcdctl behaves like the reference", () => {
   test.each(CASES.map((one) => ({ ...one, title: one.title ?? one.args.join(" ") })))("$title", compare);
 });

@@ -47,7 +47,7 @@ function namesOf(findings: readonly Finding[]): string[] {
     .sort();
 }
 
-test("nothing is said of a healthy cluster; a lost majority is one finding, with the survivor", async () => {
+test("a healthy cluster has no findings, and a lost quorum is one finding that names the survivor", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const [endpoint] = cluster.endpoints;
   expect(await runOurs({ args: ["doctor", "--endpoints", endpoint] })).toEqual({
@@ -64,7 +64,7 @@ test("nothing is said of a healthy cluster; a lost majority is one finding, with
   expect(findings[0].remedy).toContain("recover from m0, which has the highest Raft index");
 });
 
-test("the cause is found also when no user can log in: a lost majority, and then no endpoint that answers", async () => {
+test("a lost quorum and unresponsive endpoints are diagnosed even when no user can log in", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const run = (args: string) =>
     runOurs({ args: [...args.split(" "), "--endpoints", cluster.endpoints.join()] });
@@ -81,7 +81,7 @@ test("the cause is found also when no user can log in: a lost majority, and then
   expect(stdout).toContain("remedy:  restart the members that are down. ");
 });
 
-test("a wrong password and an endpoint that cannot be read are no faults of the cluster", async () => {
+test("a wrong password and an invalid endpoint are not reported as faults of the cluster", async () => {
   await using cluster = await Etcd.cluster(1, { memory: true });
   const [endpoint] = cluster.endpoints;
   const run = (args: string) => runOurs({ args: [...args.split(" "), "--endpoints", endpoint] });
@@ -141,7 +141,7 @@ test("a member that serves its metrics at another URL passes, and is examined fu
   });
 });
 
-test("members that do not fit together, data that differs and alarms are found; the learner's command works as it is printed", async () => {
+test("mismatched members, diverged data and alarms are found, and the command for the learner works as printed", async () => {
   const members: Etcd[] = [];
   const peers: string[] = [];
   const start = async (settings: EtcdSettings): Promise<Etcd> => {
@@ -212,7 +212,7 @@ async function longHistory(): Promise<string> {
   return dataDir;
 }
 
-test("a certificate that ends, a nearly full quota, a long history, missing backups and a useless address are found", async () => {
+test("an expiring certificate, a nearly full quota, a long history, missing backups and a useless address are found", async () => {
   const dataDir = await longHistory();
   const authority = await Authority.create();
   const { cert, key } = await authority.issue({ ips: ["127.0.0.1"], days: 5 });

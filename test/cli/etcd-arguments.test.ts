@@ -132,7 +132,7 @@ const REFUSED: [args: string[], env?: Environment][] = [
   [["--name", "a"], { ETCD_NAME: "b" }],
 ];
 
-describe.runIf(have("reference"))("etcd refuses what the reference refuses", () => {
+describe.runIf(have("reference"))("etcd rejects what the reference rejects", () => {
   test.each(
     REFUSED.map(([args, env]) => ({ args, env, title: `${args.join(" ")} ${JSON.stringify(env ?? {})}` })),
   )("$title", async ({ args, env }) => {
@@ -189,7 +189,7 @@ describe.runIf(have("reference"))("etcd reads the files that the reference reads
     expect(ours(args).error).toBe("--heartbeat-interval must be >0 (set to 0ms)");
   });
 
-  test.each(titled(REFUSED_FILES))("refuses $title", async ({ text }) => {
+  test.each(titled(REFUSED_FILES))("rejects $title", async ({ text }) => {
     const path = join(directory, "refused.yml");
     await writeFile(path, text);
     const args = ["--config-file", path];
@@ -205,7 +205,7 @@ function configOf(args: readonly string[], env: Environment = {}): EtcdConfig {
 }
 
 describe("etcd's arguments make the configuration", () => {
-  test("takes flags before the environment before the defaults", () => {
+  test("prefers flags to the environment, and the environment to the defaults", () => {
     const config = configOf(["--name=m1", "-heartbeat-interval", "50"], {
       ETCD_ELECTION_TIMEOUT: "500",
       ETCD_DATA_DIR: "/d",
@@ -216,11 +216,11 @@ describe("etcd's arguments make the configuration", () => {
     expect(config.maxTxnOps).toBe(128);
   });
 
-  test("the empty name makes no cluster", () => {
+  test("an empty name leaves the default initial cluster", () => {
     expect(configOf(["--name="]).initialCluster).toBe("default=http://localhost:2380");
   });
 
-  test("translates what 0 means", () => {
+  test("translates the special meanings of 0", () => {
     const zero = ["snapshot-count", "quota-backend-bytes", "backend-batch-limit", "compaction-batch-limit"];
     const config = configOf([
       ...zero.map((name) => `--${name}=0`),
@@ -238,13 +238,13 @@ describe("etcd's arguments make the configuration", () => {
     [["--auto-compaction-retention=2"], "periodic", 7_200_000],
     [["--auto-compaction-retention=5m"], "periodic", 300_000],
     [["--auto-compaction-mode=revision", "--auto-compaction-retention=1000"], "revision", 1000],
-  ])("%j", (args, mode, retention) => {
+  ])("%j sets the compaction mode and retention", (args, mode, retention) => {
     const config = configOf(args);
     expect([config.autoCompactionMode, config.autoCompactionRetention]).toEqual([mode, retention]);
   });
 
   // 3.5 takes an empty mode for periodic, 3.7 does not.
-  test("refuses an empty compaction mode", () => {
+  test("rejects an empty compaction mode", () => {
     expect(ours(["--auto-compaction-mode="]).error).toBe("undefined auto-compaction-mode");
   });
 
@@ -252,18 +252,18 @@ describe("etcd's arguments make the configuration", () => {
   test.each([
     ["-1", "positive"],
     ["1000001", "less than 1000000"],
-  ])("refuses a sampling rate of %s", (rate, rule) => {
+  ])("rejects a sampling rate of %s", (rate, rule) => {
     const flags = ["--enable-distributed-tracing", "--distributed-tracing-sampling-rate", rate];
     expect(ours(flags).error).toBe(
       `distributed tracing configurition is not valid: (tracing sampling rate must be ${rule})`,
     );
   });
 
-  test("accepts relics and defaults of what it cannot do", () => {
+  test("accepts obsolete flags, and the defaults of unsupported ones", () => {
     expect(ours(["--snapshot=1", "--cert-file=", "--v2-deprecation=gone"]).code).toBe(0);
   });
 
-  test("takes the journal for an output where standard error leads to it", () => {
+  test("accepts the journal as a log output if standard error is connected to it", () => {
     const args = ["--log-outputs=systemd/journal"];
     expect(ours(args, { JOURNAL_STREAM: "8:12345" }).code).toBe(0);
     expect(ours(args).error).toContain("standard error is not connected to the journal");

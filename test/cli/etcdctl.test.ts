@@ -13,7 +13,7 @@ describe("commands that moved to etcdutl", () => {
   test.each([
     ["status", ["snapshot", "status", "backup.db", "-w", "json"]],
     ["restore", ["snapshot", "restore", "backup.db", "--data-dir", "data"]],
-  ])("snapshot %s fails, so that no script takes it for done", async (name, args) => {
+  ])("snapshot %s fails, so that no script assumes success", async (name, args) => {
     expect(await runOurs({ args })).toEqual({
       stdout: "",
       stderr: `Error: "etcdctl snapshot ${name}" has moved: use "etcdutl snapshot ${name}" instead\n`,
@@ -22,7 +22,7 @@ describe("commands that moved to etcdutl", () => {
   });
 });
 
-test("a transaction without the empty line at its end, which editors remove", async () => {
+test("a transaction is accepted without its final empty line, but not with a truncated last line", async () => {
   const run = async (stdin: string): Promise<[code: number, calls: string[]]> => {
     const cluster = new FakeCluster();
     const { code } = await runOurs({ args: ["--endpoints=127.0.0.1:1", "txn"], stdin }, cluster);
@@ -32,7 +32,7 @@ test("a transaction without the empty line at its end, which editors remove", as
   expect(await run('value("a") = "b"\n\nput c d\n\nput a val')).toEqual([3, []]);
 });
 
-test("an empty file locks no user out", async () => {
+test("an empty password on standard input is rejected", async () => {
   const { stderr, code } = await runOurs({
     args: ["user", "passwd", "u", "--interactive=false"],
     stdin: "\n",
@@ -40,7 +40,7 @@ test("an empty file locks no user out", async () => {
   expect([stderr, code]).toEqual(["Error: empty password\n", 128]);
 });
 
-test("a limit of messages below 0 is the default, as 0 is", async () => {
+test("a negative message size limit means the default, as 0 does", async () => {
   const args = [
     "--endpoints=127.0.0.1:1",
     "--max-request-bytes=-1",
@@ -60,7 +60,7 @@ test("a limit of messages below 0 is the default, as 0 is", async () => {
   expect(limits).toEqual([2 * 1024 * 1024, 0x7fffffff]);
 });
 
-describe("an endpoint that cannot be read does not keep the others from answering", () => {
+describe("an invalid endpoint does not keep the others from responding", () => {
   const cause = "(address nowhere: missing port in address)\n";
   test.each([
     ["compaction 1", "compacted revision 1\n", "", 0],
@@ -78,7 +78,7 @@ describe("an endpoint that cannot be read does not keep the others from answerin
 });
 
 test.each([[["lock", "l"]], [["elect", "e", "me"]]])(
-  "%j ends at a signal also while no server answers",
+  "%j exits on a signal even while no server responds",
   async (args) => {
     const { stderr, code } = await runOurs({
       args: ["--endpoints", "127.0.0.1:1", ...args],
@@ -88,7 +88,7 @@ test.each([[["lock", "l"]], [["elect", "e", "me"]]])(
   },
 );
 
-test("lock ends at a signal also when its cluster has lost the majority meanwhile", async () => {
+test("lock exits on a signal even if its cluster has lost quorum", async () => {
   await using cluster = await Etcd.cluster(2, { memory: true });
   const interrupt = new AbortController();
   const args = ["--endpoints", cluster.endpoints[0], "--command-timeout=1s", "lock", "--ttl=600", "l"];
@@ -104,7 +104,7 @@ test("lock ends at a signal also when its cluster has lost the majority meanwhil
   });
 });
 
-test("a refused certificate is reported once and at once, and the command goes on", async () => {
+test("a rejected certificate is reported once and immediately, and the command continues", async () => {
   const cluster = new FakeCluster();
   const connect = cluster.connect.bind(cluster);
   let refusals = 0;
@@ -119,7 +119,7 @@ test("a refused certificate is reported once and at once, and the command goes o
   expect(code).toBe(0);
 });
 
-test("make-mirror outlasts a lost connection, and fails when the source ends its watch", async () => {
+test("make-mirror survives a lost connection, and fails when the source cancels its watch", async () => {
   const clusters = new FakeCluster();
   clusters.handler = () =>
     clusters.calls.length === 1
@@ -142,7 +142,7 @@ test.each([
   [["--endpoints", "a:1", "--help", "lease"], "Lease related commands\n", ""],
   [["--help", "--endpoints", "a:1"], "A simple command line client for etcd3.\n", ""],
   [["help", "nope", "get"], "", "Unknown help topic [`nope` `get`]\n"],
-])("%j is answered with help", async (args, stdout, stderr) => {
+])("%j prints help", async (args, stdout, stderr) => {
   const outcome = await runOurs({ args });
   expect(outcome.code).toBe(0);
   expect([outcome.stdout, outcome.stderr].map((text) => text.replace(/\n[\s\S]*/, "\n"))).toEqual([
@@ -160,7 +160,7 @@ test.each(["0", "-1s"])("--dial-timeout=%s sets no limit", async (limit) => {
 });
 
 describe("completion", () => {
-  test.runIf(have("bash"))("bash completes with what the tool says", () => {
+  test.runIf(have("bash"))("bash completes with the candidates that the tool prints", () => {
     const script = `
       etcdctl() { '${process.execPath}' '${join(ownBin(), "etcdctl")}' "$@"; }
       source <(etcdctl completion bash)
@@ -171,7 +171,7 @@ describe("completion", () => {
   test.each([
     [["completion"], "accepts 1 arg(s), received 0"],
     [["completion", "csh"], 'invalid argument "csh" for "etcdctl completion"'],
-  ])("%j is refused", async (args, message) => {
+  ])("%j is rejected", async (args, message) => {
     expect(await runOurs({ args })).toEqual({ stdout: "", stderr: `Error: ${message}\n`, code: 1 });
   });
 });

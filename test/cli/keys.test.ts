@@ -86,7 +86,7 @@ test("a prefix may have any bytes", async () => {
   expect((await run(0, ["diff", prefix, "none"])).stdout).toBe('- "\\x00"\n');
 });
 
-test("many keys are written in few pieces: each waits in memory for a slow reader", async () => {
+test("many keys are written in few chunks, since each waits in memory for a slow reader", async () => {
   let pieces = 0;
   const endpoints = `--endpoints=127.0.0.1:${servers[0].clientPort()}`;
   const onOutput = (): void => void pieces++;
@@ -95,7 +95,7 @@ test("many keys are written in few pieces: each waits in memory for a slow reade
   expect(pieces).toBe(1);
 });
 
-test("import garbles no text that is not UTF-8", async () => {
+test("import does not garble text that is not UTF-8", async () => {
   const file = join(folder, "latin-1");
   for (const end of ["", "\n"]) {
     writeFileSync(file, Buffer.from(`{"key":"a","value":"Müller"}${end}`, "latin1"));
@@ -130,7 +130,7 @@ test("diff compares prefixes, revisions and clusters", async () => {
   expect(await run(0, ["diff", other, "/app/"])).toEqual({ code: 0, stdout: "", stderr: "" });
 });
 
-test("diff needs no right but that to the keys it compares", async () => {
+test("diff needs permission only for the keys that it compares", async () => {
   await using cluster = await Etcd.cluster(1, { memory: true });
   const at = (line: string): Promise<Outcome> =>
     runOurs({ args: ["--endpoints", cluster.endpoints[0], ...line.split(" ")] });
@@ -192,7 +192,7 @@ test("diff compares snapshot files with each other and with a cluster", async ()
   });
 });
 
-test("diff and import name the file that they cannot read, and diff tells that from a difference", async () => {
+test("diff and import name the file that they cannot read, and diff distinguishes that from a difference", async () => {
   const missing = join(folder, "missing");
   const stderr = `Error: open ${missing}: no such file or directory\n`;
   expect(await run(0, ["diff", "--snapshot", missing, ""])).toEqual({ code: 6, stdout: "", stderr });

@@ -40,7 +40,7 @@ test("a transaction keeps bytes that are not UTF-8, with and without quotes", as
   expect(compared.stdout).toMatch(/^SUCCESS\n/);
 });
 
-test("only the spaces of ASCII part the words of a transaction", async () => {
+test("only ASCII whitespace separates the words of a transaction", async () => {
   expect(await run(["txn"], "\nput city 東京\u3000駅\nput price 10\u00a0€\n\n\n")).toMatchObject({ code: 0 });
   const values = ["city", "price"].map(async (key) => (await client.kv.get(key)).kvs[0].value);
   expect((await Promise.all(values)).map((value) => Buffer.from(value).toString())).toEqual([
@@ -55,12 +55,12 @@ test("conditions of a transaction may have backquotes, in which nothing is escap
   expect(compared).toEqual({ code: 0, stdout: "SUCCESS\n", stderr: "" });
 });
 
-test("a name that is not UTF-8 is refused", async () => {
+test("a name that is not UTF-8 is rejected", async () => {
   const refused = await run(["user", "get", "M\udcfcller"]);
   expect(refused).toMatchObject({ code: 128, stderr: 'Error: "M\ufffdller" has bytes that are not UTF-8\n' });
 });
 
-test("a member that is added too early is told when to try again", async () => {
+test("adding a member too early fails with the time to retry", async () => {
   const cluster = await Etcd.cluster(2, { memory: true });
   try {
     const args = ["member", "add", "m2", "--peer-urls=http://127.0.0.1:1"];
@@ -73,14 +73,14 @@ test("a member that is added too early is told when to try again", async () => {
   }
 });
 
-test("a lock is given back when its command cannot be started", async () => {
+test("a lock is released when its command cannot be started", async () => {
   const outcome = await run(["lock", "--ttl=60", "deploy", "no-such-command-here"]);
   const reason = 'Error: exec: "no-such-command-here": executable file not found in $PATH\n';
   expect(outcome).toEqual({ code: 1, stdout: "", stderr: reason });
   expect((await client.kv.get("deploy/", { prefix: true })).count).toBe(0);
 });
 
-test("the health of one endpoint is told also when another one refuses the login", async () => {
+test("the health of one endpoint is reported even if another one rejects the login", async () => {
   await using cluster = await Etcd.cluster(1, { memory: true });
   const [up] = cluster.endpoints;
   const at = (line: string): Promise<Outcome> => runOurs({ args: ["--endpoints", up, ...line.split(" ")] });
@@ -126,7 +126,7 @@ test("leadership is moved also when an endpoint before the leader's is down", as
   expect((await move("127.0.0.1:1")).code).toBe(1);
 });
 
-test("the command of a lock gets words and variables with any bytes", async () => {
+test("the command of a lock gets arguments and variables with any bytes", async () => {
   const env = { ETCDCTL_ENDPOINTS: `127.0.0.1:${etcd.clientPort()}`, DIR: "it's M\udcfcller" };
   const script = 'printf "%s|" "$DIR" "$(dirname "$ETCD_LOCK_KEY")" "$@"';
   const all = Array.from({ length: 128 }, (_, i) => String.fromCharCode(0xdc80 + i)).join("");
@@ -136,7 +136,7 @@ test("the command of a lock gets words and variables with any bytes", async () =
   expect(await runOurs({ args, env })).toEqual({ code: 0, stdout, stderr: "" });
 });
 
-test("check perf tidies up when it is interrupted", async () => {
+test("check perf cleans up when it is interrupted", async () => {
   const interrupt = new AbortController();
   const args = ["--endpoints", `127.0.0.1:${etcd.clientPort()}`, "check", "perf"];
   const check = runOurs({ args, signal: interrupt.signal });
@@ -148,13 +148,13 @@ test("check perf tidies up when it is interrupted", async () => {
   expect(await keys()).toBe(0);
 });
 
-test("endpoint status in the format of fields has each name once", async () => {
+test("endpoint status in the fields format prints each name once", async () => {
   const names = (await run(["endpoint", "status", "-w", "fields"])).stdout.match(/^"\w+"/gm) ?? [];
   expect(names).toContain('"RaftTerm"');
   expect(new Set(names).size).toBe(names.length);
 });
 
-test("doctor has nothing to say of a healthy member, and names an alarm with its remedy", async () => {
+test("doctor has no findings for a healthy member, and reports an alarm with its remedy", async () => {
   expect(await run(["doctor"])).toEqual({ code: 0, stdout: "nothing found (members: 1)\n", stderr: "" });
   expect(await run(["doctor", "--quiet"])).toEqual({ code: 0, stdout: "", stderr: "" });
   const { ID: memberID } = (

@@ -15,7 +15,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("a member tells systemd that it is ready", async () => {
+test("a member notifies systemd that it is ready", async () => {
   const tool = join(folder, "systemd-notify");
   const told = join(folder, "told");
   writeFileSync(tool, `#!/bin/sh\necho "$NOTIFY_SOCKET $*" > "${told}.part"; mv "${told}.part" "${told}"\n`);

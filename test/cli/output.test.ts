@@ -32,7 +32,7 @@ async function sh(line: string, env: NodeJS.ProcessEnv = {}): Promise<Outcome> {
   return { ...outcome, code };
 }
 
-test("a large value reaches a slow reader whole, and a command ends with its reader", async () => {
+test("a large value reaches a slow reader complete, and a command exits when its reader does", async () => {
   await using etcd = await Etcd.start(
     { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
     { memory: true },
@@ -47,7 +47,7 @@ test("a large value reaches a slow reader whole, and a command ends with its rea
   expect(cut).toEqual({ code: 0, stdout: "k141\n", stderr: "" });
 });
 
-test("other programs write to the same pipe as before", async () => {
+test("other programs can still write to the same pipe", async () => {
   await using etcd = await Etcd.start(
     { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
     { memory: true },
@@ -58,7 +58,7 @@ test("other programs write to the same pipe as before", async () => {
   expect(outcome).toEqual({ code: 0, stdout: "300000\n", stderr: "" });
 });
 
-test("each command of a script takes its own line of the passwords", async () => {
+test("each command of a script reads its own line of the passwords", async () => {
   await using etcd = await Etcd.start(
     { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
     { memory: true },
@@ -85,7 +85,7 @@ test("variables keep bytes that are not UTF-8", async () => {
   expect(outcome).toEqual({ code: 0, stdout: "M\xfcller\n", stderr: "" });
 });
 
-test("texts and errors end quietly too, and the exit code stays", async () => {
+test("help texts and errors end quietly on a closed pipe too, and keep the exit code", async () => {
   const line =
     'etcdctl nope 2>&1 | (sleep 0.3; head -c 5); echo " $PIPESTATUS"; etcdutl nope 2>&1 | head -c 5; etcd -h | true';
   expect(await sh(line)).toMatchObject({
@@ -94,7 +94,7 @@ test("texts and errors end quietly too, and the exit code stays", async () => {
   });
 });
 
-test("a member ends when the reader of its log does", async () => {
+test("a member exits when the reader of its log does", async () => {
   const folder = await mkdtemp(join(tmpdir(), "reader-gone-"));
   const urls =
     "--listen-client-urls http://127.0.0.1:0 --advertise-client-urls http://127.0.0.1:1 --listen-peer-urls http://127.0.0.1:0";
@@ -104,7 +104,7 @@ test("a member ends when the reader of its log does", async () => {
 });
 
 test.runIf(existsSync("/dev/full"))(
-  "output that has no room is an error, not a success",
+  "output to a full disk is an error, not a success",
   async () => {
     const { code, stderr } = await sh("etcdctl version >/dev/full");
     expect([code, stderr]).toEqual([6, expect.stringContaining("Error: the output is incomplete: ENOSPC")]);
@@ -112,7 +112,7 @@ test.runIf(existsSync("/dev/full"))(
   60_000,
 );
 
-test("a command without a terminal, as nohup starts it, outlives the one that it was started from", async () => {
+test("a command under nohup outlives the terminal that it was started from", async () => {
   await using etcd = await Etcd.start(
     { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
     { memory: true },

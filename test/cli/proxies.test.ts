@@ -39,7 +39,7 @@ async function ended(child: ChildProcess): Promise<{ stdout: string; stderr: str
   return new Promise((resolve) => child.on("close", (code) => resolve({ stdout, stderr, code })));
 }
 
-test("etcd grpc-proxy makes its own certificate, and starts with flags that have no effect", async () => {
+test("etcd grpc-proxy generates its own certificate, and starts with flags that have no effect", async () => {
   const address = `127.0.0.1:${await freePort()}`;
   const dataDir = mkdtempSync(join(tmpdir(), "grpc-proxy-"));
   const flags = ["--auto-tls", "--data-dir", dataDir, "--listen-addr", address];
@@ -55,7 +55,7 @@ test("etcd grpc-proxy makes its own certificate, and starts with flags that have
   rmSync(dataDir, { recursive: true });
 });
 
-test("etcd grpc-proxy takes renewed certificates, in both directions", async () => {
+test("etcd grpc-proxy reloads renewed certificates, in both directions", async () => {
   const dir = mkdtempSync(join(tmpdir(), "grpc-proxy-"));
   const files = { ca: join(dir, "ca"), cert: join(dir, "cert"), key: join(dir, "key") };
   /** Exchanges the authority and everything that it has signed. */
@@ -97,7 +97,7 @@ test("etcd grpc-proxy takes renewed certificates, in both directions", async () 
   rmSync(dir, { recursive: true });
 });
 
-test("etcd grpc-proxy refuses a certificate that would make all of its clients one user", async () => {
+test("etcd grpc-proxy rejects a certificate that would make all of its clients one user", async () => {
   const dir = mkdtempSync(join(tmpdir(), "grpc-proxy-"));
   const { cert, key } = await (await Authority.create()).issue({ commonName: "root" });
   writeFileSync(join(dir, "cert"), cert);
@@ -119,7 +119,7 @@ describe.each(["gateway", "grpc-proxy"])("etcd %s", (name) => {
     client.close();
   });
 
-  test("prints help, and refuses what it does not know", async () => {
+  test("prints help, and rejects unknown arguments", async () => {
     const help = await ended(etcd(name, "start", "--help"));
     expect(help.stdout).toContain(`Usage:\n  etcd ${name} start [flags]\n`);
     expect(help.code).toBe(0);

@@ -66,7 +66,7 @@ function run(program: string, words: string): ChildProcess & { output: string } 
 
 const FLAGS = "--cacert ca.crt --cert client.crt --key client.key";
 
-test("etcdctl", async () => {
+test("short etcdctl commands succeed with the TLS flags", async () => {
   const failed: string[] = [];
   for (const command of SHORT) {
     const child = run("etcdctl", `${command} --endpoints ${endpoint} ${FLAGS}`);
@@ -76,7 +76,7 @@ test("etcdctl", async () => {
   expect(failed).toEqual([]);
 });
 
-test.each(LONG)("etcdctl %s", async (command) => {
+test.each(LONG)("etcdctl %s runs with the TLS flags", async (command) => {
   const child = run("etcdctl", `${command} --endpoints ${endpoint} ${FLAGS}`);
   await Promise.race([once(child.stdout!, "data"), once(child, "close")]);
   expect(child.output).not.toContain("Error");
@@ -89,7 +89,7 @@ test.each([
   ["--cert client.crt --key client.key --insecure-skip-tls-verify", undefined],
   [`${FLAGS} --cert-file server.crt --key-file server.key`, {}],
   [`${FLAGS} --cert-file server.crt --key-file server.key --trusted-ca-file ca.crt`, { shows: true }],
-])("etcd grpc-proxy start %s", async (flags, secure: { shows?: boolean } | undefined) => {
+])("etcd grpc-proxy start %s serves clients", async (flags, secure: { shows?: boolean } | undefined) => {
   const address = `127.0.0.1:${await freePort()}`;
   run("etcd", `grpc-proxy start --listen-addr ${address} --endpoints ${endpoint} ${flags}`);
   const shown = secure?.shows === true ? await authority.issue({}) : {};

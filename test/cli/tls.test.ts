@@ -71,7 +71,7 @@ describe.skipIf(!hasReference)("etcdctl over TLS", () => {
     ["another authority", "", `--cacert other.crt ${IDENTITY}`, /certificate/],
     ["no authority", "", IDENTITY, /certificate/],
     ["no TLS", "http://", "--insecure-transport", /./],
-  ])("refuses and says why: %s", async (_title, scheme, flags, cause) => {
+  ])("rejects and says why: %s", async (_title, scheme, flags, cause) => {
     const args = argsOf(flags, scheme);
     expect((await runReference({ args })).code).toBe(1);
     const { code, stderr } = await runOurs({ args });
@@ -79,7 +79,7 @@ describe.skipIf(!hasReference)("etcdctl over TLS", () => {
     expect(stderr).toMatch(cause);
   });
 
-  test("tries on with a revoked certificate, as the reference does", async () => {
+  test("keeps retrying with a revoked certificate, as the reference does", async () => {
     const args = argsOf(`${CA} --cert revoked.crt --key revoked.key`, "https://");
     const late = expect.stringMatching(/Error: context deadline exceeded\n$/) as string;
     expect(await runReference({ args })).toEqual({ stdout: "", stderr: late, code: 1 });
@@ -87,7 +87,7 @@ describe.skipIf(!hasReference)("etcdctl over TLS", () => {
   });
 
   test.each(["--cert client.crt", "--key client.key", "--cacert none.crt", "--cert  --key client.key"])(
-    "refuses %s as the reference does",
+    "rejects %s as the reference does",
     async (flags) => {
       const args = argsOf(flags, "");
       expect(await runOurs({ args })).toEqual(await runReference({ args }));

@@ -115,7 +115,7 @@ test("a mistake is undone from the cluster's history", async () => {
   await undoesMistake(await start());
 });
 
-test.runIf(have("reference"))("the same works on the Go etcd, by revision", async () => {
+test.runIf(have("reference"))("a mistake is undone on the Go etcd too, by revision", async () => {
   const member = newMember("reference");
   onTestFinished(() => member.destroy());
   await member.start();

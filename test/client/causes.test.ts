@@ -54,13 +54,13 @@ async function outcome(endpoint: string, config: Partial<ClientConfig> = {}, ms 
   }
 }
 
-test("no server", async () => {
+test("the error names the cause when no server listens", async () => {
   expect(await outcome(`127.0.0.1:${await freePort()}`)).toBe("connection refused; nothing listens there");
   expect(await outcome("unix:///nowhere/socket")).toBe("there is no such socket file");
   expect(await outcome("nowhere.invalid:1")).toBe("the host name is not known");
 });
 
-test("a server that does not answer", async () => {
+test("the error names the cause when a server does not respond", async () => {
   const silent = createServer((socket) => void socket.on("error", () => {})).listen(0, "127.0.0.1");
   await new Promise((resolve) => silent.once("listening", resolve));
   const { port } = silent.address() as { port: number };
@@ -69,7 +69,7 @@ test("a server that does not answer", async () => {
   silent.close();
 });
 
-test("TLS: certificates that fit, and those that do not", async () => {
+test("matching TLS certificates connect, and the error explains those that do not match", async () => {
   const port = await listen({ tls: serverIdentity });
   const endpoint = `https://127.0.0.1:${port}`;
   const { cert: ca } = authority;
@@ -92,7 +92,7 @@ test("TLS: certificates that fit, and those that do not", async () => {
   expect(await outcome(`127.0.0.1:${port}`, { tls: { ca } })).toBe("ok");
 });
 
-test("TLS on one side only", async () => {
+test("the error names the cause when only one side uses TLS", async () => {
   const [plain, secure] = [await listen(), await listen({ tls: serverIdentity })];
   const http = createHttpServer().listen(0, "127.0.0.1");
   await new Promise((resolve) => http.once("listening", resolve));
@@ -125,7 +125,7 @@ test("the name of a unix socket with TLS is localhost or that of its file, as fo
   rmSync(folder, { recursive: true });
 });
 
-test("an expired certificate", async () => {
+test("the error names an expired certificate", async () => {
   const port = await listen({ tls: await authority.issue({ ips: ["127.0.0.1"], days: -1 }) });
   expect(await outcome(`https://127.0.0.1:${port}`, { tls: { ca: authority.cert } })).toBe(
     "the server's certificate has expired",
@@ -142,7 +142,7 @@ test.each(["TLSv1.2", "TLSv1.3"] as const)("a client certificate is required, %s
   );
 });
 
-test("a client whose certificate is revoked is told so, and gets in when that ends", async () => {
+test("a client with a revoked certificate gets that error, and connects once the revocation is lifted", async () => {
   const rules = async (revoked: readonly Identity[]) =>
     serverRules({ ...serverIdentity, ca: authority.cert }, { crl: await authority.revocationList(revoked) });
   const listener = new RpcListener({ rpc: server, tls: await rules([clientIdentity]) });
@@ -160,7 +160,7 @@ test("a client whose certificate is revoked is told so, and gets in when that en
   client.close();
 });
 
-test("certificates that cannot be read are refused at once", () => {
+test("certificates that cannot be read are rejected at once", () => {
   const create = (tls: TlsOptions) => () => new Client({ endpoints: ["127.0.0.1:1"], tls });
   const { cert } = clientIdentity;
   expect(create({ cert, key: cert })).toThrow(/^tls: the certificates or the key cannot be used: /);

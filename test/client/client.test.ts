@@ -116,7 +116,7 @@ describe.skipIf(!have("reference")).each(TRANSPORTS)("client over $name", ({ con
     expect((await responses.next()).done).toBe(true);
   });
 
-  test("ends a watch of compacted history with the revision to go on from", async () => {
+  test("fails a watch of compacted history with the revision to resume from", async () => {
     await client.kv.put("c", "1");
     await client.kv.put("c", "2");
     const { header } = await client.kv.put("c", "3");
@@ -127,12 +127,12 @@ describe.skipIf(!have("reference")).each(TRANSPORTS)("client over $name", ({ con
     expect((error as WatchCanceledError).compactRevision).toBe(header.revision);
   });
 
-  test("refuses a watch of an empty range", async () => {
+  test("rejects a watch of an empty range", async () => {
     const error = await take(client.watch.create("z", { rangeEnd: "a" }), 1).catch((e: unknown) => e);
     expect((error as EtcdError).message).toBe("mvcc: watcher range is empty");
   });
 
-  test("grants, keeps alive, asks and revokes leases", async () => {
+  test("grants, keeps alive, queries and revokes leases", async () => {
     const { id, ttl } = await client.lease.grant(2);
     expect(ttl).toBe(2);
     await client.kv.put("leased", "x", { lease: id });
@@ -153,7 +153,7 @@ describe.skipIf(!have("reference")).each(TRANSPORTS)("client over $name", ({ con
     expect((error as EtcdError).row).toBe(ErrLeaseNotFound);
   });
 
-  test("looks after the member", async () => {
+  test("runs maintenance calls on the member", async () => {
     const status = await client.maintenance.status({ endpoint: member.endpoint });
     expect(status.leader).toBe(status.header.memberId);
     expect(status.raftAppliedIndex).toBeGreaterThan(0);
@@ -195,7 +195,7 @@ describe.skipIf(!have("reference")).each(TRANSPORTS)("client over $name", ({ con
     }
   });
 
-  test("goes to the endpoint that lives, and takes up watches after an outage", async () => {
+  test("fails over to the live endpoint, and resumes watches after an outage", async () => {
     const pair = new Client({
       endpoints: [`127.0.0.1:${await freePort()}`, member.endpoint],
       connector,

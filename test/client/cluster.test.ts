@@ -47,7 +47,7 @@ describe.each(selectedTargets())("a client of three members of %s", (target) => 
     other.close();
   });
 
-  test("names the leader, moves leadership, and refuses what a voter cannot do", async () => {
+  test("names the leader, moves leadership, and rejects what a voter cannot do", async () => {
     const { leader } = await client.maintenance.status();
     const { members } = await client.cluster.list();
     const endpointOf = (id: bigint): string => members.find((one) => one.id === id)!.clientUrls[0];
@@ -78,7 +78,7 @@ describe.each(selectedTargets())("a client of three members of %s", (target) => 
     expect((await client.cluster.remove(id)).members).toHaveLength(3);
   });
 
-  test("leaves a member that has frozen", async () => {
+  test("moves away from a frozen member", async () => {
     const other = new Client({ endpoints: cluster.endpoints });
     const session = await Session.create(other, { ttl: 10 });
     const watcher = other.watch.create("frozen/", { prefix: true });

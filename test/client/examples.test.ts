@@ -74,7 +74,7 @@ async function historyOf(client: Client, prefix: string): Promise<string[]> {
   throw new Error("the watch ended");
 }
 
-test("tests with a cluster", async () => {
+test("the example of tests with a cluster passes", async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [
     "--test",
     join(project.folder, "cluster.test.js"),
@@ -82,12 +82,12 @@ test("tests with a cluster", async () => {
   expect(stdout).toMatch(/^[#ℹ] pass 1$/m); // as Node 20 or later ones say it
 });
 
-test("raft without etcd", async () => {
+test("the example of raft without etcd runs", async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [join(project.folder, "raft.js")]);
   expect(stdout).toBe([1, 2, 3].map((id) => `${id}n [ 'hello, world' ]\n`).join(""));
 });
 
-test("five programs, while members and workers are killed, frozen and cut off", async () => {
+test("five examples keep working while members and workers are killed, frozen and partitioned", async () => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const client = cluster.client();
   const programs: Program[] = [];

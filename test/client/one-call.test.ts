@@ -29,7 +29,7 @@ async function textAt(key: string): Promise<string | undefined> {
   return client.namespace("").get(key);
 }
 
-test("lock: one at a time, in this program and elsewhere, and nothing is left behind", async () => {
+test("lock: has one holder at a time across processes, and leaves nothing behind", async () => {
   const other = new Client({ endpoints: [member.endpoint] });
   const revisions: number[] = [];
   let holders = 0;
@@ -54,7 +54,7 @@ test("lock: one at a time, in this program and elsewhere, and nothing is left be
   expect((await client.kv.get("l/", { prefix: true })).count).toBe(0);
 });
 
-test("lock: its signal tells of a loss at once, and the call fails", async () => {
+test("lock: its signal reports a loss at once, and the call fails", async () => {
   let reason: unknown;
   const run = client.lock("l/lost", async (lock) => {
     await client.kv.delete(lock.key);
@@ -65,7 +65,7 @@ test("lock: its signal tells of a loss at once, and the call fails", async () =>
   expect((reason as EtcdError).message).toContain("the lock was lost");
 });
 
-test("lock and lead: wait on when their lease or their key is deleted meanwhile", async () => {
+test("lock and lead: keep waiting when their lease or their key is deleted meanwhile", async () => {
   const other = new Client({ endpoints: [member.endpoint] });
   const waits = [() => other.lock("l/wait", () => {}), () => other.lead("l/wait", "host-9", () => {})];
   const losses = [
@@ -127,7 +127,7 @@ test("lead: leads again after a loss, resigns on abort, and ends with its work",
   await expect(failing).rejects.toThrow("no");
 });
 
-test("register: is there again after its lease and its key were deleted, and leaves with its program", async () => {
+test("register: restores its key after its lease and key were deleted, and removes it on shutdown", async () => {
   const registration = await client.register("s/1", "10.0.0.1:80", { ttl: 5 });
   expect(await textAt("s/1")).toBe("10.0.0.1:80");
   const { kvs } = await client.kv.get("s/1");
@@ -153,7 +153,7 @@ function settings(value: unknown): Settings {
   return value as Settings;
 }
 
-test("view: follows changes, keeps the last good value, and goes on after a compaction", async () => {
+test("view: follows changes, keeps the last valid value, and resumes after a compaction", async () => {
   const keys = client.namespace("v/").as(json(settings));
   await keys.put("a", { size: 1 });
   await keys.put("gone", { size: 2 });
@@ -200,7 +200,7 @@ test("view: follows changes, keeps the last good value, and goes on after a comp
   await loop;
 });
 
-test("view: shows what a server has that has lost its data", async () => {
+test("view: shows the current content of a server that has lost its data", async () => {
   const settings = { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"] };
   let server = await Etcd.start(settings, { memory: true });
   settings.listenClientUrls = [`http://127.0.0.1:${server.clientPort()}`];
@@ -223,7 +223,7 @@ test("view: shows what a server has that has lost its data", async () => {
   await server.stop();
 });
 
-test("namespace: typed keys by their short names", async () => {
+test("namespace: accesses typed keys by their short names", async () => {
   const app = client.namespace("n/").as(json<number>());
   const changes: Change<number>[] = [];
   const abort = new AbortController();
@@ -265,7 +265,7 @@ test("namespace: typed keys by their short names", async () => {
   expect((await client.kv.get("a")).header.revision).toBe(header.revision);
 });
 
-test("namespace and view: keys that are not UTF-8 are told apart, and can be used by their names", async () => {
+test("namespace and view: keys that are not UTF-8 stay distinct, and can be used by their names", async () => {
   const app = client.namespace("b/");
   for (const byte of [0xfe, 0xff]) await client.kv.put(Uint8Array.of(0x62, 0x2f, byte), `${byte}`);
   const view = await app.view();

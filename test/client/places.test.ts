@@ -38,7 +38,7 @@ async function contest(name: string, holders: number, connect: () => Client): Pr
   return most;
 }
 
-test("a lock has one holder, and a semaphore its number, whatever becomes of the members", async () => {
+test("a lock has one holder, and a semaphore keeps its limit, whatever happens to the members", async () => {
   const settings = { electionTimeoutMs: 500, heartbeatIntervalMs: 50 };
   await using cluster = await Etcd.cluster(3, { memory: true, settings });
   const contests = Promise.all(

@@ -33,12 +33,12 @@ function program(body: string): string[] {
   return ["--input-type=module", "-e", text];
 }
 
-test("an idle client lets the process end", async () => {
+test("an idle client lets the process exit", async () => {
   const { stdout } = await run(process.execPath, program('await client.kv.put("a", "b");'));
   expect(stdout).toBe("done\n");
 });
 
-test("watches and leases that were closed before a server answered let the process end", async () => {
+test("watches and leases that were closed before a server responded let the process exit", async () => {
   const closing = `const away = new Client({ endpoints: ["127.0.0.1:1"], unreachableAfterMs: 1e9 });
     away.watch.create("a").close();
     away.lease.keepAlive(7n).close();`;

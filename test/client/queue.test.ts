@@ -49,7 +49,7 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
     expect(await keysOf("shared/")).toEqual([]);
   });
 
-  test("takes one job for a key at a time", async () => {
+  test("accepts one job per key at a time", async () => {
     const add = () => client.enqueue("keyed/", "bill", { key: "invoice/7" });
     expect([await add(), await add()]).toEqual([true, false]);
     const done: string[] = [];
@@ -110,7 +110,7 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
     expect(await keysOf("failing/")).toEqual([]);
   });
 
-  test("a job whose worker dies runs elsewhere, and the late result is refused", async () => {
+  test("a job whose worker dies runs elsewhere, and the late result is rejected", async () => {
     await client.enqueue("dying/", "job", { key: "j" });
     const dying = new Client({ endpoints: [member.endpoint] });
     const revisions: number[] = [];
@@ -137,7 +137,7 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
     expect(await keysOf("dying/")).toEqual([]);
   });
 
-  test("a job that ends its workers each time is given up", async () => {
+  test("a job that crashes its worker every time is given up", async () => {
     await client.enqueue("deadly/", "job");
     for (let i = 0; i < 2; i++) {
       const dying = new Client({ endpoints: [member.endpoint] });
@@ -154,7 +154,7 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
     expect((await failedOf("deadly/"))[0].error).toContain("2 times");
   });
 
-  test("a worker that stops lets its jobs end, and gives back those that take too long", async () => {
+  test("a stopping worker lets its jobs finish, and returns those that take too long", async () => {
     await client.enqueue("stopping/", "quick");
     await client.enqueue("stopping/", "slow");
     const stop = new AbortController();
@@ -268,7 +268,7 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
     expect(await keysOf(queue)).toEqual([]);
   });
 
-  test("works off the keys that release 8d5462df wrote", async () => {
+  test("processes the keys that release 8d5462df wrote", async () => {
     const time = "2026-01-01T00:00:00.000Z";
     const stored = {
       [`waiting/5/${time}/0/00000000-0123456789abcdef`]: '"plain"',
@@ -303,7 +303,7 @@ describe.each(selectedTargets())("a work queue on %s", (target) => {
     expect(await keysOf("old/")).toEqual([]);
   });
 
-  test("refuses options that mean nothing", async () => {
+  test("rejects invalid options", async () => {
     await expect(client.enqueue("q/", 1, { priority: 10 })).rejects.toThrow("priority must be");
     await expect(client.enqueue("q/", 1, { delayMs: Number.NaN })).rejects.toThrow("delayMs must be");
     await expect(client.enqueue("q/", 1, { delayMs: "5" as never })).rejects.toThrow("delayMs must be");

@@ -81,7 +81,7 @@ describe.each(selectedTargets())("recipes against %s", (target) => {
     expect(await keysBelow("m/order/")).toBe(0);
   });
 
-  test("refuses tryLock while another session holds the lock, and cleans up after an aborted wait", async () => {
+  test("rejects tryLock while another session holds the lock, and cleans up after an aborted wait", async () => {
     await using first = await Session.create(client);
     await using second = await Session.create(client);
     const lock = await new Mutex(first, "m/try").lock();
@@ -132,7 +132,7 @@ describe.each(selectedTargets())("recipes against %s", (target) => {
     expect(new Set(revisions).size).toBe(3);
   });
 
-  test("a lock without waiting, and one with several holders", async () => {
+  test("a lock can be tried without waiting, and can have several holders", async () => {
     const first = await client.lock("s/one", { wait: false });
     expect(await client.lock("s/one", { wait: false }, () => "worked")).toBe(undefined);
     expect(await keysBelow("s/one/")).toBe(1);
@@ -162,7 +162,7 @@ describe.each(selectedTargets())("recipes against %s", (target) => {
     expect(await keysBelow("s/")).toBe(1);
   });
 
-  test("a lock that is given up while it is asked for can be had again at once", async () => {
+  test("a lock whose acquisition is aborted can be acquired again at once", async () => {
     await using session = await Session.create(client, { ttl: 10 });
     const mutex = new Mutex(session, "m/again");
     for (let i = 0; i < 20; i++) {
@@ -177,7 +177,7 @@ describe.each(selectedTargets())("recipes against %s", (target) => {
     }
   });
 
-  test("passes the lock on when a session expires, and fails the wait of a session that has", async () => {
+  test("passes the lock on when a session expires, and fails the wait of an expired session", async () => {
     const [dead, other] = [
       await Session.create(client, { ttl: 2 }),
       await Session.create(client, { ttl: 3 }),
@@ -194,7 +194,7 @@ describe.each(selectedTargets())("recipes against %s", (target) => {
     expect(lock.revision).toBeGreaterThan(lost.revision);
   });
 
-  test("a view whose keys have different types, and the same keys as namespaces", async () => {
+  test("a view may have keys of different types, which also work as namespaces", async () => {
     const codec = byKey({ pool: json((value) => ({ size: Number(value) })), "flags/*": text });
     const config = client.namespace("config/").as(codec);
     await config.put("flags/a", "on");

@@ -88,7 +88,7 @@ describe.skipIf(!have("reference"))("a member with TLS and users", () => {
     expect((await connect({ token }).kv.get("data/1")).count).toBe(1);
   });
 
-  test("takes back what users and roles may do, and both", async () => {
+  test("revokes permissions and roles, and deletes users and roles", async () => {
     const { auth } = connect({ username: "root", password: "r" });
     await auth.addUser("bob", "b");
     await auth.addRole("writer");

@@ -76,7 +76,7 @@ for (const [name, language] of Object.entries(LANGUAGES)) {
       });
       afterAll(() => member?.destroy());
 
-      test("every step gives what it should", () => {
+      test("every step gives the expected result", () => {
         expect(run(folder, command[0], [...command.slice(1), member.endpoint])).toBe(language.expected);
       });
     });

@@ -35,7 +35,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await member?.destroy();
   });
 
-  test("the members with their state and plots", async () => {
+  test("the members are shown with their state and plots", async () => {
     const page = await open(member.endpoint);
     await page.getByRole("heading", { name: "Healthy" }).waitFor();
     await page.getByRole("row", { name: /default leader [0-9a-f]+ 3\.7\S* 0 / }).waitFor();
@@ -47,7 +47,7 @@ describe.runIf(have("chromium"))("without users", () => {
     expect(complaints).toEqual([]);
   });
 
-  test("the clients with what they do", async () => {
+  test("the clients are shown with their activity", async () => {
     await put("/queue/mail/1", "");
     const page = await open(member.endpoint, "#/clients");
     await page.getByRole("heading", { name: "Member default" }).waitFor();
@@ -57,7 +57,7 @@ describe.runIf(have("chromium"))("without users", () => {
     expect(complaints).toEqual([]);
   });
 
-  test("keys in folders and pages, values as what they are, and the history of a key", async () => {
+  test("keys are shown in folders and pages, with formatted values and their history", async () => {
     const page = await open(member.endpoint, "#/keys");
     await page.getByRole("button", { name: "/many/ 150" }).click();
     await page.getByRole("link", { name: "059", exact: true }).waitFor();
@@ -87,7 +87,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.locator(".detail").getByRole("link", { name: "9", exact: true }).waitFor();
   });
 
-  test("a deleted key at an earlier revision, with the command that shows the same", async () => {
+  test("a deleted key is shown at an earlier revision, with the equivalent command", async () => {
     await put("/gone", "it was here");
     const { header } = await client.must(KV.deleteRange, { key: bytes("/gone") });
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/gone")}`);
@@ -99,7 +99,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByText(`etcdctl get --rev=${revision} /gone`).waitFor();
   });
 
-  test("keys that contain a text, and sizes by folder", async () => {
+  test("keys can be searched by substring, and sizes are shown by folder", async () => {
     const page = await open(member.endpoint, "#/keys");
     await page.getByRole("textbox", { name: "Search in key names" }).fill("CONFIG");
     await page.getByRole("button", { name: "Find" }).click();
@@ -110,7 +110,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByRole("row", { name: /^\/many\/ 150 1.4 kB/ }).waitFor();
   });
 
-  test("what cannot be seen in keys and values has a sign, and does not turn the text around", async () => {
+  test("invisible characters in keys and values are marked, and do not reverse the text", async () => {
     await put("/odd/name ", "a\u202eb");
     await put("/odd/\u202egnp.exe", "");
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/odd/name ")}`);
@@ -138,7 +138,7 @@ describe.runIf(have("chromium"))("without users", () => {
     expect(await focused.textContent()).toBe("/many/150");
   });
 
-  test("keys and values whose text is markup stay text", async () => {
+  test("markup in keys and values is shown as text", async () => {
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent(`/app/${MARKUP}`)}`);
     await page.getByRole("heading", { name: MARKUP }).waitFor();
     expect(await page.locator("pre.value").textContent()).toBe(MARKUP);
@@ -168,7 +168,7 @@ describe.runIf(have("chromium"))("without users", () => {
     expect(complaints).toEqual([]);
   });
 
-  test("what the browser would change is not sent: single carriage returns, and spaces in the name of a role", async () => {
+  test("input that the browser would alter is not sent: lone carriage returns, and spaces in a role name", async () => {
     await put("/lines", "one\rtwo\r\nthree");
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/lines")}`);
     await page.getByRole("switch", { name: "Editing" }).check();
@@ -184,7 +184,7 @@ describe.runIf(have("chromium"))("without users", () => {
     expect((await client.must(AUTH.userGet, { name: "u" })).roles).toEqual([name]);
   });
 
-  test("leases with their keys, which end when editing is on", async () => {
+  test("leases are shown with their keys, and can be revoked when editing is on", async () => {
     const { ID } = await client.must(rpcpb.Lease.method.leaseGrant, { TTL: 600n });
     await put("/leased", "", ID);
     const page = await open(member.endpoint, "#/leases");
@@ -196,7 +196,7 @@ describe.runIf(have("chromium"))("without users", () => {
     await page.getByText("There are no leases.").waitFor();
   });
 
-  test("a member that stops, and one that is back", async () => {
+  test("the page shows that a member has stopped, and that it is back", async () => {
     const page = await open(member.endpoint, "#/keys");
     await page.getByRole("button", { name: "/many/ 150" }).waitFor();
     await member.stop();
@@ -258,7 +258,7 @@ describe.runIf(have("chromium"))("with users", () => {
     expect(complaints).toEqual([]);
   });
 
-  test("a reader sees what he may, and cannot write", async () => {
+  test("a read-only user sees the permitted keys, and cannot write", async () => {
     const page = await open(member.endpoint, "#/keys");
     await signIn(page, "reader");
     await page.getByRole("link", { name: "a", exact: true }).click();
@@ -276,7 +276,7 @@ describe.runIf(have("chromium"))("with users", () => {
     expect(await page.getByText("root").count()).toBe(0);
   });
 
-  test("a user chooses other keys to watch before the first answer is there", async () => {
+  test("a user can choose other keys to watch before the first response arrives", async () => {
     const page = await open(member.endpoint, "#/watch");
     await signIn(page, "reader");
     await page.getByText("Waiting for changes").waitFor();
@@ -290,7 +290,7 @@ describe.runIf(have("chromium"))("with users", () => {
     await page.getByText("You are not allowed to read any keys with this prefix.").waitFor();
   });
 
-  test("a page that comes back to the front after its session has ended asks for the password", async () => {
+  test("a page that returns to the foreground after its session has expired asks for the password", async () => {
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent("/open/a")}`);
     await signIn(page, "reader");
     await page.locator("pre.value").waitFor();

@@ -30,7 +30,7 @@ async function addUsers(client: TestClient, reader: string): Promise<void> {
 }
 
 test.runIf(have("chromium"))(
-  "the last member shows what it has, also to a user with few rights",
+  "the last member shows its data, even to a user with few permissions",
   async () => {
     const cluster = await TestCluster.start(
       ["process", "process", "process"],

@@ -46,7 +46,7 @@ describe.skipIf(!selectedTargets().includes("process"))("reflection", () => {
   ] as const;
 
   for (const [version, question] of versions) {
-    test(`${version}: the services`, async () => {
+    test(`${version}: the services are listed`, async () => {
       const { messageResponse } = await question({ case: "listServices", value: "" });
       expect(messageResponse.case).toBe("listServicesResponse");
       if (messageResponse.case !== "listServicesResponse") return;
@@ -65,7 +65,7 @@ describe.skipIf(!selectedTargets().includes("process"))("reflection", () => {
       }
     });
 
-    test(`${version}: a file by its name, and one that is not there`, async () => {
+    test(`${version}: a file is found by its name, and a missing one is an error`, async () => {
       const [file] = filesOf(
         (await question({ case: "fileContainingSymbol", value: "etcdserverpb.KV" })).messageResponse,
       );
@@ -75,7 +75,7 @@ describe.skipIf(!selectedTargets().includes("process"))("reflection", () => {
       expect(messageResponse.case === "errorResponse" && messageResponse.value.errorCode).toBe(NOT_FOUND);
     });
 
-    test(`${version}: an unknown symbol`, async () => {
+    test(`${version}: an unknown symbol is an error`, async () => {
       const { messageResponse } = await question({ case: "fileContainingSymbol", value: "nobody.Nothing" });
       expect(messageResponse.case === "errorResponse" && messageResponse.value.errorCode).toBe(NOT_FOUND);
     });

@@ -228,7 +228,7 @@ test.runIf(have("prometheus"))("each alert fires for its fault, and no other one
   expect(evaluate("5m", tests)).toBe("");
 });
 
-test.runIf(have("prometheus"))("none fires while the members are started again, one after the other", () => {
+test.runIf(have("prometheus"))("no alert fires during a rolling restart", () => {
   const ever = 'last_over_time(ALERTS{alertstate="firing"}[95m])';
   const [a, b, c] = [1, 2, 3].map(restarted);
   const silent = testOf("the last one is silent from then on", [a, b, GONE], ["EtcdMemberUnreachable"], ever);

@@ -101,7 +101,7 @@ describe("our members", () => {
     expect(await found(cluster, env)).toEqual(["EtcdWrongCA every member"]);
   });
 
-  test("a frozen process", async () => {
+  test("a frozen process is diagnosed", async () => {
     process.kill(cluster.pidOf(1), "SIGSTOP");
     try {
       await expect
@@ -112,12 +112,12 @@ describe("our members", () => {
     }
   });
 
-  test.runIf(have("freeze"))("a hung disk", async () => {
+  test.runIf(have("freeze"))("a hung disk is diagnosed", async () => {
     await withHungDisk(cluster, () => expect.poll(() => found(cluster)).toEqual(["EtcdDiskHung m2"]));
     await expect.poll(() => found(cluster)).toEqual([]);
   });
 
-  test("a member that starts with the wrong peer CA, and therefore never serves clients", async () => {
+  test("a member that starts with the wrong peer CA, and therefore never serves clients, is diagnosed", async () => {
     await cluster.launch(1, { flags: { "peer-trusted-ca-file": cluster.file("other.pem") } });
     await expect.poll(() => found(cluster)).toEqual(["EtcdWrongCA m1"]);
   });
@@ -139,11 +139,11 @@ describe.runIf(have("reference"))("Go members", () => {
   });
   afterAll(() => cluster?.destroy());
 
-  test.runIf(have("freeze"))("a hung disk, which leaves the metrics looking healthy", async () => {
+  test.runIf(have("freeze"))("a hung disk is diagnosed although the metrics look healthy", async () => {
     await withHungDisk(cluster, () => expect.poll(() => found(cluster)).toEqual(["EtcdMemberStalled m2"]));
   });
 
-  test("a member whose packets are dropped", async () => {
+  test("a member whose packets are dropped is diagnosed", async () => {
     cluster.cutOff(1);
     await expect.poll(() => found(cluster)).toEqual(["EtcdMemberCutOff m1"]);
   });

@@ -383,7 +383,7 @@ describe("bad input", () => {
     TIMEOUT_MS,
   );
 
-  test("the member goes on", async () => {
+  test("the member keeps serving", async () => {
     const request = create(Health.method.check.input, {});
     expect(await ours.unary("Health.Check", toBinary(Health.method.check.input, request))).toBe(
       "{status: SERVING}",

@@ -128,7 +128,7 @@ function text(value: unknown): string {
 const SIDES = (process.env.DIFF_SIDES ?? "reference,process").split(",") as TargetName[];
 
 describe.runIf(have("reference"))("the JSON gateway", () => {
-  test("answers as the reference does", async () => {
+  test("responds as the reference does", async () => {
     const members = SIDES.map((name) => newMember(name));
     try {
       await Promise.all(members.map((member) => member.start()));

@@ -65,7 +65,7 @@ async function scrape(target: TargetName): Promise<{ families: Map<string, Famil
 }
 
 describe.runIf(have("reference") && referenceRelease() === "3.7")("metrics", () => {
-  test("every metric of the reference is there, with its type and labels, and counts the same work", async () => {
+  test("every metric of the reference exists, with its type and labels, and counts the same work", async () => {
     const [ours, reference] = await Promise.all([scrape("process"), scrape("reference")]);
     expect(ours.work).toEqual(reference.work);
     const wanted = [...reference.families].filter(([name]) => !ABSENT.some(({ names }) => names.test(name)));

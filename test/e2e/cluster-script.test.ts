@@ -33,7 +33,7 @@ async function begin() {
   return { child, exit, shows };
 }
 
-test("a cluster goes on without the member that was killed, and is removed at the end", async () => {
+test("a cluster keeps serving without the member that was killed, and is removed at the end", async () => {
   const { child, exit, shows } = await begin();
   const [, endpoints] = await shows(/serve clients at (\S+)/);
   const client = new Client({ endpoints: endpoints.split(",") });
@@ -52,7 +52,7 @@ test("a cluster goes on without the member that was killed, and is removed at th
   expect(existsSync(dirname(dataDir))).toBe(false);
 });
 
-test("a cluster ends with its terminal", async () => {
+test("a cluster stops when its terminal closes", async () => {
   const { child, exit, shows } = await begin();
   const [, dataDir] = await shows(/data-dir=(\S+)/);
   await shows(/serve clients at/);

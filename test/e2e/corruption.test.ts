@@ -53,7 +53,7 @@ async function corruptMembers(via: ProcessMember): Promise<bigint[]> {
   }
 }
 
-test("at its start, and by --corrupt-check-time", async () => {
+test("a corrupt member is detected at its start, and by --corrupt-check-time", async () => {
   const { members } = await startWithKeys(["--corrupt-check-time", "1s"]);
   const [healthy, damaged] = members;
   const id = await idOf(damaged);
@@ -68,7 +68,7 @@ test("at its start, and by --corrupt-check-time", async () => {
   await healthy.start();
 });
 
-test("after a compaction, by --compact-hash-check-time", async () => {
+test("a corrupt member is detected after a compaction by --compact-hash-check-time", async () => {
   const { members } = await startWithKeys(["--compact-hash-check-time", "1s"]);
   const [healthy, damaged] = members;
   const id = await idOf(damaged);

@@ -95,14 +95,17 @@ const flip = (kind: "wal" | "snap" | "database", share: number) => (directory: s
   return path;
 };
 
-describe("the log", () => {
-  test.each([0, 0.6])("cut at %s of its bytes is refused: the database is ahead of it", async (share) => {
-    const { outcome, why } = await outcomeOf(cut("wal", share));
-    expect(outcome).toBe("refused");
-    expect(why).toMatch(/\/member\/wal/);
-  });
+describe("the WAL", () => {
+  test.each([0, 0.6])(
+    "truncated at %s of its bytes is rejected, because the database is ahead of it",
+    async (share) => {
+      const { outcome, why } = await outcomeOf(cut("wal", share));
+      expect(outcome).toBe("refused");
+      expect(why).toMatch(/\/member\/wal/);
+    },
+  );
 
-  test("with a torn record behind the last one is mended", async () => {
+  test("with a torn last record is repaired", async () => {
     const { outcome } = await outcomeOf((directory) => {
       const path = fileIn(directory, "wal");
       const bytes = readFileSync(path);
@@ -116,7 +119,7 @@ describe("the log", () => {
     expect(outcome).toBe("all there");
   });
 
-  test.each([0.001, 0.7])("with a bit flipped at %s is refused with its position", async (share) => {
+  test.each([0.001, 0.7])("with a bit flipped at %s is rejected with its position", async (share) => {
     const { outcome, why } = await outcomeOf(flip("wal", share));
     expect(outcome).toBe("refused");
     expect(why).toMatch(/in file '.*\.wal'|\/member\/wal/);
@@ -128,28 +131,28 @@ describe("a snapshot file", () => {
     ["cut", cut("snap", 0.5)],
     ["emptied", cut("snap", 0)],
     ["flipped", flip("snap", 0.3)],
-  ])("%s is put aside for the one before, or refused", async (_, damage) => {
+  ])("%s is moved aside in favor of the previous one, or rejected", async (_, damage) => {
     const { outcome, why } = await outcomeOf(damage);
     if (outcome === "refused") expect(why).toMatch(/snap/);
   });
 });
 
 describe("the database", () => {
-  test.each([0.5])("cut at %s is refused by name", async (share) => {
+  test.each([0.5])("truncated at %s is rejected by name", async (share) => {
     const { outcome, why } = await outcomeOf(cut("database", share));
     expect(outcome).toBe("refused");
     expect(why).toContain("/member/snap/db");
   });
 
   test.each([0.02, 0.6])(
-    "with a bit flipped at %s is refused by name, or the bit means nothing",
+    "with a bit flipped at %s is rejected by name, unless the bit is unused",
     async (share) => {
       const { outcome, why } = await outcomeOf(flip("database", share));
       if (outcome === "refused") expect(why).toContain("/member/snap/db");
     },
   );
 
-  test("taken away is refused: the snapshot speaks of more than it has", async () => {
+  test("is rejected if it is missing, because the snapshot is ahead of it", async () => {
     const { outcome, why } = await outcomeOf((directory) => {
       const path = fileIn(directory, "database");
       rmSync(path);

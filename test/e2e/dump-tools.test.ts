@@ -42,7 +42,7 @@ describe.each(DUMPS)("%s", (tool, args) => {
     expect(stdout.split("\n").filter((line) => line.includes("xxxx")).length).toBe(KEYS);
   });
 
-  test("ends quietly when its output is not read", () => {
+  test("exits quietly when its output is not read", () => {
     const script = '{ "$@"; echo "code $?" >&2; } | head -n 1';
     const { stdout, stderr } = spawnSync("sh", ["-c", script, "sh", ...command()], { encoding: "utf8" });
     expect(stdout.split("\n").length).toBe(2);

@@ -41,7 +41,7 @@ async function startOf(...flags: readonly string[][]): Promise<{ endpoint: strin
   return members;
 }
 
-test("--heartbeat-interval", async () => {
+test("--heartbeat-interval takes effect", async () => {
   const election = ["--election-timeout", "1000"];
   const members = await startOf(
     ["--heartbeat-interval", "5", ...election],
@@ -71,7 +71,7 @@ test("--heartbeat-interval", async () => {
   expect(await timeOf(1)).toBeGreaterThan(2 * (await timeOf(0)));
 });
 
-test("--pre-vote and --election-timeout", async () => {
+test("--pre-vote and --election-timeout take effect", async () => {
   const times = ["--heartbeat-interval", "10", "--election-timeout", "50"];
   /** How often a member that has lost the other one campaigns, until it has done so five times. */
   const campaignsOf = async (...flags: string[]): Promise<{ asked: number; campaigned: number }> => {

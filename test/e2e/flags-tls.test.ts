@@ -85,7 +85,7 @@ function greet(port: number, options: ConnectionOptions = {}): Promise<string> {
   });
 }
 
-test("--cipher-suites, --tls-min-version and --tls-max-version", async () => {
+test("--cipher-suites, --tls-min-version and --tls-max-version restrict the handshake", async () => {
   const suite = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384";
   const [old, young] = await Promise.all([
     start(`--tls-max-version TLS1.2 --cipher-suites ${suite}`),
@@ -102,7 +102,7 @@ test("--cipher-suites, --tls-min-version and --tls-max-version", async () => {
   }
 });
 
-test("--client-cert-allowed-hostname", async () => {
+test("--client-cert-allowed-hostname restricts the client certificates", async () => {
   const { client } = await start(
     "--trusted-ca-file ca.crt --client-cert-auth --client-cert-allowed-hostname good.example,better.example",
   );
@@ -110,7 +110,7 @@ test("--client-cert-allowed-hostname", async () => {
   expect(await greet(client, await authority.issue({ dns: ["bad.example"] }))).toBe("refused");
 });
 
-test("--auto-tls and --peer-auto-tls with --self-signed-cert-validity", async () => {
+test("--auto-tls and --peer-auto-tls honor --self-signed-cert-validity", async () => {
   const { client, peer, dataDir } = await start("--auto-tls --peer-auto-tls --self-signed-cert-validity 3");
   for (const [port, kind] of [
     [client, "client"],
@@ -123,7 +123,7 @@ test("--auto-tls and --peer-auto-tls with --self-signed-cert-validity", async ()
   }
 });
 
-test("--peer-cert-allowed-cn, --peer-cert-allowed-hostname and --peer-crl-file", async () => {
+test("--peer-cert-allowed-cn, --peer-cert-allowed-hostname and --peer-crl-file restrict the peer certificates", async () => {
   const trust = "--peer-trusted-ca-file ca.crt --peer-client-cert-auth";
   const ips = ["127.0.0.1"];
   const [one, other, named, revoked] = [
@@ -145,7 +145,7 @@ test("--peer-cert-allowed-cn, --peer-cert-allowed-hostname and --peer-crl-file",
   expect(await greet(byHost.peer, one)).toBe("refused");
 });
 
-test("--peer-skip-client-san-verification", async () => {
+test("--peer-skip-client-san-verification skips the check of a peer's SANs", async () => {
   const trust = "--peer-trusted-ca-file ca.crt --peer-client-cert-auth";
   const elsewhere = await authority.issue({ ips: ["10.9.8.7"] });
   const [strict, lenient] = await Promise.all([
@@ -171,7 +171,7 @@ async function startPair(flags: string): Promise<void> {
   client.close();
 }
 
-test("--peer-client-cert-file is what other members are shown, and --peer-cert-file is for those that call", async () => {
+test("--peer-client-cert-file is presented when dialling peers, and --peer-cert-file when accepting them", async () => {
   save("peer-server", await authority.issue({ ips: ["127.0.0.1"], usage: "server" }));
   save("peer-client", await authority.issue({ ips: ["127.0.0.1"], usage: "client" }));
   await startPair(
@@ -182,5 +182,5 @@ test("--peer-client-cert-file is what other members are shown, and --peer-cert-f
 
 test("--peer-auto-tls is enough for members to find each other", () => startPair("--peer-auto-tls"));
 
-test("with --peer-auto-tls members take each other's certificates, also when flags ask for a check", () =>
+test("with --peer-auto-tls members accept each other's certificates, even if flags ask for verification", () =>
   startPair("--peer-auto-tls --peer-client-cert-auth --peer-trusted-ca-file ca.crt"));

@@ -54,7 +54,7 @@ function get(
 
 const at = (endpoint: string) => ({ host: "127.0.0.1", port: Number(endpoint.split(":")[1]) });
 
-test("--version, --help and what is no flag", async () => {
+test("--version and --help print their text, and an unknown flag is rejected", async () => {
   const version = new EtcdProcess(["--version"]);
   expect(await version.ended).toEqual({ code: 0, signal: null });
   const lines = version.stdout.split("\n");
@@ -70,7 +70,7 @@ test("--version, --help and what is no flag", async () => {
   expect(unknown.stderr).toContain("flag provided but not defined: -no-such-flag");
 });
 
-test("--cors and --host-whitelist", async () => {
+test("--cors and --host-whitelist restrict origins and hosts", async () => {
   const { endpoint } = await member(
     "--cors",
     "http://good.example:8080",
@@ -88,7 +88,7 @@ test("--cors and --host-whitelist", async () => {
   expect((await get(at(endpoint), "/version", { host: "rebound.example" })).status).toBe(421);
 });
 
-test("--listen-metrics-urls, --listen-client-http-urls and --metrics=extensive", async () => {
+test("--listen-metrics-urls, --listen-client-http-urls and --metrics=extensive take effect", async () => {
   const [metricsPort, httpPort] = [await freePort(), await freePort()];
   const { endpoint, client } = await member(
     ...["--listen-metrics-urls", `http://127.0.0.1:${metricsPort}`],
@@ -104,7 +104,7 @@ test("--listen-metrics-urls, --listen-client-http-urls and --metrics=extensive",
   await expect(get(at(endpoint), "/version")).rejects.toThrow();
 });
 
-test("--max-concurrent-streams and --grpc-keepalive-min-time", async () => {
+test("--max-concurrent-streams and --grpc-keepalive-min-time take effect", async () => {
   const { endpoint } = await member("--max-concurrent-streams", "7", "--grpc-keepalive-min-time", "1h");
   const session = connect(`http://${endpoint}`);
   scratch.closers.push(() => session.destroy());
@@ -119,7 +119,7 @@ test("--max-concurrent-streams and --grpc-keepalive-min-time", async () => {
   await until(() => goaway === 11, "GOAWAY with ENHANCE_YOUR_CALM");
 });
 
-test("--enable-distributed-tracing and what the collector is told", async () => {
+test("--enable-distributed-tracing sends spans to the collector", async () => {
   const collector = await Collector.listen(0);
   scratch.closers.push(() => collector.close());
   const { client, etcd } = await member(
@@ -137,7 +137,7 @@ test("--enable-distributed-tracing and what the collector is told", async () => 
   );
 });
 
-test("--log-level, --log-format and --log-outputs", async () => {
+test("--log-level, --log-format and --log-outputs control the log", async () => {
   const file = join(scratch.root, "etcd.log");
   const { endpoint, flags } = await ownFlags(join(scratch.root, "d"));
   const more = ["--log-outputs", `stderr,${file}`, "--log-format", "console", "--log-level", "debug"];
@@ -156,7 +156,7 @@ test("--log-level, --log-format and --log-outputs", async () => {
   expect(quiet.stderr).toBe("");
 });
 
-test("--wal-dir, --snapshot-count and --snapshot-catchup-entries", async () => {
+test("--wal-dir, --snapshot-count and --snapshot-catchup-entries take effect", async () => {
   const wal = join(scratch.root, "elsewhere");
   const { client, etcd } = await member(
     ...["--wal-dir", wal, "--snapshot-count", "5", "--snapshot-catchup-entries", "3"],
@@ -174,7 +174,7 @@ test("--wal-dir, --snapshot-count and --snapshot-catchup-entries", async () => {
   );
 });
 
-test("--auto-compaction-retention", async () => {
+test("--auto-compaction-retention compacts old revisions", async () => {
   const { client, etcd } = await member("--auto-compaction-retention", "1s");
   for (let i = 0; i < 20; i++) await client.kv.put("k", String(i));
   const { revision } = (await client.kv.get("k")).header;
@@ -189,7 +189,7 @@ test("--auto-compaction-retention", async () => {
   );
 });
 
-test("--unsafe-no-fsync", async () => {
+test("--unsafe-no-fsync disables fsync", async () => {
   const syncs = async (endpoint: string): Promise<number> => {
     const { body } = await get(at(endpoint), "/metrics");
     return Number(/^etcd_disk_wal_fsync_duration_seconds_count (\d+)$/m.exec(body)?.[1]);
@@ -203,7 +203,7 @@ test("--unsafe-no-fsync", async () => {
   expect(await syncs(safe.endpoint)).toBeGreaterThan(0);
 });
 
-test("--quota-backend-bytes", async () => {
+test("--quota-backend-bytes limits the database size", async () => {
   const { client, endpoint } = await member("--quota-backend-bytes", String(256 * 1024));
   let refusal = "";
   for (let i = 0; i < 400 && refusal === ""; i++) {
@@ -216,14 +216,14 @@ test("--quota-backend-bytes", async () => {
   await until(async () => (await get(at(endpoint), "/health")).body.includes("NOSPACE"), "the alarm");
 });
 
-test("--max-request-bytes and --max-txn-ops", async () => {
+test("--max-request-bytes and --max-txn-ops limit requests", async () => {
   const { client } = await member("--max-request-bytes", "20000", "--max-txn-ops", "2");
   await expect(client.kv.put("k", "x".repeat(21_000))).rejects.toThrow("etcdserver: request is too large");
   const success = ["a", "b", "c"].map((key) => op.put(key, "v"));
   await expect(client.kv.txn({ success })).rejects.toThrow("etcdserver: too many operations in txn request");
 });
 
-test("--socket-reuse-port", async () => {
+test("--socket-reuse-port lets a port be shared", async () => {
   const { endpoint, flags } = await ownFlags(join(scratch.root, "d"));
   const first = new EtcdProcess([...flags, "--socket-reuse-port"]);
   scratch.closers.push(() => first.stop("SIGKILL"));
@@ -238,7 +238,7 @@ test("--socket-reuse-port", async () => {
   expect((await get(at(endpoint), "/version")).status).toBe(200);
 });
 
-test.runIf(have("memlock"))("--memory-mlock", async () => {
+test.runIf(have("memlock"))("--memory-mlock locks the database file in memory", async () => {
   const { endpoint, flags } = await ownFlags(join(scratch.root, "d"));
   const filled = await new EtcdProcess(flags).ready();
   const client = new Client({ endpoints: [endpoint] });
@@ -275,7 +275,7 @@ async function canSharePort(): Promise<boolean> {
   }
 }
 
-test("a unix socket, also where a killed member left one", async () => {
+test("a member listens on a unix socket, even if a killed member left one behind", async () => {
   const socket = join(scratch.root, "etcd.sock");
   const flags = ["--data-dir", join(scratch.root, "d"), "--listen-client-urls", `unix://${socket}`];
   flags.push("--advertise-client-urls", `unix://${socket}`);
@@ -289,7 +289,7 @@ test("a unix socket, also where a killed member left one", async () => {
   }
 });
 
-test("the environment", async () => {
+test("environment variables configure a member", async () => {
   const { endpoint, flags } = await ownFlags(join(scratch.root, "d"));
   const etcd = new EtcdProcess(flags, { ETCD_NAME: "from-the-environment", ETCD_SNAPSHOT_COUNT: "7" });
   scratch.closers.push(() => etcd.stop("SIGKILL"));

@@ -30,9 +30,9 @@ function run(args: readonly string[]): EtcdProcess {
   return started;
 }
 
-describe("an end by signal", () => {
+describe("shutdown on a signal", () => {
   test.each(["SIGTERM", "SIGINT"] as const)(
-    "%s: requests in flight are answered, then the process ends by it",
+    "%s: requests in flight complete, and then the process exits by that signal",
     async (signal) => {
       const { endpoint, flags } = await ownFlags(join(root, "d"));
       const etcd = await run(flags).ready();
@@ -73,8 +73,8 @@ describe("an end by signal", () => {
   );
 });
 
-describe("a refusal to start", () => {
-  test("a second process on one data directory, and on one address", async () => {
+describe("a member refuses to start", () => {
+  test("on a data directory or an address that another process uses", async () => {
     const { endpoint, flags } = await ownFlags(join(root, "d"));
     await run(flags).ready();
     const other = await ownFlags(join(root, "d"));
@@ -91,7 +91,7 @@ describe("a refusal to start", () => {
   });
 
   test.each([
-    ["joining a cluster that does not answer", ["--initial-cluster-state", "existing"]],
+    ["joining a cluster that does not respond", ["--initial-cluster-state", "existing"]],
     ["TLS without a key", ["--listen-client-urls", "https://127.0.0.1:0", "--cert-file", "/nowhere.pem"]],
   ])("%s", async (_, more) => {
     const { flags } = await ownFlags(join(root, "d"));
@@ -130,7 +130,7 @@ describe.skipIf(!have("mount"))("a full disk", () => {
     }
   }
 
-  test("no room for another segment of the log: writes are refused, reads go on", async () => {
+  test("without space for another WAL segment, writes are rejected and reads continue", async () => {
     mount("size=100m");
     const { endpoint, flags } = await ownFlags(join(disk, "d"));
     const etcd = await run(flags).ready();
@@ -149,7 +149,7 @@ describe.skipIf(!have("mount"))("a full disk", () => {
     expect(await etcd.stop()).toEqual({ code: null, signal: "SIGTERM" });
   });
 
-  test("no room for the database: writes are refused, and with room again the alarm ends and everything is there", async () => {
+  test("without space for the database writes are rejected, and once space is freed the alarm clears and no data is lost", async () => {
     mount("size=190m");
     const { endpoint, flags } = await ownFlags(join(disk, "d"));
     const etcd = await run(flags).ready();
@@ -170,7 +170,7 @@ describe.skipIf(!have("mount"))("a full disk", () => {
   });
 });
 
-test("clients that open connections without end leave the member the files that it needs for its data", async () => {
+test("a flood of client connections leaves the member the file descriptors that it needs for its data", async () => {
   const limited = ["sh", "-c", 'ulimit -n 250; exec "$0" "$@"', process.execPath, join(ownBin(), "etcd")];
   const member = new ProcessMember("process", limited);
   await member.start();

@@ -136,7 +136,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     return new RegExp(`^(\\w+), started, ${name},`, "m").exec(list)![1];
   }
 
-  test("a cluster, its backups, and all that is done with members", async () => {
+  test("the commands for a cluster, its backups and its membership work", async () => {
     const cluster = next("A three-member cluster");
     const settings = next("A three-member cluster");
     await start([1, 2, 3], cluster);
@@ -221,7 +221,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     }
   }
 
-  test("adding a peer CA to a running cluster, with a Go member if there is one", async () => {
+  test("a peer CA can be added to a running cluster, with a Go member if there is one", async () => {
     const cluster = next("A three-member cluster").replaceAll("http://", "https://");
     // Earlier releases wrote the same directory, without the files of the peer CA.
     await run(next("TLS and mTLS"), "rm ./*.peer.*");
@@ -255,7 +255,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     expect(findings.map(({ alert }) => alert)).not.toContain("EtcdSharedCA");
   }, 600_000);
 
-  test("mTLS and RBAC: a CA rotation, a renewal, a backup and the metrics", async () => {
+  test("the commands for a CA rotation, a renewal, a backup and the metrics work with mTLS and RBAC", async () => {
     const cluster = next("A three-member cluster").replaceAll("http://", "https://");
     await run(next("TLS and mTLS"));
     await start([1, 2, 3], `${cluster} \\\n${next("TLS and mTLS")}`);
@@ -286,11 +286,11 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     expect(response.statusCode).toBe(200);
   }, 600_000);
 
-  test("no block of commands was left out", () => {
+  test("every block of commands was run", () => {
     expect(BLOCKS.filter((block) => !taken.has(block))).toEqual([]);
   });
 
-  test("the commands within its sentences exist, with their flags", async () => {
+  test("the inline commands exist, with their flags", async () => {
     const found = [...TEXT.matchAll(/`(etcdctl|etcdutl) ([^`]+)`/g)];
     expect(found.length).toBeGreaterThan(10);
     for (const [command, tool, text] of found) {

@@ -21,7 +21,7 @@ const EARLY_SIGNAL = `if (require("node:worker_threads").isMainThread) {
 }`;
 
 test.runIf(process.platform === "linux")(
-  "a member has etcd's name, outlives what etcd ignores, and prints only log lines",
+  "a member's process is named etcd, survives the signals that etcd ignores, and prints only log lines",
   async () => {
     const root = mkdtempSync(join(tmpdir(), "etcd-process-"));
     const library = join(root, "library.cjs");

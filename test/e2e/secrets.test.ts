@@ -166,25 +166,25 @@ afterAll(async () => {
   copy?.remove();
 });
 
-test("not in the log, except for the key of a slow request", () => {
+test("secrets are not in the log, except for the key of a slow request", () => {
   const withoutSlowKeys = (log: string): string => log.replaceAll(`"request content":"key:\\"${KEY}\\""`, "");
   expect(sound.found(sound.log)).toEqual([KEY]);
   expect(sound.found(withoutSlowKeys(sound.log))).toEqual([]);
   expect(leaky.found(withoutSlowKeys(leaky.log))).toEqual([TOKEN, "a token"]);
 });
 
-test("not in the metrics", () => {
+test("secrets are not in the metrics", () => {
   expect(sound.metrics).toContain("etcd_debugging_auth_revision");
   expect(sound.found(sound.metrics)).toEqual([]);
 });
 
-test("not in errors", () => {
+test("secrets are not in errors", () => {
   expect(sound.errors.length).toBeGreaterThan(METHODS.length);
   expect(sound.errors.filter((text) => sound.found(text).length > 0)).toEqual([]);
   expect(leaky.found(leaky.errors.join())).toContain(PASSWORD);
 });
 
-test("no password on the disk", () => {
+test("no password is stored on the disk", () => {
   const holds = (marked: Marked, mark: string): boolean => marked.files().some((text) => text.includes(mark));
   expect([holds(sound, KEY), holds(sound, PASSWORD)]).toEqual([true, false]);
   expect(holds(leaky, PASSWORD)).toBe(true);

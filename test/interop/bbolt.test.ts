@@ -217,33 +217,36 @@ function write(member: Target): void {
   etcdctl(member, "role", "add", "reader");
 }
 
-describe.runIf(hasReference)("bbolt images and the reference", () => {
-  test.each([0, 1, 3000])("accepts, restores and serves our image of %i keys", async (count) => {
-    const backend = await openBackend(`ours-${count}`);
-    fill(backend, count);
-    const view = await backend.openView();
-    const snapshot = join(directory, `ours-${count}.db`);
-    await saveSnapshot(view, snapshot);
-    expectSameStatus(snapshot);
-    expect(snapshotStatus(snapshot)).toMatchObject({
-      revision: count + 2,
-      totalKey: latestOf(backend).length,
-    });
-    const dataDir = join(directory, `restored-${count}`);
-    run("etcdutl", ["snapshot", "restore", snapshot, "--data-dir", dataDir]);
-    const member = await startMember(dataDir);
-    expect(everything(member)).toEqual(latestOf(backend));
-    const { hash, header } = hashKV(member);
-    expect(header.revision).toBe(count + 2);
-    expect(hashKvOfFile(snapshot, count + 2).hash).toBe(hash);
-    expect(etcdctl(member, "lease", "list")).toContain("1234");
-    // It can be written to: our pages split and merge like its own.
-    for (let i = 0; i < 20; i++) etcdctl(member, "put", `after-${i}`, "y".repeat(3000));
-    etcdctl(member, "defrag");
-    await view.close();
-  });
+describe.runIf(hasReference)("bbolt snapshots and the reference", () => {
+  test.each([0, 1, 3000])(
+    "the reference accepts, restores and serves our snapshot of %i keys",
+    async (count) => {
+      const backend = await openBackend(`ours-${count}`);
+      fill(backend, count);
+      const view = await backend.openView();
+      const snapshot = join(directory, `ours-${count}.db`);
+      await saveSnapshot(view, snapshot);
+      expectSameStatus(snapshot);
+      expect(snapshotStatus(snapshot)).toMatchObject({
+        revision: count + 2,
+        totalKey: latestOf(backend).length,
+      });
+      const dataDir = join(directory, `restored-${count}`);
+      run("etcdutl", ["snapshot", "restore", snapshot, "--data-dir", dataDir]);
+      const member = await startMember(dataDir);
+      expect(everything(member)).toEqual(latestOf(backend));
+      const { hash, header } = hashKV(member);
+      expect(header.revision).toBe(count + 2);
+      expect(hashKvOfFile(snapshot, count + 2).hash).toBe(hash);
+      expect(etcdctl(member, "lease", "list")).toContain("1234");
+      // It can be written to: our pages split and merge like its own.
+      for (let i = 0; i < 20; i++) etcdctl(member, "put", `after-${i}`, "y".repeat(3000));
+      etcdctl(member, "defrag");
+      await view.close();
+    },
+  );
 
-  test("is read as it is: a snapshot of a Go member", async () => {
+  test("a snapshot of a Go member is read as it is", async () => {
     const member = await startMember();
     write(member);
     const snapshot = join(directory, "go.db");
@@ -265,7 +268,7 @@ describe.runIf(hasReference)("bbolt images and the reference", () => {
     await view.close();
   });
 
-  test("is taken over in place: the data directory of a Go member", async () => {
+  test("the data directory of a Go member is taken over in place", async () => {
     const member = await startMember();
     write(member);
     etcdctl(member, "compaction", "20", "--physical");

@@ -36,7 +36,7 @@ function newKeys(): string[] {
   return [...ec, rsa].map(({ privateKey }) => privateKey);
 }
 
-test.runIf(have("go"))(`no chain that Go refuses is accepted, seed ${SEED}`, () => {
+test.runIf(have("go"))(`no chain that Go rejects is accepted, seed ${SEED}`, () => {
   const folder = mkdtempSync(join(tmpdir(), "certificate-path-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const program = join(folder, "verify");

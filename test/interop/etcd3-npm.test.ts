@@ -20,7 +20,7 @@ for (const target of selectedTargets()) {
       await member?.destroy();
     });
 
-    test("put, get, delete", async () => {
+    test("puts, gets and deletes keys", async () => {
       await client.put("a").value("1");
       expect(await client.get("a").string()).toBe("1");
       expect(await client.get("nothing").string()).toBeNull();
@@ -29,14 +29,14 @@ for (const target of selectedTargets()) {
       expect(await client.get("a").exists()).toBe(false);
     });
 
-    test("numbers, JSON and bytes", async () => {
+    test("stores numbers, JSON and bytes", async () => {
       await client.put("n").value(42);
       expect(await client.get("n").number()).toBe(42);
       await client.put("b").value(Buffer.from([0, 1, 255]));
       expect(await client.get("b").buffer()).toEqual(Buffer.from([0, 1, 255]));
     });
 
-    test("ranges", async () => {
+    test("reads ranges", async () => {
       for (const name of ["x", "y", "z"]) await client.put(`r/${name}`).value(name);
       expect(await client.getAll().prefix("r/").strings()).toEqual({ "r/x": "x", "r/y": "y", "r/z": "z" });
       expect(await client.getAll().prefix("r/").count()).toBe(3);
@@ -48,14 +48,14 @@ for (const target of selectedTargets()) {
       expect(await client.getAll().prefix("r/").count()).toBe(0);
     });
 
-    test("namespaces", async () => {
+    test("uses namespaces", async () => {
       const space = client.namespace("ns/");
       await space.put("k").value("v");
       expect(await client.get("ns/k").string()).toBe("v");
       expect(await space.getAll().strings()).toEqual({ k: "v" });
     });
 
-    test("transactions", async () => {
+    test("runs transactions", async () => {
       await client.put("t").value("1");
       const attempt = (value: string) =>
         client.if("t", "Value", "==", value).then(client.put("t").value("2")).else(client.get("t")).commit();
@@ -63,7 +63,7 @@ for (const target of selectedTargets()) {
       expect((await attempt("1")).succeeded).toBe(false);
     });
 
-    test("watch", async () => {
+    test("watches keys", async () => {
       const watcher: Watcher = await client.watch().prefix("w/").create();
       const seen: string[] = [];
       const done = new Promise<void>((resolve) => {
@@ -81,7 +81,7 @@ for (const target of selectedTargets()) {
       await watcher.cancel();
     });
 
-    test("watch from an old revision", async () => {
+    test("watches from an old revision", async () => {
       const { header } = await client.put("wr").value("1");
       await client.put("wr").value("2");
       const watcher = await client.watch().key("wr").startRevision(header.revision).create();
@@ -95,7 +95,7 @@ for (const target of selectedTargets()) {
       await watcher.cancel();
     });
 
-    test("leases", async () => {
+    test("uses leases", async () => {
       const lease = client.lease(30, { autoKeepAlive: false });
       await lease.put("leased").value("1");
       const id = await lease.grant();
@@ -107,7 +107,7 @@ for (const target of selectedTargets()) {
       expect(await client.get("leased").string()).toBeNull();
     });
 
-    test("locks", async () => {
+    test("acquires locks", async () => {
       const order: string[] = [];
       const first = client.lock("mutex").ttl(30);
       await first.acquire();
@@ -120,7 +120,7 @@ for (const target of selectedTargets()) {
       expect(order).toEqual(["first", "second"]);
     });
 
-    test("election", async () => {
+    test("runs an election", async () => {
       const election = client.election("office", 30);
       const campaign = election.campaign("me");
       await new Promise<void>((resolve, reject) => {
@@ -132,7 +132,7 @@ for (const target of selectedTargets()) {
       expect(await election.leader()).toBeUndefined();
     });
 
-    test("maintenance and members", async () => {
+    test("makes maintenance and member calls", async () => {
       const status = await client.maintenance.status();
       expect(status.leader).toBe(status.header.member_id);
       const { members } = await client.cluster.memberList({});
@@ -143,7 +143,7 @@ for (const target of selectedTargets()) {
       );
     });
 
-    test("errors come as errors", async () => {
+    test("receives server errors as errors", async () => {
       await expect(client.put("").value("1")).rejects.toThrow("etcdserver: key is not provided");
       await expect(client.put("e").value("1").lease("404")).rejects.toThrow(
         "etcdserver: requested lease not found",

@@ -28,7 +28,7 @@ for (const target of selectedTargets()) {
       rmSync(scratch, { recursive: true, force: true });
     });
 
-    test("put and get", async () => {
+    test("puts and gets a key", async () => {
       expect(await ctl.out(["put", "a", "1"])).toBe("OK\n");
       expect(await ctl.out(["get", "a"])).toBe("a\n1\n");
       expect(await ctl.out(["put", "a", "2", "--prev-kv"])).toBe("OK\na\n1\n");
@@ -36,12 +36,12 @@ for (const target of selectedTargets()) {
       expect(await ctl.out(["get", "nothing"])).toBe("");
     });
 
-    test("put from standard input", async () => {
+    test("puts a value from standard input", async () => {
       expect(await ctl.out(["put", "piped"], { input: "many\nlines" })).toBe("OK\n");
       expect(await ctl.out(["get", "piped", "--print-value-only"])).toBe("many\nlines\n");
     });
 
-    test("get with options", async () => {
+    test("gets keys with options", async () => {
       for (const key of ["p/1", "p/2", "p/3"]) await ctl.out(["put", key, `v${key.at(-1)}`]);
       expect(await ctl.out(["get", "p/", "--prefix", "--keys-only"])).toBe("p/1\n\np/2\n\np/3\n\n");
       expect(await ctl.out(["get", "p/", "--prefix", "--limit", "1"])).toBe("p/1\nv1\n");
@@ -57,7 +57,7 @@ for (const target of selectedTargets()) {
       );
     });
 
-    test("get at an old revision, as JSON", async () => {
+    test("gets a key at an old revision, as JSON", async () => {
       const put = JSON.parse(await ctl.out(["put", "j", "old", "-w", "json"]));
       await ctl.out(["put", "j", "new"]);
       const got = JSON.parse(await ctl.out(["get", "j", "--rev", String(put.header.revision), "-w", "json"]));
@@ -65,14 +65,14 @@ for (const target of selectedTargets()) {
       expect(got.header.revision).toBe(put.header.revision + 1);
     });
 
-    test("del", async () => {
+    test("deletes keys", async () => {
       for (const key of ["d/1", "d/2", "d/3"]) await ctl.out(["put", key, "x"]);
       expect(await ctl.out(["del", "d/1", "--prev-kv"])).toBe("1\nd/1\nx\n");
       expect(await ctl.out(["del", "d/", "--prefix"])).toBe("2\n");
       expect(await ctl.out(["del", "d/1"])).toBe("0\n");
     });
 
-    test("txn, interactive", async () => {
+    test("runs an interactive txn", async () => {
       await ctl.out(["put", "t", "1"]);
       const input = 'value("t") = "1"\n\nput t 2\nget t\n\nget t\n\n';
       const out = await ctl.out(["txn", "-i"], { input });
@@ -81,13 +81,13 @@ for (const target of selectedTargets()) {
       expect(again.slice(again.indexOf("FAILURE"))).toBe("FAILURE\n\nt\n2\n");
     });
 
-    test("txn with a modification compare from standard input", async () => {
+    test("runs a txn with a modification compare from standard input", async () => {
       const put = JSON.parse(await ctl.out(["put", "m", "1", "-w", "json"]));
       const input = `mod("m") = "${put.header.revision}"\nver("m") > "0"\n\ndel m\n\nput m no\n\n`;
       expect(await ctl.out(["txn"], { input })).toBe("SUCCESS\n\n1\n");
     });
 
-    test("watch", async () => {
+    test("watches keys", async () => {
       const metrics = async (): Promise<string> => (await fetch(`http://${member.endpoint}/metrics`)).text();
       const watch = ctl.start(["watch", "w/", "--prefix", "--prev-kv"]);
       await until(async () => (await metrics()).includes("\netcd_debugging_mvcc_watcher_total 1\n"));
@@ -98,7 +98,7 @@ for (const target of selectedTargets()) {
       await watch.stop();
     });
 
-    test("watch from an old revision", async () => {
+    test("watches from an old revision", async () => {
       const put = JSON.parse(await ctl.out(["put", "wr", "1", "-w", "json"]));
       await ctl.out(["put", "wr", "2"]);
       const watch = ctl.start(["watch", "wr", "--rev", String(put.header.revision)]);
@@ -106,7 +106,7 @@ for (const target of selectedTargets()) {
       await watch.stop();
     });
 
-    test("lease", async () => {
+    test("manages leases", async () => {
       const granted = await ctl.out(["lease", "grant", "300"]);
       const id = /^lease ([0-9a-f]{16}) granted with TTL\(300s\)\n$/.exec(granted)?.[1];
       expect(id, granted).toBeDefined();
@@ -125,7 +125,7 @@ for (const target of selectedTargets()) {
       expect(await ctl.out(["lease", "timetolive", id!])).toBe(`lease ${id} already expired\n`);
     });
 
-    test("lease keep-alive goes on", async () => {
+    test("keeps a lease alive", async () => {
       const id = /lease ([0-9a-f]{16})/.exec(await ctl.out(["lease", "grant", "2"]))![1];
       const alive = ctl.start(["lease", "keep-alive", id]);
       const line = `lease ${id} keepalived with TTL(2)`;
@@ -134,7 +134,7 @@ for (const target of selectedTargets()) {
       await ctl.out(["lease", "revoke", id]);
     });
 
-    test("compaction", async () => {
+    test("compacts the history", async () => {
       const first = JSON.parse(await ctl.out(["put", "c", "1", "-w", "json"]));
       const second = JSON.parse(await ctl.out(["put", "c", "2", "-w", "json"]));
       const revision = String(second.header.revision);
@@ -146,18 +146,18 @@ for (const target of selectedTargets()) {
       expect(watch.stderr).toContain("etcdserver: mvcc: required revision has been compacted");
     });
 
-    test("alarms", async () => {
+    test("manages alarms", async () => {
       expect(await ctl.out(["alarm", "list"])).toBe("");
       expect(await ctl.out(["alarm", "disarm"])).toBe("");
     });
 
-    test("endpoint health", async () => {
+    test("reports endpoint health", async () => {
       const { code, stdout, stderr } = await ctl.run(["endpoint", "health"]);
       expect(code).toBe(0);
       expect(stdout + stderr).toMatch(/^\S+ is healthy: successfully committed proposal: took = \S+\n$/);
     });
 
-    test("endpoint status", async () => {
+    test("reports endpoint status", async () => {
       const [status] = JSON.parse(await ctl.out(["endpoint", "status", "-w", "json"]));
       expect(status.Endpoint).toBe(member.endpoint);
       expect(status.Status.leader).toBe(status.Status.header.member_id);
@@ -166,13 +166,13 @@ for (const target of selectedTargets()) {
       expect(await ctl.out(["endpoint", "status"])).toContain(`${member.endpoint}, `);
     });
 
-    test("endpoint hashkv", async () => {
+    test("reports endpoint hashkv", async () => {
       const first = await ctl.out(["endpoint", "hashkv"]);
       expect(first).toMatch(new RegExp(`^${member.endpoint}, \\d+(, \\d+)?\n$`));
       expect(await ctl.out(["endpoint", "hashkv"])).toBe(first);
     });
 
-    test("member list", async () => {
+    test("lists the members", async () => {
       expect(await ctl.out(["member", "list"])).toMatch(
         /^[0-9a-f]+, started, default, http:\/\/127\.0\.0\.1:\d+, http:\/\/127\.0\.0\.1:\d+, false\n$/,
       );
@@ -181,18 +181,18 @@ for (const target of selectedTargets()) {
       expect(members[0].clientURLs).toEqual([`http://${member.endpoint}`]);
     });
 
-    test("defrag", async () => {
+    test("defragments the database", async () => {
       expect(await ctl.out(["defrag"])).toMatch(/^Finished defragmenting etcd member\[/);
       expect(await ctl.out(["get", "a", "--print-value-only"])).toBe("2\n");
     });
 
-    test("snapshot save", async () => {
+    test("saves a snapshot", async () => {
       const file = join(scratch, "snapshot.db");
       expect(await ctl.out(["snapshot", "save", file])).toContain(`Snapshot saved at ${file}\n`);
       expect(statSync(file).size % 512, "the hash of 32 bytes is at the end").toBe(32);
     });
 
-    test("lock and elect", async () => {
+    test("runs lock and elect", async () => {
       // Built on KV, watches and leases, on the side of the client.
       const lock = ctl.start(["lock", "mutex"]);
       expect((await lock.lines(2))[0]).toMatch(/^mutex\/[0-9a-f]+$/);
@@ -202,7 +202,7 @@ for (const target of selectedTargets()) {
       await elect.stop();
     });
 
-    test.skipIf(process.env.INTEROP_SLOW !== "1")("check perf", async () => {
+    test.skipIf(process.env.INTEROP_SLOW !== "1")("runs check perf", async () => {
       const { stdout } = await ctl.run(["check", "perf"], { timeoutMs: 110_000 });
       expect(stdout).toContain("PASS: Throughput is");
     });

@@ -132,8 +132,8 @@ async function contentOf(ctl: Etcdctl): Promise<unknown> {
   return { kvs, hash: HashKV.hash, compacted: HashKV.compact_revision };
 }
 
-describe.skipIf(!hasReference || !isNewest)("answers", () => {
-  test.each(FORMATS)("status and hashkv as %s", async (format) => {
+describe.skipIf(!hasReference || !isNewest)("answers as the reference does", () => {
+  test.each(FORMATS)("for status and hashkv as %s", async (format) => {
     const status = ["snapshot", "status", copyOfSnapshot(), "-w", format];
     expect(comparable(await ours(...status))).toEqual(comparable(await reference(...status)));
     for (const revision of ["0", "40", "30", "29", "1000"]) {
@@ -183,11 +183,11 @@ describe.skipIf(!hasReference || !isNewest)("answers", () => {
       ],
     ],
     [["snapshot", "restore", "x", "--data-dir", "/"]],
-  ])("%j", async (args) => {
+  ])("for %j", async (args) => {
     expect(comparable(await ours(...args))).toEqual(comparable(await reference(...args)));
   });
 
-  test("a snapshot that is no snapshot any more", async () => {
+  test("for a corrupt snapshot", async () => {
     const copy = copyOfSnapshot();
     const target = join(root, "none");
     writeFileSync(copy, "changed", { flag: "r+" });
@@ -206,7 +206,7 @@ describe.skipIf(!hasReference)("restored data directories", () => {
   test.skipIf(!isNewest).each([
     ["a member of three", [...FLAGS, "--initial-cluster-token", "another"]],
     ["a higher revision", ["--bump-revision", "1000000", "--mark-compacted"]],
-  ])("%s: the same database", async (name, flags) => {
+  ])("%s: the database is the same as the reference's", async (name, flags) => {
     const directories = [join(root, `ours ${name}`), join(root, `reference ${name}`)];
     await must(ours("snapshot", "restore", snapshot, "--data-dir", directories[0], ...flags));
     await must(reference("snapshot", "restore", snapshot, "--data-dir", directories[1], ...flags));
@@ -243,7 +243,7 @@ describe.skipIf(!hasReference)("restored data directories", () => {
 });
 
 describe.skipIf(!hasReference)("a data directory of a Go etcd", () => {
-  test("goes to ours and back, with users and roles", async () => {
+  test("can be moved to our member and back, with users and roles", async () => {
     const directory = join(root, "travels");
     cpSync(original, directory, { recursive: true });
     const before = await contentOf(await start("reference", directory));

@@ -77,7 +77,7 @@ describe.runIf(have("openssl"))("openssl s_client", () => {
     expect(connect("good", "-tls1_1", "-cipher", "ALL:@SECLEVEL=0")).toBe("refused");
   });
 
-  test("is refused without a certificate, and with a revoked one", () => {
+  test("is rejected without a certificate, and with a revoked one", () => {
     for (const version of ["-tls1_2", "-tls1_3"]) {
       expect(connect("", version)).toBe("refused");
       expect(connect("revoked", version)).toBe("refused");

@@ -77,7 +77,7 @@ async function membersAt(url: string): Promise<MembersAnswer> {
 }
 
 describe.runIf(hasReference)("with the reference etcd", () => {
-  test("one of three: follows, forwards, counts for the quorum, leads, hands over and is removed", async () => {
+  test("our member, as one of three, follows, forwards, counts for the quorum, leads, hands over and is removed", async () => {
     const urls = { m1: urlOf(await freePort()), m2: urlOf(await freePort()), ours: urlOf(await freePort()) };
     const { text, first, ours } = clusterOf(urls);
     const [m1, m2] = [reference("m1", urls.m1, text), reference("m2", urls.m2, text)];
@@ -118,7 +118,7 @@ describe.runIf(hasReference)("with the reference etcd", () => {
     await until(() => ours.wasRemoved);
   });
 
-  test("takes a database image from the reference, leads, and gives the image to a new member of the reference", async () => {
+  test("our member receives a snapshot from the reference, leads, and sends a snapshot to a new Go member", async () => {
     const ports = { m1: await freePort(), ours: await freePort(), m3: await freePort() };
     const m1 = reference("m1", urlOf(ports.m1), `m1=${urlOf(ports.m1)}`, [
       ...["--snapshot-count", "20", CATCHUP_FLAG, "5"],
@@ -165,7 +165,7 @@ describe.runIf(hasReference)("with the reference etcd", () => {
     expect(three).toBe(one);
   });
 
-  test("over TLS with certificates on both sides", async () => {
+  test("our member communicates over mTLS", async () => {
     const authority = await Authority.create();
     const identity = await authority.issue({ ips: ["127.0.0.1"] });
     const dir = mkdtempSync(join(tmpdir(), "peer-tls-"));

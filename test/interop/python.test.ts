@@ -49,7 +49,7 @@ for (const target of selectedTargets()) {
       await member?.destroy();
     });
 
-    test("every step of the script gives what it should", async () => {
+    test("every step of the script gives the expected result", async () => {
       const [host, port] = member.endpoint.split(":");
       const script = join(import.meta.dirname, "python_client.py");
       const { stdout, stderr } = await runTool(PYTHON, [script, host, port], { env: PYTHON_ENV });

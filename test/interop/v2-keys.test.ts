@@ -101,7 +101,7 @@ describe.runIf(have("reference") && referenceRelease() === "3.5")("keys of the v
     await startOurs(m1).ready();
   });
 
-  test("are given up with --discard-v2-keys, which is not needed once etcd is gone", async () => {
+  test("are discarded with --discard-v2-keys, which is not needed once etcd is gone", async () => {
     const go = await startGo();
     await v2("PUT", "/config", "value=old");
     await stop(go);

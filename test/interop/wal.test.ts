@@ -85,8 +85,8 @@ async function putAgain(wal: Wal, entries: readonly Entry[], state: HardState, c
   }
 }
 
-describe.runIf(hasReference)("a log written by etcd", () => {
-  test("is read whole: metadata, entries without a gap, the last state, the snapshots", async () => {
+describe.runIf(hasReference)("a WAL written by etcd", () => {
+  test("is read completely: metadata, entries without a gap, the last state and the snapshots", async () => {
     const dataDir = copyOf("read");
     const { wal, contents } = await Wal.open(disk, walOf(dataDir));
     await wal.close();
@@ -143,7 +143,7 @@ describe.runIf(hasReference)("a log written by etcd", () => {
   });
 });
 
-describe.runIf(hasReference)("etcd starts on a log", () => {
+describe.runIf(hasReference)("etcd starts on a WAL", () => {
   test("that we continued, across a change of segments", async () => {
     const dataDir = copyOf("continued");
     const { wal, contents } = await Wal.open(disk, walOf(dataDir), undefined, { segmentBytes: 40_000 });
@@ -172,7 +172,7 @@ describe.runIf(hasReference)("etcd starts on a log", () => {
     expect(etcdctl(member, "get", "k7", "--print-value-only").trim()).toBe("value 7".repeat(7));
   });
 
-  test("that we mended, and mends one that we left torn", async () => {
+  test("that we repaired, and repairs one that we left torn", async () => {
     for (const mendsIt of ["we", "etcd"]) {
       const dataDir = copyOf(`torn-${mendsIt}`);
       const { wal, contents } = await Wal.open(disk, walOf(dataDir));

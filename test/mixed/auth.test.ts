@@ -59,7 +59,7 @@ async function decisions(client: TestClient, token: string): Promise<string[]> {
   return outcomes.map((outcome) => ("response" in outcome ? "permitted" : outcome.message));
 }
 
-test.runIf(have("reference"))("a token of one member is good at the others", async () => {
+test.runIf(have("reference"))("a token from one member is valid on the others", async () => {
   const denied = "etcdserver: permission denied";
   const expected = ["permitted", "permitted", "permitted", denied, denied, denied];
   for (let i = 0; i < ROUNDS; i++) {
@@ -74,7 +74,7 @@ test.runIf(have("reference"))("a token of one member is good at the others", asy
   }
 });
 
-test.runIf(have("reference"))("a right that is taken away is gone at every member", async () => {
+test.runIf(have("reference"))("a revoked permission is gone on every member", async () => {
   const [client] = clients;
   const root = await logIn(client, "root");
   const token = await logIn(client, "alice");

@@ -32,7 +32,7 @@ async function put(endpoint: string, key: string): Promise<void> {
 }
 
 test.runIf(stdout?.startsWith("etcd Version: 3.6."))(
-  "from ours to etcd 3.6",
+  "a cluster can be downgraded from our members to etcd 3.6",
   async () => {
     cluster = await TestCluster.start(["process", "process", "process"]);
     const first = cluster.members[0].endpoint;

@@ -20,7 +20,7 @@ const PRELOAD = pathToFileURL(join(import.meta.dirname, "kill-at-step.mjs")).hre
 const TIMEOUT_MS = 600_000;
 const KINDS: TargetName[] = have("reference") ? ["process", "reference"] : ["process"];
 
-describe.each(KINDS)("an image of a member of kind %s", (kind) => {
+describe.each(KINDS)("a snapshot from a member of kind %s", (kind) => {
   let cluster: TestCluster;
   let folder: string;
   beforeAll(async () => {

@@ -14,7 +14,7 @@ let cluster: TestCluster | undefined;
 afterEach(() => cluster?.destroy());
 
 test.runIf(have("reference")).for(FIRST)(
-  "a cluster whose members began with kind %s keeps its majority and its keys",
+  "a cluster whose members began with kind %s keeps its quorum and its keys",
 
   async (first) => {
     const running = await TestCluster.start([first, first, first], ["--strict-reconfig-check=false"]);
@@ -43,20 +43,23 @@ test.runIf(have("reference")).for(FIRST)(
   },
 );
 
-test.runIf(have("reference"))("a learner that gets other URLs stays one for every member", async () => {
-  const running = await TestCluster.start(
-    ["process", "reference", "reference"],
-    ["--strict-reconfig-check=false"],
-  );
-  cluster = running;
-  const { memberAdd, memberList, memberUpdate } = rpcpb.Cluster.method;
-  const clients = running.endpoints.map((endpoint) => new TestClient(endpoint));
-  const added = await clients[0].must(memberAdd, { peerURLs: ["http://127.0.0.1:1"], isLearner: true });
-  await clients[0].must(memberUpdate, { ID: added.member!.ID, peerURLs: ["http://127.0.0.1:2"] });
-  for (const client of clients) {
-    const { members } = await client.must(memberList, { linearizable: true });
-    const learners = members.filter(({ isLearner }) => isLearner);
-    expect(learners.map(({ peerURLs }) => peerURLs)).toEqual([["http://127.0.0.1:2"]]);
-    client.close();
-  }
-});
+test.runIf(have("reference"))(
+  "a learner whose URLs are updated stays a learner on every member",
+  async () => {
+    const running = await TestCluster.start(
+      ["process", "reference", "reference"],
+      ["--strict-reconfig-check=false"],
+    );
+    cluster = running;
+    const { memberAdd, memberList, memberUpdate } = rpcpb.Cluster.method;
+    const clients = running.endpoints.map((endpoint) => new TestClient(endpoint));
+    const added = await clients[0].must(memberAdd, { peerURLs: ["http://127.0.0.1:1"], isLearner: true });
+    await clients[0].must(memberUpdate, { ID: added.member!.ID, peerURLs: ["http://127.0.0.1:2"] });
+    for (const client of clients) {
+      const { members } = await client.must(memberList, { linearizable: true });
+      const learners = members.filter(({ isLearner }) => isLearner);
+      expect(learners.map(({ peerURLs }) => peerURLs)).toEqual([["http://127.0.0.1:2"]]);
+      client.close();
+    }
+  },
+);

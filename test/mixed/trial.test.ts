@@ -14,7 +14,7 @@ import { writeTlsFiles } from "../world/tls-files.js";
 
 const FAST_START = ["--heartbeat-interval=10", "--election-timeout=100"];
 
-test("the bugs of the long run still fit the compiled code", () => {
+test("the planted bugs of the long run still apply to the compiled code", () => {
   for (const bug of BUGS)
     expect(patched(readFileSync(join(DIST, bug.file), "utf8"), bug)).toContain(bug.replace);
 });

@@ -179,7 +179,7 @@ describe("a launched program", () => {
     expect(run()).toBe("fresh\n");
   });
 
-  test("replaces compiled code that V8 refuses", () => {
+  test("replaces compiled code that V8 rejects", () => {
     run();
     const folder = join(root, "dist/bundle/compiled");
     for (const file of kept(folder)) writeFileSync(join(folder, file), "");

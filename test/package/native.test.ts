@@ -25,14 +25,14 @@ test("no package runs a script when it is installed", () => {
   expect(installed.filter(([, { hasInstallScript }]) => hasInstallScript === true)).toEqual([]);
 });
 
-test("a binary for glibc has a twin for musl", () => {
+test("every glibc binary has a musl counterpart", () => {
   const glibc = installed.filter(([, { libc }]) => libc?.includes("glibc")).map(([name]) => name);
   expect(glibc).not.toEqual([]);
   const names = new Set(installed.map(([name]) => name));
   expect(glibc.filter((name) => !names.has(name.replace(/-gnu$/, "-musl")))).toEqual([]);
 });
 
-test("a server without the binaries of its packages has all but passwords", async () => {
+test("a server without its native binaries supports everything but passwords", async () => {
   const root = join(import.meta.dirname, "../..");
   const program = `
     import Module from "node:module";

@@ -87,7 +87,7 @@ describe("the published package", () => {
     expect(run(process.execPath, "--input-type=module", "--eval", PROGRAM)).toBe("hello\n");
   });
 
-  test("it does so where Error is another class than that of node:fs, as under jest", () => {
+  test("a program starts a member even if Error is another class than that of node:fs, as under jest", () => {
     const otherRealm = `import { runInNewContext } from "node:vm"; globalThis.Error = runInNewContext("Error");`;
     const before = `data:text/javascript,${encodeURIComponent(otherRealm)}`;
     rmSync(join(user, "data"), { recursive: true });

@@ -27,7 +27,7 @@ afterEach(() => {
   backend.close();
 });
 
-test("a lock can be given back however many callers wait for it", async () => {
+test("a lock can be released however many callers wait for it", async () => {
   cluster.handler = (_port, path) => (path.endsWith("/Lock") ? new Promise(() => {}) : new Uint8Array(0));
   const { lock, unlock } = lockpb.Lock.method;
   for (let i = 0; i < LOCKS; i++) caller.call(lock, { name: utf8("l"), lease: BigInt(i) }).catch(() => {});
@@ -35,7 +35,7 @@ test("a lock can be given back however many callers wait for it", async () => {
   await caller.call(unlock, { key: utf8("l/1") });
 });
 
-test("what a member answers from what it has needs no leader behind the proxy either", async () => {
+test("requests that a member serves locally need no leader behind the proxy either", async () => {
   const asked: string[] = [];
   cluster.handler = (_port, path, { metadata }) => {
     asked.push(`${path.split("/")[2]} ${metadata["hasleader"] ?? "false"}`);

@@ -11,7 +11,7 @@ import { runOurs } from "../cli/in-process.js";
 test.each([
   ["the leader", 0],
   ["a follower", 1],
-])("%s is cut off", async (_, next) => {
+])("the proxy keeps serving when %s is partitioned", async (_, next) => {
   await using cluster = await Etcd.cluster(3, { memory: true });
   const { endpoints } = cluster;
   const proxy = await startGrpcProxy({ client: { endpoints }, listenAddress: "127.0.0.1:0" });

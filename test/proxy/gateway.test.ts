@@ -56,7 +56,7 @@ function ask({ port }: Gateway, text: string): Promise<string> {
   });
 }
 
-test("takes turns over the endpoints and leaves out one that refuses, until it accepts again", async () => {
+test("rotates over the endpoints, and skips one that refuses connections until it accepts again", async () => {
   const late = await freePort();
   const gateway = await start([await echo("a"), late, await echo("b")], { retryDelayMs: 20 });
   const answers = new Set<string>();
@@ -81,21 +81,21 @@ test.each([
   expect(lines).toMatchObject([{ text: "deactivated endpoint", address: `127.0.0.1:${late}`, interval }]);
 });
 
-test("closes a connection that no endpoint takes", async () => {
+test("closes a connection that no endpoint accepts", async () => {
   expect(await ask(await start([await freePort()]), "x")).toBe("");
 });
 
-test("leaves out an endpoint whose port does not exist", async () => {
+test("skips an endpoint with an invalid port", async () => {
   const gateway = await start([99_999, await echo("a")]);
   for (let i = 0; i < 3; i++) expect(await ask(gateway, "x")).toBe("a:x");
 });
 
-test("passes large amounts through", async () => {
+test("forwards large amounts of data", async () => {
   const text = "0123456789".repeat(500_000);
   expect(await ask(await start([await echo("a")]), text)).toBe(`a:${text}`);
 });
 
-test("refuses endpoints that it cannot use", async () => {
+test("rejects endpoints that it cannot use", async () => {
   await expect(startGateway({ endpoints: ["nonsense"] })).rejects.toThrow(
     'error parsing endpoint "nonsense"',
   );
@@ -125,7 +125,7 @@ test("finds endpoints in DNS", async () => {
   );
 });
 
-test("clients of a member that is cut off from the others go to one that can serve", async () => {
+test("clients of a partitioned member move to one that can serve", async () => {
   const cluster = await Etcd.cluster(3, { memory: true });
   const gateway = await start(cluster.endpoints.map((endpoint) => Number(new URL(endpoint).port)));
   const clients = Array.from({ length: 3 }, () => new Client({ endpoints: [`127.0.0.1:${gateway.port}`] }));

@@ -51,7 +51,7 @@ describe.skipIf(!have("reference"))("grpc-proxy", () => {
     await member?.destroy();
   });
 
-  test("passes keys, transactions, leases, locks and errors on", async () => {
+  test("forwards keys, transactions, leases, locks and errors", async () => {
     const { client } = await start();
     await client.kv.put("kv/a", "1");
     expect(utf8Text((await client.kv.put("kv/a", "2", { prevKv: true })).prevKv!.value)).toBe("1");
@@ -99,7 +99,7 @@ describe.skipIf(!have("reference"))("grpc-proxy", () => {
     return responses;
   }
 
-  test("shares one watch among many watchers, each with its own wishes", async () => {
+  test("shares one watch among many watchers, each with its own options", async () => {
     const { client, proxy } = await start();
     const other = connect(proxy);
     const first = (await client.kv.put("w/a", "1")).header.revision;
@@ -127,7 +127,7 @@ describe.skipIf(!have("reference"))("grpc-proxy", () => {
     for (const watcher of watchers) watcher.close();
   });
 
-  test("ends watches of compacted history, and refuses empty ranges", async () => {
+  test("ends watches of compacted history, and rejects empty ranges", async () => {
     const { client } = await start();
     await client.kv.put("c", "1");
     const { revision } = (await client.kv.put("c", "2")).header;
@@ -225,7 +225,7 @@ describe.skipIf(!have("reference"))("grpc-proxy", () => {
     expect((await fetch(`http://127.0.0.1:${proxy.port}/health`, { headers })).status).toBe(200);
   });
 
-  test("has no TLS at an http:// address for metrics, whatever its clients use", async () => {
+  test("serves metrics without TLS at an http:// address, whatever its clients use", async () => {
     const { cert, key } = await (await Authority.create()).issue({ ips: ["127.0.0.1"] });
     const tls = new TlsRules({ cert: Buffer.from(cert), key: Buffer.from(key) });
     const metricsAddress = `http://127.0.0.1:${await freePort()}`;

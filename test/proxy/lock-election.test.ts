@@ -71,7 +71,7 @@ describe.skipIf(!have("reference"))("Lock and Election", () => {
     }
   }
 
-  test("answers as the reference does", async () => {
+  test("responds as the reference does", async () => {
     const lock = lockpb.Lock.method;
     const election = electionpb.Election.method;
     const run = async (client: Client, store = backend): Promise<unknown[]> => {

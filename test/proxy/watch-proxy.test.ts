@@ -50,7 +50,7 @@ function next(watcher: AsyncIterable<WatchResponse>): Promise<IteratorResult<Wat
   return watcher[Symbol.asyncIterator]().next();
 }
 
-test("a watch that fails to be created while an earlier one is still being created ends no more than its stream", async () => {
+test("a watch that fails to be created while an earlier one is pending closes only its own stream", async () => {
   const unhandled: unknown[] = [];
   const note = (error: unknown): void => void unhandled.push(error);
   process.on("unhandledRejection", note);
@@ -71,7 +71,7 @@ test("a watch that fails to be created while an earlier one is still being creat
   expect(unhandled).toEqual([]);
 });
 
-test("a watch of a cluster that has older data than before ends, once", async () => {
+test("a watch is cancelled once when its cluster has older data than before", async () => {
   const watcher = caller.watch.create("k");
   await until(() => starts().length === 1);
   cluster.streams[0].answer({ created: true, watchId: 0n, header: { revision } });
@@ -83,7 +83,7 @@ test("a watch of a cluster that has older data than before ends, once", async ()
   expect(starts()).toEqual([61n, 61n]);
 });
 
-test("watchers that outlast a compaction go on sharing their watch", async () => {
+test("watchers that survive a compaction keep sharing their watch", async () => {
   const early = caller.watch.create("k", { startRevision: 5 });
   await until(() => starts().length === 1);
   cluster.streams[0].answer({ created: true, watchId: 0n, header: { revision } });
@@ -95,7 +95,7 @@ test("watchers that outlast a compaction go on sharing their watch", async () =>
   expect([late.isClosed, proxy.broadcasts]).toEqual([false, 1]);
 });
 
-test("a watcher that has left its broadcasts does not come back with a response that was on its way", async () => {
+test("a response in flight does not bring back a watcher that has left its broadcasts", async () => {
   const header = Object.assign(new ResponseHeader(), { revision: 60 });
   const response = (...revisions: number[]): WatchResponse => ({
     header,

@@ -7,7 +7,7 @@ import { cases } from "#testing";
 
 const RUNNER = fileURLToPath(new URL("run.mjs", import.meta.url));
 
-test("the recipes keep their promises under seeded faults", async () => {
+test("the recipes keep their guarantees under seeded faults", async () => {
   const seeds = cases(10);
   const output = await new Promise<string>((resolve) => {
     execFile(process.execPath, [RUNNER, "--seeds", String(seeds)], (_error, stdout, stderr) =>

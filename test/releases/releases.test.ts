@@ -28,11 +28,13 @@ describe.each(ARCHIVES)("%s", (archive) => {
   });
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  test("a cluster of one", async () => expectAnswers(await memberIn(folder, "one"), answers.one));
+  test("the data of a cluster of one opens completely", async () =>
+    expectAnswers(await memberIn(folder, "one"), answers.one));
 
   // The others of its cluster are gone: it goes on alone.
-  test.runIf(archive !== "4bf73d9.tar.gz")("a member of three that was killed", async () =>
-    expectAnswers(await memberIn(folder, "m2", ["--force-new-cluster"]), answers.three),
+  test.runIf(archive !== "4bf73d9.tar.gz")(
+    "the data of a killed member of three opens completely",
+    async () => expectAnswers(await memberIn(folder, "m2", ["--force-new-cluster"]), answers.three),
   );
 
   test.runIf(archive === "97b6ed83.tar.gz")(
@@ -43,7 +45,7 @@ describe.each(ARCHIVES)("%s", (archive) => {
     },
   );
 
-  test("a copy of its database alone", async () => {
+  test("a copy of its database alone can be restored", async () => {
     const [copy, dataDir] = [join(folder, "copy.db"), join(folder, "restored")];
     const databases = ["db.lmdb", "db"].map((name) => join(folder, "one/member/snap", name));
     copyFileSync(databases.find(existsSync)!, copy);
@@ -64,7 +66,7 @@ describe.each(ARCHIVES)("%s", (archive) => {
   });
 
   test.runIf(["8d5462df.tar.gz", "97b6ed83.tar.gz"].includes(archive))(
-    "a work queue with a job in every state",
+    "the jobs of a work queue with a job in every state still run",
     async () => {
       const member = await memberIn(folder, "queue");
       try {

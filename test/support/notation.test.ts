@@ -8,7 +8,7 @@ import {
 import { buildMessage, Names, printMessage } from "./messages.js";
 import { parsePrefix, parseValue, quote } from "./notation.js";
 
-test("bytes, repeated text and numbers", () => {
+test("bytes, repeated text and numbers are parsed", () => {
   const message = buildMessage(
     PutRequestSchema,
     parseValue('{key: "\\x00\\xff", value: "x" * 3, lease: -7}'),
@@ -55,11 +55,11 @@ test("a header is full, bare or spelled out", () => {
   );
 });
 
-test("what follows a value is left over", () => {
+test("the text after a value is returned as the rest", () => {
   expect(parsePrefix("{a: b} with {c: d}").rest).toBe("with {c: d}");
 });
 
-test("what is not in the notation is refused with the place", () => {
+test("invalid notation is rejected with its position", () => {
   expect(() => parseValue("{a: }")).toThrow("expected a value at 4");
   expect(() => parseValue("{a: b} c")).toThrow("expected end of text");
 });

@@ -94,7 +94,7 @@ test("every method of etcd has requests", () => {
 });
 
 test.runIf(have("reference"))(
-  "every cell of the matrix is permitted or refused as by the reference",
+  "every cell of the matrix is permitted or denied as by the reference",
   async () => {
     const cells = cellsOf([...sides[0].identities.keys()]).filter((_, i) => i % STEP === 0);
     const known = referenceRelease() === "3.5" ? [...DIFFERENCES, REFLECTION] : [REFLECTION];

@@ -96,7 +96,7 @@ describe.runIf(have("patroni")).each(selectedTargets())("patroni on %s", { timeo
     await leader.start();
   });
 
-  test("the lost one comes back as a replica, and takes over when it is asked to", async () => {
+  test("the lost primary comes back as a replica, and takes over when it is asked to", async () => {
     showLogs();
     first.start();
     await eventually("the first is a synchronous replica", () => first.is("synchronous"), FAILOVER_MS);
