@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { Client, compare, json, op } from "#client";
 import { FakeCluster } from "./testkit.js";
 
-/** Calls with arguments that TypeScript would refuse. */
+/** Calls with arguments that TypeScript would reject. */
 // biome-ignore lint/suspicious/noExplicitAny: the subject of this test
 type Untyped = any;
 

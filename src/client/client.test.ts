@@ -261,7 +261,7 @@ test("the endpoints are kept until the members of a new cluster have published t
 test("a pause of the application itself is not mistaken for an unreachable cluster", async () => {
   const { cluster, client } = start([1], { callTimeoutMs: undefined, unreachableAfterMs: 400 });
   const connect = cluster.connect.bind(cluster);
-  // The timeout of the first attempt is over when the program goes on, and the server's answer is unread.
+  // The timeout of the first attempt is over when the program goes on, and the server's response is unread.
   cluster.connect = () => {
     cluster.connect = connect;
     const failure = new CallFailure(StatusCode.Unavailable, "no answer within the dial timeout", true);

@@ -19,7 +19,7 @@ beforeEach(async () => {
   leaderless.clear();
   waiting = [];
   cluster = new FakeCluster();
-  // Like etcd: it refuses those who insist on a leader, and lets the others wait until there is one.
+  // Like etcd: it rejects those who insist on a leader, and lets the others wait until there is one.
   cluster.handler = (port, _path, { metadata }) => {
     if (!leaderless.has(port)) return new Uint8Array(0);
     if (metadata["hasleader"] === "true") return failureOf(ErrNoLeader);

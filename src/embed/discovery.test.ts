@@ -41,7 +41,7 @@ const RECORDS: Readonly<Record<string, readonly (readonly [target: string, port:
 const name = (text: string): Buffer =>
   Buffer.concat([...text.split("."), ""].map((label) => Buffer.from([label.length, ...Buffer.from(label)])));
 
-/** The server fails so many times before it answers. */
+/** The server fails so many times before it responds. */
 let failures = 0;
 const SERVER_FAILED = 2;
 

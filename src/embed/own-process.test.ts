@@ -18,7 +18,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Runs a module that has `Etcd`, in an empty folder. @returns what it prints */
+/** Runs a module that has `Etcd`, in an empty directory. @returns what it prints */
 async function run(text: string): Promise<string> {
   const file = join(folder, "program.mjs");
   writeFileSync(file, `import { Etcd } from ${JSON.stringify(EMBED)};\n${text}`);

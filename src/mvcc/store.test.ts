@@ -199,7 +199,7 @@ class Differential {
     return outcome;
   }
 
-  /** The model's log has no reads that a member refuses. */
+  /** The model's log has no reads that a member rejects. */
   private refusalOf({ revision }: RangeOp): string | undefined {
     if (revision > this.model.revision) return Refusal.FutureRev;
     return revision > 0 && revision < this.model.compactRevision ? Refusal.Compacted : undefined;

@@ -47,7 +47,7 @@ const V3_6 = { major: 3, minor: 6, patch: 0 };
 let root = "";
 let snapshot = "";
 let dataDir = "";
-/** HashKV of the member, as it answered. */
+/** HashKV of the member, as it responded. */
 let hash = 0;
 
 beforeAll(async () => {

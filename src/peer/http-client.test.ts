@@ -20,7 +20,7 @@ const repeatRequest: RequestListener = ({ url, headers, socket }, response) => {
   response.end([url, headers.host, headers["x-raft-to"], (socket as TLSSocket).servername].join(" "));
 };
 
-/** The body of the answer. */
+/** The body of the response. */
 async function get(client: PeerHttpClient, url: string): Promise<string> {
   let text = "";
   const socket = client.getRaw(url, REQUEST, (bytes, length) => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { StreamResponse } from "./stream-response.js";
 
-/** What an answer comes to when its bytes arrive `step` at a time. */
+/** What a response comes to when its bytes arrive `step` at a time. */
 function read(text: string, step: number) {
   const answer = new StreamResponse();
   let body = "";

@@ -118,7 +118,7 @@ describe("§5.1 Raft basics", () => {
     const lone = new Lone(3, { terms: [1, 4], term: 4 });
     const answers = lone.get(2n, MessageType.App, { term: 3, index: 1, logTerm: 1, entries: [entry(3, 2)] });
     expect(lone.logTerms()).toEqual([1, 4]);
-    // The answer carries the newer term and acknowledges nothing.
+    // The response carries the newer term and acknowledges nothing.
     expect(answers).toMatchObject([{ type: MessageType.AppResp, term: 4, index: 0 }]);
   });
 

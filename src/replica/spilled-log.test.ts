@@ -57,7 +57,7 @@ test("a member gets smaller batches from the file than from memory", async () =>
   log.memory.setHardState(new HardState(6, 0n, 60));
   const random = new SeededRandom(1);
   const node = new RawNode({ id: 1n, storage: log, random, applied: 60, inflightBytesMax: 4e6 });
-  /** @returns how many entries the leader sends upon the answer */
+  /** @returns how many entries the leader sends upon the response */
   const answer = (type: MessageType, index: number): number => {
     node.step(Object.assign(new RaftMessage(type, 1n), { from: 2n, term: 7, index }));
     const { entries, messages } = node.ready();

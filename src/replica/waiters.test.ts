@@ -20,7 +20,7 @@ class Listener extends Waiter {
 
 const steps = fc.array(
   fc.oneof(
-    // Counters of refused requests are skipped.
+    // Counters of rejected requests are skipped.
     fc.record({ kind: fc.constant("add" as const), skip: fc.integer({ min: 0, max: 2000 }) }),
     fc.record({ kind: fc.constant("take" as const), which: fc.nat(3000) }),
     fc.record({ kind: fc.constant("expire" as const), elapsed: fc.nat(150) }),

@@ -25,7 +25,7 @@ let clock: ManualClock;
 let server: RpcServer;
 let listener: RpcListener;
 let connection: ClientConnection;
-/** Memory of answers that their clients have. */
+/** Memory of responses that their clients have. */
 const buffers: Uint8Array[] = [];
 /** The most that the server held at a time, as far as the handlers saw. */
 let heldMax = 0;
@@ -72,7 +72,7 @@ beforeEach(async () => {
     const mark = message[0];
     lent.fill(mark);
     call.replyLent(lent, () => {
-      // The next answer is built in the same memory.
+      // The next response is built in the same memory.
       expect(lent.at(-1)).toBe(mark);
       buffers.push(lent.fill(0xee));
     });

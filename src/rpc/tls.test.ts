@@ -66,7 +66,7 @@ function rules(settings: Partial<TlsSettings> = {}, shown = server): TlsRules {
   return new TlsRules({ cert: Buffer.from(shown.cert), key: Buffer.from(shown.key), ...settings });
 }
 
-/** Rules that ask clients for a certificate of the authority. */
+/** Rules that ask clients for a certificate of the CA. */
 function mutual(settings: Partial<TlsSettings> = {}): TlsRules {
   return rules({ ca: Buffer.from(authority.cert), ...settings });
 }
@@ -77,7 +77,7 @@ async function listen(tls: TlsRules): Promise<void> {
   port = listener.port;
 }
 
-/** The name that the server sees, or why there was no answer. */
+/** The name that the server sees, or why there was no response. */
 async function call(tls: ConnectionOptions = {}): Promise<string> {
   try {
     const connection = await dial({
@@ -91,7 +91,7 @@ async function call(tls: ConnectionOptions = {}): Promise<string> {
   }
 }
 
-/** What a server that has refused the client gave as the reason; else the whole message. */
+/** What a server that has rejected the client gave as the reason; else the whole message. */
 function reasonIn({ message }: Error): string {
   return /GOAWAY: INADEQUATE_SECURITY: (.*?)"?$/.exec(message)?.[1] ?? message;
 }

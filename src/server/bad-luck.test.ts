@@ -45,7 +45,7 @@ describe("a disk that fails", () => {
       expect(acknowledged).toHaveLength(20);
       expect(life.fatal).toHaveLength(1);
       expect(String(life.fatal[0])).toMatch(new RegExp(`wal: write failed: .*\\.wal.*${code}`));
-      // It stays refused, and the disk's recovery changes nothing.
+      // It stays rejected, and the disk's recovery changes nothing.
       disk.plan = () => ({});
       expect((await life.put("later"))?.message).toBe("etcdserver: server stopped");
       await life.server.stop();

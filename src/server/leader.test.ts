@@ -7,7 +7,7 @@ import { Leader } from "./leader.js";
 
 const unused = undefined as never;
 
-/** A member that asks others. They answer when the test says so. */
+/** A member that asks others. They respond when the test says so. */
 function asking(requiresLeader = false) {
   const clock = new ManualClock();
   const replica = {

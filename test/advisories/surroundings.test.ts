@@ -88,7 +88,7 @@ function fileOf(name: string, text: string): string {
 /** Those of node:tls too. */
 type Options = RequestOptions & Pick<ConnectionOptions, "session">;
 
-/** The status code of an answer, or `cut`. */
+/** The status code of a response, or `cut`. */
 function status(port: number, options: Options, body: Buffer | string = ""): Promise<string> {
   const send = options.ca === undefined ? httpRequest : httpsRequest;
   return new Promise((resolve) => {

@@ -52,7 +52,7 @@ async function compare(line: string): Promise<void> {
   expect(blotted(await run(runOurs, line))).toEqual(expected);
 }
 
-/** Ids of the members that answer, by endpoint, and the leader's. */
+/** Ids of the members that respond, by endpoint, and the leader's. */
 async function roles(): Promise<{ leader: string; followers: string[] }> {
   const { stdout } = await run(runReference, "endpoint status -w fields");
   const ids = [...stdout.matchAll(/"MemberID" : (\d+)/g)].map(([, id]) => BigInt(id).toString(16));
@@ -99,7 +99,7 @@ describe.each(clusters)("etcdctl behaves like the reference on %s, %s, %s", (...
   });
 
   test("for endpoint health --cluster", async () => {
-    // The lines are in the order of the answers.
+    // The lines are in the order of the responses.
     const lines = async (tool: Run): Promise<string[]> =>
       blotted(await run(tool, "endpoint health --cluster"))
         .stdout.split("\n")

@@ -142,7 +142,7 @@ describe.runIf(have("reference"))("etcd rejects what the reference rejects", () 
   });
 });
 
-/** Files whose last line is refused by the program that has accepted all before it. */
+/** Files whose last line is rejected by the program that has accepted all before it. */
 const READ_FILES: readonly string[] = [
   "name: a\nheartbeat-interval: 0\n",
   "# a comment\nNAME: a\nHeartbeat-Interval: 0x0\n",

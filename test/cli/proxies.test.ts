@@ -58,7 +58,7 @@ test("etcd grpc-proxy generates its own certificate, and starts with flags that 
 test("etcd grpc-proxy reloads renewed certificates, in both directions", async () => {
   const dir = mkdtempSync(join(tmpdir(), "grpc-proxy-"));
   const files = { ca: join(dir, "ca"), cert: join(dir, "cert"), key: join(dir, "key") };
-  /** Exchanges the authority and everything that it has signed. */
+  /** Exchanges the CA and everything that it has signed. */
   const renew = async () => {
     const authority = await Authority.create();
     const { cert, key } = await authority.issue({ commonName: "", ips: ["127.0.0.1"] });
@@ -85,7 +85,7 @@ test("etcd grpc-proxy reloads renewed certificates, in both directions", async (
   const renewed = await renew();
   await secured.stop();
   await secured.start(flags);
-  // The proxy reads its files again after a moment. Until then its certificate is of an authority that the
+  // The proxy reads its files again after a moment. Until then its certificate is of a CA that the
   // client does not know.
   await until(() =>
     put(renewed).then(

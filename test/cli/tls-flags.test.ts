@@ -48,7 +48,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Names of files are those of this test's folder. */
+/** Names of files are those of this test's directory. */
 function wordsOf(text: string): string[] {
   return text.split(" ").map((word) => (/\.(?:crt|key|db)$/.test(word) ? join(folder, word) : word));
 }

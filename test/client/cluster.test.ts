@@ -64,7 +64,7 @@ describe.each(selectedTargets())("a client of three members of %s", (target) => 
 
   test("adds and removes a learner", async () => {
     let id = 0n;
-    // A member that has been connected for less than 5 s refuses changes.
+    // A member that has been connected for less than 5 s rejects changes.
     await until(async () => {
       try {
         id = (await client.cluster.addAsLearner(["http://127.0.0.1:1"])).member.id;

@@ -22,7 +22,7 @@ after revoke: 0
 
 interface Language {
   readonly need: NeedName;
-  /** Builds the program in its folder below this one, and returns the command that runs it. */
+  /** Builds the program in its directory below this one, and returns the command that runs it. */
   readonly build: (folder: string) => readonly string[];
   readonly expected: string;
 }

@@ -23,7 +23,7 @@ const ROLES = ["r0", "r1", "r2", "r3", "r4", "r5"];
 const GRANTS = 70;
 const PASSWORD = "correct horse";
 const AUTH = rpcpb.Auth.method;
-/** What a request may be refused for before its user is looked at. */
+/** What a request may be rejected for before its user is looked at. */
 const MALFORMED = /duplicate key given|too many operations/;
 
 class Comparison {

@@ -93,19 +93,19 @@ const STREAMING = [
 ];
 
 /**
- * Methods that the reference does not have, or answers in its own way: that an answer comes is all that is
+ * Methods that the reference lacks, or handles in its own way: that a response comes is all that is
  * asked.
  */
 const OURS_ALONE = /^(KV\.RangeStream|Health\.List|Health\.Watch|Reflection)/;
-/** Of these only success and failure are compared: the answer tells of versions, sizes, or files. */
+/** Of these only success and failure are compared: the response tells of versions, sizes, or files. */
 const CONTENT_DIFFERS = /^Maintenance\.(Status|Hash|Defragment|Snapshot)$/;
 
 /** A watch stream says nothing to a cancellation of an unknown watcher, nor to a request without a field. */
 const MAY_BE_SILENT = /^Watch\.Watch$/;
-/** An answer that says that the handler broke. A few errors of etcd have status Unknown, too. */
+/** A response that says that the handler broke. A few errors of etcd have status Unknown, too. */
 const BROKEN =
   /^error (2|13|14|4) (?!grpc: (error unm|failed to unm)arshal|etcdserver: unknown method|bcrypt: password length|auth: authentication failed)/;
-/** What 3.5 is known to answer differently, or does not survive: the reference is not asked. */
+/** What 3.5 is known to handle differently, or does not survive: the reference is not asked. */
 const NOT_FOR_REFERENCE: readonly { reason: string; method: RegExp; what: RegExp }[] = [
   {
     reason: "3.5 does not check the enums of a sort; an unknown target ends it",
@@ -129,7 +129,7 @@ const NOT_FOR_REFERENCE: readonly { reason: string; method: RegExp; what: RegExp
   },
 ];
 
-/** Both refuse the request, each for another of its faults. */
+/** Both reject the request, each for another of its faults. */
 const OTHER_FAULT_FIRST: readonly { reason: string; method: RegExp; ours: RegExp; reference: RegExp }[] = [
   {
     reason: "of several faults 3.7 names the first in order, 3.5 a put's before a range's",
@@ -271,7 +271,7 @@ function requestsOf(method: string): Extreme[] {
   const { input } = findMethod(method);
   const combined = combinedExtremes(input, COMBINED, new SeededRandom(SEED));
   const all = [...singleExtremes(input), ...combined, ...damagedBytes(input)];
-  // Without answers to compare with, a quarter is enough to see that each gets one.
+  // Without responses to compare with, a quarter is enough to see that each gets one.
   return have("reference") ? all : all.filter((_, i) => i % 4 === 0);
 }
 
@@ -305,7 +305,7 @@ describe("bad input", () => {
     }
   }
 
-  /** What is wrong with an answer; nothing, most of the time. */
+  /** What is wrong with a response; nothing, most of the time. */
   function complaints(
     method: string,
     { what }: Extreme,

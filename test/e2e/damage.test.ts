@@ -49,7 +49,7 @@ function usedBytes(path: string): number {
 
 type Outcome = "all there" | "refused";
 
-/** Starts on a damaged copy and says what came of it; everything but the two permitted outcomes throws. */
+/** Starts on a corrupt copy and says what came of it; everything but the two permitted outcomes throws. */
 async function outcomeOf(damage: (directory: string) => string): Promise<{ outcome: Outcome; why: string }> {
   const directory = mkdtempSync(join(root, "copy-"));
   cpSync(settled, directory, { recursive: true });

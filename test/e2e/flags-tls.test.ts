@@ -43,7 +43,7 @@ interface Ports {
 
 const newPorts = async (): Promise<Ports> => ({ client: await freePort(), peer: await freePort() });
 
-/** Starts a member with TLS on both ports. File names in `flags` are those of this test's folder. */
+/** Starts a member with TLS on both ports. File names in `flags` are those of this test's directory. */
 async function start(flags: string, ports?: Ports): Promise<Ports & { readonly dataDir: string }> {
   const { client, peer } = ports ?? (await newPorts());
   const [clientUrl, peerUrl] = [client, peer].map((port) => `https://127.0.0.1:${port}`);
@@ -74,7 +74,7 @@ function greet(port: number, options: ConnectionOptions = {}): Promise<string> {
       socket.destroy();
       resolve(text);
     };
-    // With TLS 1.3 a client learns only from the answer whether its certificate was accepted.
+    // With TLS 1.3 a client learns only from the response whether its certificate was accepted.
     socket.on("secureConnect", () => socket.write("GET /version HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"));
     socket.on("data", (answer: Buffer) => {
       const isRefused = answer.toString("latin1").startsWith("HTTP/1.1 401 ");

@@ -58,7 +58,7 @@ async function start(name: TargetName, dataDir: string, flags: readonly string[]
   return new Etcdctl(member.endpoint);
 }
 
-/** The leader raises the cluster to its own version: an etcd of 3.5 would refuse such a log. */
+/** The leader raises the cluster to its own version: an etcd of 3.5 would reject such a log. */
 function clusterIsNewest({ endpoint }: Target): Promise<void> {
   const version = async (): Promise<string> => (await fetch(`http://${endpoint}/version`)).text();
   return vi.waitFor(async () => expect(await version()).toContain('"etcdcluster":"3.7.0"'), 100_000);

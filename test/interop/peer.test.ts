@@ -111,7 +111,7 @@ describe.runIf(hasReference)("with the reference etcd", () => {
     await ctl.out(["put", "after", "the transfer"]);
     await until(() => ours.hasCommitted("the transfer"));
 
-    // The reference refuses this until it has been connected to m2 for five seconds.
+    // The reference rejects this until it has been connected to m2 for five seconds.
     await until(async () => {
       return (await ctl.run(["member", "remove", ours.id.toString(16)])).code === 0;
     });

@@ -37,7 +37,7 @@ const logIn = async (client: TestClient, name: string): Promise<string> =>
   (await client.must(AUTH.authenticate, { name, password: name })).token;
 
 /**
- * The reference waits only for the entry before a login, so it may refuse the token until it has applied the
+ * The reference waits only for the entry before a login, so it may reject the token until it has applied the
  * login too.
  */
 async function knownToReference(token: string): Promise<void> {

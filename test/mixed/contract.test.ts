@@ -8,7 +8,7 @@ import { KV } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";
 import { runContract, running } from "../contract/subject.js";
 import { referenceRelease, type TargetName, TestClient, TestCluster } from "../support/index.js";
 
-/** Beside a member of etcd 3.5 the version of the cluster is 3.5, and with it some answers. */
+/** Beside a member of etcd 3.5 the version of the cluster is 3.5, and with it some responses. */
 const USUAL = referenceRelease() === "3.7" ? "reference,process,process" : "process,process,process";
 const KINDS = (process.env.MIXED_KINDS ?? USUAL).split(",") as TargetName[];
 /** Place of the member that is dead, from 1 on; 0 for none. */

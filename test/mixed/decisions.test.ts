@@ -51,7 +51,7 @@ afterAll(async () => {
 });
 
 /**
- * Changes a user or a role, by one of the members. Changes that are refused, such as a role granted twice,
+ * Changes a user or a role, by one of the members. Changes that are rejected, such as a role granted twice,
  * belong to it.
  */
 async function change(): Promise<void> {

@@ -71,7 +71,7 @@ describe.each(KINDS)("a snapshot from a member of kind %s", (kind) => {
     else process.env.NODE_OPTIONS = NODE_OPTIONS;
     delete process.env.KILL_AT_STEP;
     await until(() => victim.hasEnded || installs() > installed, "an installed image, or the end");
-    // It answers once the image is its state, unless it is killed on the way.
+    // It responds once the image is its state, unless it is killed on the way.
     const client = new TestClient(victim.endpoint);
     await client.unary(KV.method.range, { key: Buffer.from("key 1") });
     client.close();

@@ -88,7 +88,7 @@ async function hashOf(client: TestClient): Promise<unknown> {
   return { hash, compactRevision };
 }
 
-/** Clients that count up, each in a key of its own, at whichever member answers. */
+/** Clients that count up, each in a key of its own, at whichever member responds. */
 class Load {
   /** The last number of each writer that was acknowledged. */
   readonly acknowledged: number[] = Array.from({ length: WRITERS }, () => 0);
@@ -124,7 +124,7 @@ class Load {
   }
 }
 
-/** A call without an answer may take effect late: then it must not undo a later one. */
+/** A call without a response may take effect late: then it must not undo a later one. */
 function countUpTo(writer: number, count: number): MessageInitShape<typeof rpcpb.TxnRequestSchema> {
   const key = Buffer.from(`writer ${writer}`);
   const value = Buffer.from(String(count).padStart(8, "0"));

@@ -50,7 +50,7 @@ describe.skipIf(!have("reference"))("Lock and Election", () => {
     await member?.destroy();
   });
 
-  /** The answer as JSON without what differs from run to run: ids, terms, revisions relative to `base`. */
+  /** The response as JSON without what differs from run to run: ids, terms, revisions relative to `base`. */
   async function ask<I extends DescMessage, O extends DescMessage>(
     client: Client,
     method: UnaryMethod<I, O>,

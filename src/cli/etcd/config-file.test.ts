@@ -24,7 +24,7 @@ function read(text: string | Uint8Array, args: readonly string[] = [], env: Reco
   return parsed;
 }
 
-/** The refusal, with the path left out. */
+/** The rejection, with the path left out. */
 function refusal(text: string | Uint8Array): string {
   const parsed = parse(text);
   if (parsed.kind !== "invalid") throw new Error(JSON.stringify(parsed));

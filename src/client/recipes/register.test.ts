@@ -147,7 +147,7 @@ test("an old lease is revoked only after the key is attached to a new one", asyn
     const [put] = decodeTxnRequest(request)?.success ?? [];
     if (!(put instanceof PutRequest)) return new Uint8Array(0);
     steps.push(`put ${put.lease}`);
-    // The answer to the second one is lost, also for all repetitions.
+    // The response to the second one is lost, also for all repetitions.
     return leases === 8n && ++losses < 4
       ? new CallFailure(StatusCode.Unavailable, "connection reset")
       : toBinary(rpcpb.TxnResponseSchema, written);

@@ -471,7 +471,7 @@ test("an election observer keeps the latest leader when responses arrive out of 
   const seen: (string | undefined)[] = [];
   observer.on("change", (value) => seen.push(value));
   let deliver: (() => void) | undefined;
-  // The answer of the first read stays on its way.
+  // The response to the first read stays on its way.
   calls.exec = async <T>(...call: Parameters<typeof exec>) => {
     const answer = await exec<T>(...call);
     if (call[1] === "range" && deliver === undefined)

@@ -11,7 +11,7 @@ import { jsonObjects } from "./json-body.js";
 import { readJsonMessage } from "./json-reader.js";
 import { JsonPrinter, messageToJson } from "./json-writer.js";
 
-/** What the objects of a body say, which comes in pieces of so many bytes; or why it is refused. */
+/** What the objects of a body say, which comes in pieces of so many bytes; or why it is rejected. */
 async function read<D extends DescMessage>(schema: D, text: string | Buffer, size = 1000): Promise<unknown> {
   const bytes = Buffer.from(text as string);
   const pieces = Array.from({ length: Math.ceil(bytes.length / size) }, (_, i) =>

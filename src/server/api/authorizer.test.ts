@@ -18,7 +18,7 @@ const everything = { key: utf8("\0"), rangeEnd: utf8("\0") };
 let life: Life;
 let token = "";
 
-/** `permitted`, or the words of the refusal. Sends the token once there is one. */
+/** `permitted`, or the words of the rejection. Sends the token once there is one. */
 function call<Desc extends DescMessage>(
   path: string,
   schema: Desc,

@@ -68,7 +68,7 @@ describe("KeepAliveStream", () => {
   let stream: KeepAliveStream;
   let answers: string[];
   let forgotten: number;
-  /** The store's, and those in the headers of the answers; 0 is the one of that moment. */
+  /** The store's, and those in the headers of the responses; 0 is the one of that moment. */
   let responder: { revision: number };
   let shown: number[];
   let answerSlowly: (outcome: Outcome<number>) => void;
@@ -144,7 +144,7 @@ describe("KeepAliveStream", () => {
     await settled();
     expect(answers).toEqual(["etcdserver: leader changed"]);
     expect(server.lessor.lookup(1n)?.expiryMs).toBe(before);
-    // Room for answers that comes late finds the stream ended.
+    // Room for responses that comes late finds the stream ended.
     stream.onDrain();
     expect([answers.length, forgotten > 0]).toEqual([1, true]);
   });

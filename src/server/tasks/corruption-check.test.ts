@@ -23,7 +23,7 @@ test.each([
   expect(differingFromMajority(byId, ids)).toEqual(expected);
 });
 
-/** The check of one of three members. Their hashes are 7, but for what is damaged. */
+/** The check of one of three members. Their hashes are 7, but for what is corrupt. */
 class PlayedMember {
   /** Hashes of member 3 by revision. */
   readonly damaged = new Map<number, number>();
@@ -33,7 +33,7 @@ class PlayedMember {
   isAlarmActive = false;
   /** Current revision of each member; 30 for those that are left out. */
   readonly revisions = new Map<string, number>();
-  /** Member 2 does not answer. */
+  /** Member 2 does not respond. */
   isSecondDown = false;
   readonly check: CorruptionCheck;
   private readonly clock = new ManualClock();

@@ -14,12 +14,12 @@ import { VotingRight } from "./voting-right.js";
 
 const [LOCAL, KNOWING, LAGGING, REMOVED] = [1n, 2n, 3n, 5n];
 const ELECTION_TIMEOUT_MS = 1000;
-/** So long a member waits for answers that prove it new. */
+/** So long a member waits for responses that prove it new. */
 const PATIENCE_MS = PROOF_TIMEOUTS * ELECTION_TIMEOUT_MS;
 
 /** A member of three with a log up to entry 10 that another leader wrote. */
 class PlayedMember {
-  /** Answers each question to a member; undefined leaves it without an answer for ever. */
+  /** Answers each question to a member; undefined leaves it without a response for ever. */
   readonly answers = new Map<MemberId, Standing | "unsupported">();
   /**
    * The client URLs of this member in the lists of etcd's members, until they have applied their logs, and

@@ -211,7 +211,7 @@ describe("what members report about a lease", () => {
     later.write(deleteOp("b"), { called: 1500 });
     remaining(later, 2000, { keys: ["a"] });
     none(later);
-    // It asked the leader, and has applied the deletion before it answered.
+    // It asked the leader, and has applied the deletion before it responded.
     const meanwhile = granted();
     meanwhile.write(deleteOp("b"), { called: 2500 });
     remaining(meanwhile, 2000, { keys: ["a", "b"], revision: 4 });

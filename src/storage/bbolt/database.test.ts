@@ -303,7 +303,7 @@ describe("database file", () => {
       try {
         const database = await Database.open(disk, PATH);
         const lines = readLines(database);
-        // A damaged meta page gives the transaction before.
+        // A corrupt meta page gives the transaction before.
         if (database.reader.transaction >= run.database.reader.transaction)
           expect(lines).toEqual(linesOf(run.model));
       } catch (error) {

@@ -13,7 +13,7 @@ afterAll(() => fs.rmSync(directory, { recursive: true }));
 const SOURCE = Buffer.alloc(9 << 20, "no block of 4096 bytes is like the next");
 const LENGTHS = [1, 8, 4095, 4096, 4097, 8192, 100_000];
 
-/** Takes whole blocks only, as O_DIRECT does, and refuses the write with this number. */
+/** Takes whole blocks only, as O_DIRECT does, and rejects the write with this number. */
 class Strict extends NodeFile {
   writes = 0;
   readonly lengths: number[] = [];

@@ -27,7 +27,7 @@ interface Difference {
   readonly applies: (cell: Cell, ours: string, theirs: string) => boolean;
 }
 
-/** Where 3.5.30 answers in another way than 3.7, which ours follows. */
+/** Where 3.5.30 responds in another way than 3.7, which ours follows. */
 const DIFFERENCES: readonly Difference[] = [
   {
     why: "3.5.30 checks a watch of everything from a key on as one of that key (GHSA-xg4h-6gfc-h4m8)",

@@ -18,7 +18,7 @@ const COMMANDS = {
   reference: join(referenceBin(), "etcd"),
 };
 
-/** The module's folder, as a copy whose test server is ours. Returns the built tests of the package. */
+/** The module's directory, as a copy whose test server is ours. Returns the built tests of the package. */
 function buildTests(): string {
   const cwd = join(import.meta.dirname, "apiserver");
   const format = "{{.Dir}} {{.Version}}";

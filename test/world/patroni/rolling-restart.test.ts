@@ -48,7 +48,7 @@ describe.runIf(have("patroni")).each(TARGETS)("patroni beside busy programs on %
       cacert: files.ca,
       username: ROOT.name,
       password: ROOT.password,
-      // This Patroni asks for the list of members before it logs in, which etcd refuses since 3.5.30.
+      // This Patroni asks for the list of members before it logs in, which etcd rejects since 3.5.30.
       use_proxies: true,
     };
     const hosts = etcd.endpoints.map((endpoint) => endpoint.replace("https://", ""));
