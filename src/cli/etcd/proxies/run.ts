@@ -9,7 +9,7 @@ import { notifyReady } from "../notify.js";
 import { createProcessLogger } from "../process-logger.js";
 import type { ProxyContext } from "./gateway.js";
 
-const PROXIES: Command<ProxyContext> = {
+export const PROXIES: Command<ProxyContext> = {
   name: "etcd",
   short: "Starts etcd, or a proxy of it.",
   children: [
