@@ -70,7 +70,7 @@ const MEMBER = {
   /** The maximum size of a request, as it is encoded in the Raft log. */
   maxRequestBytes: ["max-request-bytes", "uint", 1.5 * 1024 * 1024, "Maximum request size in bytes. 0 selects the default.", { zero: "default" }],
   /** The maximum number of open HTTP/2 streams per client connection. 0 selects the default. */
-  maxConcurrentStreams: ["max-concurrent-streams", "uint32", 0xffffffff, "Maximum number of open calls per client connection. 0 selects the default."],
+  maxConcurrentStreams: ["max-concurrent-streams", "uint32", 0xffffffff, "Maximum number of open calls per client connection. Values above 131072, and 0, mean 131072."],
   /** Permanent rate limits, each like `user=backup;requests=100;bytes=2MB`. */
   clientLimits: ["client-limits", "list", [], "Rate limits on this member, each like `user=NAME;requests=100;bytes=2MB` or `address=IP;...`, per second. `*` matches each user or address.", { isNew: true }],
   /** Clients that ping more often than this are disconnected. */
