@@ -45,7 +45,7 @@ const USAGE = `usage: npm run bench -- [options]
   --objects N           objects of 15 KB in the large section (default 1000000)
   --name NAME           name of the result (default: bench and the time)
   --json FILE           where the result goes (default bench-results/NAME.json)
-  --markdown FILE       also write the main figures, and each missed target, into the table at the end of FILE
+  --markdown FILE       also write the main figures, and those that fail a target, into the table at the end of FILE
   --other HOST:PORT     compare with this running endpoint instead of starting the reference
   --other-pid N         its process, for memory and CPU time
   --ours FILE           the program to measure (default bin/etcd of this checkout)

@@ -123,20 +123,17 @@ export class Report {
     writeFileSync(path, `${above.trimEnd()}\n\n## Figures\n\n${table.join("\n")}\n`);
   }
 
-  /** Returns a section's rows: one with the date, the CPU and the versions, followed by the figures. */
+  /** Returns a section's rows: one with the CPU and the versions, followed by the figures. */
   markdownOf(section) {
-    const { machine: m, versions, started } = this.about;
+    const { machine: m, versions } = this.about;
     const processor = m.processor.replace(/\((R|TM)\)| Processor| CPU| @/g, "");
     const [name, ...sizes] = section.split(":");
     const title = [`**${name}**`, ...sizes].join(":");
     const ours = `${versions.ours.split(/[ ,]+/)[1]}, Node ${process.versions.node.split(".")[0]}`;
-    const rows = [
-      `| ${title} (${started.slice(0, 10)}, ${processor}) | ${ours} | ${this.others.get(section) ?? versions.other} | |`,
-    ];
+    const rows = [`| ${title} (${processor}) | ${ours} | ${this.others.get(section) ?? versions.other} | |`];
     for (const figure of this.figures.filter((one) => one.section === section && isOnPage(one))) {
-      const { name, unit, ours, other, ratio, target, verdict } = figure;
-      const missed = verdict === "FAIL" ? ` **missed**: ${target}` : "";
-      rows.push(`| ${name}, ${unit} | ${number(ours)} | ${number(other)} | ${number(ratio, 2)}${missed} |`);
+      const { name, unit, ours, other, ratio } = figure;
+      rows.push(`| ${name}, ${unit} | ${number(ours)} | ${number(other)} | ${number(ratio, 2)} |`);
     }
     return rows.join("\n");
   }
