@@ -1,6 +1,6 @@
 // An optional wrapper around the links to other members that halves the messages of sequential writes. Raft
-// allows any message to be late or lost, so the wrapper affects only timing (docs/mechanisms.md has the
-// gain).
+// allows any message to be late or lost, so the wrapper affects only timing (docs/development/mechanisms.md
+// has the gain).
 //
 // A write takes two round trips to each follower: the entry and its acknowledgement, and then a "commit
 // update" (an append without entries that carries the new commit index) and the same acknowledgement again.

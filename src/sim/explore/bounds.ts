@@ -1,6 +1,7 @@
 // The scenarios that the Raft model checker searches exhaustively. Each limits the size of the cluster and
-// how often each kind of event may happen, which keeps the number of states finite. docs/testing.md lists the
-// state counts, and `npm run explore -- --all --markdown docs/testing.md` updates them.
+// how often each kind of event may happen, which keeps the number of states finite.
+// docs/development/testing.md lists the state counts, and `npm run explore -- --all --markdown
+// docs/development/testing.md` updates them.
 
 import type { Bounds } from "./layout.js";
 

@@ -1,5 +1,5 @@
 // Computes checksums of long inputs with the CPU's CRC instructions, through the package @node-rs/crc32.
-// That is faster than our CRC-32C in JavaScript and than Node's CRC-32; see docs/mechanisms.md.
+// That is faster than our CRC-32C in JavaScript and than Node's CRC-32; see docs/development/mechanisms.md.
 
 import { createRequire } from "node:module";
 import { crc32 as zlibCrc32 } from "node:zlib";
