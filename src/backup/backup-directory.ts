@@ -7,7 +7,7 @@
 
 import type { DatabaseSnapshot, MemberId } from "#proto";
 import { NODE_CLOCK } from "#rpc";
-import { WorkerHost, workerFile } from "#storage";
+import { type DataReserve, WorkerHost, workerFile } from "#storage";
 import {
   type Backup,
   backupName,
@@ -16,7 +16,6 @@ import {
   listBackupsIn,
   throwIfStopped,
 } from "./backup-files.js";
-import type { DataReserve } from "./store/data-reserve.js";
 import { Deadlines } from "./store/deadlines.js";
 import { DirectoryStore } from "./store/directory-store.js";
 import { type Encoding, PLAIN } from "./store/index.js";

@@ -10,6 +10,7 @@ import { type Clock, errorText, type Logger, systemErrorText, type Timer } from 
 import { dataDirOf, type EtcdConfig, withDefaults } from "#config";
 import { ErrNoLeader, type MemberId } from "#proto";
 import { confirmed, type Server } from "#server";
+import { DataReserve } from "#storage";
 import { Archiver } from "./archive/archiver.js";
 import { memberLogOf } from "./archive/member-log.js";
 import { HISTORY_ID_WAIT_MS } from "./archive/schedule.js";
@@ -18,7 +19,6 @@ import { BackupDirectory, tryToLoad } from "./backup-directory.js";
 import { OUT_OF_TURN_MAX, type Turn, turnOf } from "./due.js";
 import { Keeper } from "./keeper.js";
 import type { Policy } from "./retention.js";
-import { DataReserve } from "./store/data-reserve.js";
 import { DirectoryStore } from "./store/directory-store.js";
 import { type BackupStore, type Encoding, encodingOf, openStore } from "./store/index.js";
 
@@ -27,6 +27,9 @@ const CHECK_INTERVAL_MS = 30_000;
 
 /** How long a listing of a bucket is relied on while it shows that no backup is due. Listings are billed. */
 const BUCKET_QUIET_MS = 300_000;
+
+/** On the file system of the member's data, backups leave at least the space of three WAL segments. */
+const RESERVE_BYTES_MIN = 192 * 1024 ** 2;
 
 /** The longest offset between the first checks of two members. */
 const STAGGER_MS = 60_000;
@@ -114,7 +117,11 @@ export class Backups {
       const settings = { ...common, archiveStore, where: { "backup-url": backupUrl }, remedy: BUCKET_REMEDY };
       return new Backups(bucket, settings, server, clock, logger);
     }
-    const reserve = new DataReserve([dataDirOf(config), walDir].filter((path) => path !== ""));
+    const reserve = new DataReserve(backupDir, {
+      dataDirectories: [dataDirOf(config), walDir].filter((path) => path !== ""),
+      remedy: "lower --backup-keep, or use another disk",
+      bytesMin: RESERVE_BYTES_MIN,
+    });
     const directory = new BackupDirectory(
       backupDir,
       clusterId,

@@ -3,9 +3,10 @@
 import { resolve } from "node:path";
 import type { Logger } from "#base";
 import { dataDirOf, type EtcdConfig, walDirOf } from "#config";
-import { DataReserve, openAuditOutput, parseRotation } from "#observability";
+import { openAuditOutput, parseRotation } from "#observability";
 import { NODE_CLOCK } from "#rpc";
 import { AuditQueue } from "#server";
+import { DataReserve } from "#storage";
 
 export interface OpenAuditLog {
   readonly queue: AuditQueue;
@@ -31,8 +32,10 @@ export async function openAuditLog(
 ): Promise<OpenAuditLog | undefined> {
   const { auditLog: path = "", enableLogRotation, logRotation, name } = config;
   if (path === "") return undefined;
-  const directories = [dataDirOf(config), walDirOf(config)].map((directory) => resolve(directory));
-  const reserve = isInMemory ? undefined : new DataReserve(resolve(path), directories);
+  const dataDirectories = [dataDirOf(config), walDirOf(config)].map((directory) => resolve(directory));
+  const reserve = isInMemory
+    ? undefined
+    : new DataReserve(resolve(path), { dataDirectories, remedy: "or move the audit log" });
   const rotation = enableLogRotation ? parseRotation(logRotation) : undefined;
   const output = await openAuditOutput(path, logger, { rotation, reserve });
   for (const prefix of config.auditLogReadPrefixes ?? []) {

@@ -8,7 +8,6 @@ export { type ConsoleOptions, type ServedConsole, serveConsole } from "./console
 export { debugRoutes } from "./debug-routes.js";
 export { directoriesOf, InodeMetrics } from "./inode-metrics.js";
 export { AUDIT_STREAMS, openAuditOutput } from "./logging/audit-output.js";
-export { DataReserve } from "./logging/data-reserve.js";
 export { checkRotated, JOURNAL, type LogSink, logFiles, parseRotation } from "./logging/log-file.js";
 export { createLogger, ZapShapedLogger } from "./logging/logger.js";
 export { openFilesMax, processMetrics } from "./process-metrics.js";

@@ -17,6 +17,7 @@ export { giveWay, serveRequests, WorkerHost, workerFile } from "./backend/worker
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";
 export { mismatchOf, readBack } from "./bbolt/read-back.js";
 export { writeSnapshot } from "./bbolt/snapshot.js";
+export { DataReserve } from "./data-reserve.js";
 export * from "./datadir.js";
 export * from "./disk/index.js";
 export { KeptFile } from "./kept-file.js";

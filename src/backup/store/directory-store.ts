@@ -8,8 +8,7 @@ import { type FileHandle, mkdir, open, readdir, rm, rmdir, stat } from "node:fs/
 import { dirname, join } from "node:path";
 import { type Clock, type Disk, errorCode, errorText, systemReason } from "#base";
 import { NODE_CLOCK } from "#rpc";
-import { NodeDisk } from "#storage";
-import { DataReserve } from "./data-reserve.js";
+import { type DataReserve, NodeDisk } from "#storage";
 import { Deadlines } from "./deadlines.js";
 import { DirectoryCalls } from "./directory-calls.js";
 import { Draft } from "./draft.js";
@@ -44,7 +43,7 @@ export class DirectoryStore implements BackupStore {
     readonly location: string,
     clock: Clock = NODE_CLOCK,
     private readonly disk: Disk = new NodeDisk(),
-    private readonly reserve: DataReserve = new DataReserve([]),
+    private readonly reserve?: DataReserve,
   ) {
     this.deadlines = new Deadlines(location, clock);
     this.calls = new DirectoryCalls(location, this.deadlines);
@@ -75,7 +74,7 @@ export class DirectoryStore implements BackupStore {
 
   /** Creates an empty file under a temporary name, and removes it again unless `use` commits it. */
   async withDraft<T>(name: string, use: (draft: Draft) => Promise<T>): Promise<T> {
-    const checkSpace = (bytes: number): Promise<void> => this.reserve.check(this.location, bytes);
+    const checkSpace = async (bytes: number): Promise<void> => this.reserve?.check(bytes);
     const draft = new Draft(this.localPath(name), this.disk, this.calls, checkSpace);
     try {
       await draft.create();
@@ -88,7 +87,7 @@ export class DirectoryStore implements BackupStore {
 
   /** Rejects if a file of this size would use the space that is reserved for the member's data. */
   checkSpace(bytes: number): Promise<void> {
-    return this.calls.run(() => this.reserve.check(this.location, bytes));
+    return this.calls.run(async () => this.reserve?.check(bytes));
   }
 
   async *read(name: string): AsyncGenerator<Uint8Array, void> {

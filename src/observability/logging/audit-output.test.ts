@@ -13,9 +13,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { SILENT, utf8 } from "#base";
+import { DataReserve } from "#storage";
 import { ManualClock } from "#testing";
 import { CHECK_MS, openAuditOutput } from "./audit-output.js";
-import { DataReserve } from "./data-reserve.js";
 import { parseRotation } from "./log-file.js";
 
 let directory: string;
@@ -80,7 +80,7 @@ test("a dash names standard output", async () => {
 test("leaves the last tenth of a shared file system to the member's data", async () => {
   const space = { blocks: 1000, bavail: 101, bsize: 1 };
   const output = await openAuditOutput(path, SILENT, {
-    reserve: new DataReserve(path, [directory], async () => space),
+    reserve: new DataReserve(path, { dataDirectories: [directory], remedy: "", spaceOf: async () => space }),
   });
   expect(String((await output.write(utf8("a\n"))).error)).toContain("same file system as the member's data");
   space.bavail++;

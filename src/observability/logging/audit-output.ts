@@ -8,7 +8,7 @@ import { type Clock, errorText, type Logger, type Timer, WorkQueue } from "#base
 import { ConfigError } from "#config";
 import { BACKGROUND_CLOCK } from "#rpc";
 import type { AuditOutput } from "#server";
-import type { DataReserve } from "./data-reserve.js";
+import type { DataReserve } from "#storage";
 import { runAsync, runSync } from "./file-steps.js";
 import { FileWriter, type Written, wholeLines } from "./file-writer.js";
 import type { Rotation } from "./rotated-files.js";
