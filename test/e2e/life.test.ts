@@ -168,6 +168,41 @@ describe.skipIf(!have("mount"))("a full disk", () => {
     expect(count).toBeGreaterThanOrEqual(acknowledged);
     await again.stop();
   });
+
+  const BACKUPS = ["--backup-continuous", "--backup-interval=1s"];
+
+  async function putMegabytes(endpoint: string, count: number): Promise<void> {
+    const client = new Client({ endpoints: [endpoint], maxUnaryRetries: 1 });
+    for (let i = 0; i < count; i++) await client.kv.put(`k${i}`, "x".repeat(1e6), { timeoutMs: 60_000 });
+    client.close();
+  }
+
+  test("backups on the file system of the data fail at the reserve, and writes go on", async () => {
+    mount("size=400m");
+    mkdirSync(join(disk, "backup"));
+    const { endpoint, flags } = await ownFlags(join(disk, "d"));
+    const etcd = await run([...flags, ...BACKUPS, `--backup-dir=${join(disk, "backup")}`]).ready();
+    await putMegabytes(endpoint, 10);
+    await until(() => etcd.messages.includes("failed to save a backup"));
+    const failure = etcd.lines.find(({ msg }) => msg === "failed to save a backup");
+    expect(failure?.["error"]).toContain("its last 192 MiB are reserved");
+    await putMegabytes(endpoint, 25);
+  });
+
+  test("backups to a full directory resume after a restart with a lower --backup-keep", async () => {
+    mount("size=15m");
+    const { endpoint, flags } = await ownFlags(join(root, "d"));
+    const all = [...flags, ...BACKUPS, `--backup-dir=${disk}`];
+    const plain = await run(flags).ready();
+    await putMegabytes(endpoint, 3);
+    await plain.stop();
+    const full = await run(all).ready();
+    await until(() => full.messages.includes("failed to save a backup"));
+    await full.stop();
+    const lowered = await run([...all, "--backup-keep=2"]).ready();
+    await until(() => lowered.messages.includes("saved a backup"));
+    expect(lowered.lines.find(({ msg }) => msg === "saved a backup")?.["deleted"]).toBeGreaterThan(0);
+  });
 });
 
 test("a flood of client connections leaves the member the file descriptors that it needs for its data", async () => {
