@@ -9,6 +9,7 @@ import { SeededRandom, utf8, utf8Text } from "#base";
 import { Operation } from "#proto";
 import { seeds } from "#testing";
 import { DirectoryStore } from "../store/directory-store.js";
+import { verifyLocation } from "../verify.js";
 import { KeyRanges } from "./key-ranges.js";
 import { openBackups } from "./reader.js";
 import { describeKey, Recording, START_MS } from "./testkit.js";
@@ -83,7 +84,7 @@ test.each(seeds(1, 4))("keys and changes equal those of the member, seed %i", as
   );
 });
 
-test("an undo reads every segment once", async () => {
+test("an undo and a verification each read every segment once", async () => {
   const recording = await (await Recording.open(newDirectory(), 1)).record(3);
   const read = vi.spyOn(DirectoryStore.prototype, "read");
   onTestFinished(() => read.mockRestore());
@@ -96,6 +97,9 @@ test("an undo reads every segment once", async () => {
   await keysAt(reader, "newest");
   await follow(reader, recording, revision);
   expect(segmentsRead().sort()).toEqual(recording.segments.slice(3));
+  read.mockClear();
+  await verifyLocation(recording.location, {});
+  expect(segmentsRead().sort()).toEqual(recording.segments.toSorted());
 });
 
 test("full backups serve the revisions that their own history holds", async () => {
