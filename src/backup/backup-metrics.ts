@@ -11,6 +11,8 @@ export function registerBackups(metrics: Metrics, backups: Backups | undefined):
   metrics.add({
     gauges: [
       ["etcd_backup_last_success_timestamp_seconds", "When the state in the newest backup was current, or 0 if there is no backup.", inSeconds("newestAt")],
+      ["etcd_backup_oldest_timestamp_seconds", "The time of the oldest backup of this history, or 0 if there is none or the location cannot be listed.", () => (backups?.restorable?.fromMs ?? 0) / 1000],
+      ["etcd_backup_restorable_timestamp_seconds", "The latest time that the backups and the archive can restore, or 0 if that is unknown.", () => (backups?.restorable?.toMs ?? 0) / 1000],
       ["etcd_backup_last_size_bytes", "Size of the newest backup.", read("newestBytes")],
       ["etcd_backup_interval_seconds", "The value of --backup-interval, or 0 if this member saves no backups.", inSeconds("intervalMs")],
       ["etcd_backup_unmanaged", "Backups and archives with this cluster's ID that are never deleted, because they are not provably its own.", read("unmanaged")],

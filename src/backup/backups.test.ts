@@ -75,6 +75,9 @@ test("a member saves complete backups, keeps the newest, and reports their age",
     .poll(() => metric(url, "etcd_backup_last_success_timestamp_seconds"))
     .toBeGreaterThanOrEqual(newest.madeAt / 1000);
   expect(await metric(url, "etcd_backup_failures_total")).toBe(0);
+  await until(async () => (await metric(url, "etcd_backup_oldest_timestamp_seconds")) > first.madeAt / 1000);
+  rmSync(root, { recursive: true, maxRetries: 5 });
+  await until(async () => (await metric(url, "etcd_backup_restorable_timestamp_seconds")) === 0);
   client.close();
 });
 

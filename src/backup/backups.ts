@@ -77,6 +77,8 @@ export class Backups {
   private isPostponing = false;
   /** The last check that found a recent backup, and the history and directory for which it did. */
   private quiet: { readonly atMs: number; readonly subject: string } | undefined;
+  /** The backups of this history in the last listing, newest first. It is empty if that has failed. */
+  private listed: Turn["own"] = [];
   private readonly keeper: Keeper;
   /** The values of the metrics. `newestAt` is in Unix milliseconds. */
   readonly figures = { newestAt: 0, newestBytes: 0, failures: 0, intervalMs: 0, unmanaged: 0 };
@@ -187,6 +189,14 @@ export class Backups {
     this.archiver?.start();
     const before = members.filter(({ id }) => id < this.server.booted.localId).length;
     this.scheduleCheck(before * Math.min(STAGGER_MS, this.settings.intervalMs / members.length));
+  }
+
+  /** The oldest and the newest time that this member knows to be restorable, by the names of the files. */
+  get restorable(): { readonly fromMs: number; readonly toMs: number } | undefined {
+    const { archiver, listed } = this;
+    if (listed.length === 0) return undefined;
+    const archivedMs = archiver?.hasBase(listed) ? archiver.completeMs : 0;
+    return { fromMs: listed[listed.length - 1].madeAt, toMs: Math.max(listed[0].madeAt, archivedMs) };
   }
 
   private scheduleCheck(delayMs: number): void {
@@ -334,7 +344,10 @@ export class Backups {
   /** Lists the location, and updates the metrics. */
   private async survey(): Promise<Turn> {
     const { keeper, clock, figures } = this;
-    const holdings = await keeper.survey();
+    const holdings = await keeper.survey().catch((error: unknown) => {
+      this.listed = [];
+      throw error;
+    });
     const turn = turnOf(
       holdings,
       keeper.owner,
@@ -342,6 +355,7 @@ export class Backups {
       clock.wallTime(),
       clock.now() - this.startedAtMs,
     );
+    this.listed = turn.own;
     figures.newestAt = turn.own.at(0)?.madeAt ?? 0;
     figures.newestBytes = turn.own.at(0)?.bytes ?? 0;
     figures.unmanaged = keeper.unmanaged;

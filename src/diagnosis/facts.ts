@@ -52,6 +52,8 @@ const NAMES: ReadonlySet<string> = new Set([
   "etcd_backup_failures_total",
   "etcd_backup_interval_seconds",
   "etcd_backup_last_success_timestamp_seconds",
+  "etcd_backup_oldest_timestamp_seconds",
+  "etcd_backup_restorable_timestamp_seconds",
   "etcd_backup_unmanaged",
   "etcd_build_info",
   "etcd_certificate_expiry_timestamp_seconds",

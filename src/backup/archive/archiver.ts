@@ -148,17 +148,22 @@ export class Archiver {
   async lacksBase(backups: readonly { readonly name: string }[]): Promise<boolean> {
     await this.saveBase();
     const { directory } = this;
-    const hasBase = (): boolean => backups.some(({ name }) => this.bases.has(stemOf(name)));
-    if (directory === undefined || hasBase()) return false;
+    if (directory === undefined || this.hasBase(backups)) return false;
     const { bases } = await listHistory(this.options.store, directory);
     if (directory === this.directory) this.bases = new Set(bases.map(({ name }) => stemOf(name)));
-    return !hasBase();
+    return !this.hasBase(backups);
+  }
+
+  /** Whether one of them was last seen to be a base of that directory. */
+  hasBase(backups: readonly { readonly name: string }[]): boolean {
+    return backups.some(({ name }) => this.bases.has(stemOf(name)));
   }
 
   /** @param directory the value of `directory` before the backup's state was taken */
   async addBase(directory: string, base: Omit<Base, "path">): Promise<void> {
     this.unsavedBase = basePath(directory, base);
     await this.saveBase();
+    if (directory === this.directory) this.bases.add(stemOf(base.name));
   }
 
   private async saveBase(): Promise<void> {
