@@ -6,6 +6,7 @@ import { size } from "#diagnosis";
 import { ApiError, call, session } from "./api.js";
 import { cluster } from "./cluster.js";
 import { type Child, fill, h, plural, table, timeText } from "./dom.js";
+import { historyLink } from "./names.js";
 
 const CLIENTS_SHOWN = 50;
 const ACTIVITIES_SHOWN = 5;
@@ -106,7 +107,11 @@ function rowsOf(client: Client): HTMLElement[] {
     ...rateCells(client.rates),
   );
   const details = activities.slice(0, ACTIVITIES_SHOWN).map(({ method, key_prefix = "", rates }) => {
-    const what = [h("td", {}, method), h("td", { class: "key" }, atob(key_prefix))];
+    const prefix = atob(key_prefix);
+    const what = [
+      h("td", {}, method),
+      h("td", { class: "key" }, prefix, " ", prefix !== "" && historyLink(prefix)),
+    ];
     return h("tr", { class: "quiet" }, h("td", { colspan: 5 }), ...what, ...rateCells(rates));
   });
   return [totals, ...details];

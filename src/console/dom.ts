@@ -112,5 +112,11 @@ export function plural(count: number, one: string, many = `${one}s`): string {
 export function timeText(timeMs: number): string {
   const offsetMs = -new Date(timeMs).getTimezoneOffset() * 60_000;
   const local = new Date(timeMs + offsetMs).toISOString().slice(0, 19).replace("T", " ");
-  return `${local} UTC${offsetMs < 0 ? "-" : "+"}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`;
+  return `${local} ${zoneText(timeMs)}`;
+}
+
+/** Returns the browser's UTC offset at a time, such as UTC+01:00. */
+export function zoneText(timeMs: number): string {
+  const offsetMs = -new Date(timeMs).getTimezoneOffset() * 60_000;
+  return `UTC${offsetMs < 0 ? "-" : "+"}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`;
 }

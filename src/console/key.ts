@@ -7,7 +7,7 @@ import { type Bytes, bytesOf, textOf } from "./bytes.js";
 import { getCommand } from "./command.js";
 import { button, fill, form, h, messageOf, sureButton } from "./dom.js";
 import { historyView, revisionForm } from "./history.js";
-import { addressOf, addressOfPrefix, nameOf, shownName } from "./names.js";
+import { addressOf, addressOfPrefix, historyLink, nameOf, shownName } from "./names.js";
 import { getKey } from "./reads.js";
 import { valueView } from "./value.js";
 
@@ -117,7 +117,20 @@ class KeyPage {
     const create = button("Create it", "edits", () => this.edit());
     const longer = h("a", { href: addressOfPrefix(this.key) }, "Keys with this prefix");
     const before = last && h("a", { href: addressOf(this.key, Number(last.mod_revision)) }, "Previous value");
-    fill(this.value, h("p", { class: "quiet links" }, "There is no such key. ", longer, " ", before), create);
+    fill(
+      this.value,
+      h(
+        "p",
+        { class: "quiet links" },
+        "There is no such key. ",
+        longer,
+        " ",
+        historyLink(this.key),
+        " ",
+        before,
+      ),
+      create,
+    );
   }
 
   private edit(): void {

@@ -7,7 +7,7 @@ import { type Bytes, bytesOf, common, prefixed, type Range } from "./bytes.js";
 import { getCommand } from "./command.js";
 import { fill, h, keyForm } from "./dom.js";
 import { showKey } from "./key.js";
-import { addressOf, addressOfHistory, addressOfPrefix, addressOfSizes, nameOf, shownName } from "./names.js";
+import { addressOf, addressOfPrefix, addressOfSizes, historyLink, nameOf, shownName } from "./names.js";
 import { showHistory } from "./prefix-history.js";
 import { showSearch } from "./search.js";
 import { showSizes } from "./sizes.js";
@@ -24,7 +24,12 @@ export async function keysView(root: HTMLElement, signal: AbortSignal): Promise<
   const find = keyForm("Search in key names", "text", "Find", (text) => {
     if (text !== "") location.hash = `#/keys/?find=${encodeURIComponent(text)}`;
   });
-  const sizes = h("a", { class: "sizes", href: addressOfSizes("") }, "Sizes by prefix");
+  const sizes = h(
+    "p",
+    { class: "sizes" },
+    h("a", { href: addressOfSizes("") }, "Sizes by prefix"),
+    historyLink(""),
+  );
   const detail = h("section", { class: "detail", "aria-live": "off" });
   const rights = ranges.length === 0 && rightsText(known);
   fill(root, h("div", { class: "side" }, open, find, rights || sizes, tree), detail);
@@ -61,7 +66,7 @@ async function showFolder(root: HTMLElement, prefix: Bytes, ranges: readonly Ran
   const tree = newTree();
   const back = h("a", { class: "back", href: "#/keys/" }, "‹ All keys");
   const sizes = h("a", { href: addressOfSizes(prefix) }, "Sizes by prefix");
-  const links = h("p", { class: "links" }, sizes, " ", h("a", { href: addressOfHistory(prefix) }, "History"));
+  const links = h("p", { class: "links" }, sizes, " ", historyLink(prefix));
   const command = getCommand(prefix, ["--prefix", "--keys-only"]);
   fill(root, back, h("h1", { class: "name" }, shownName(nameOf(prefix))), links, tree, command);
   for (const allowed of ranges) {

@@ -4,7 +4,7 @@
 import { duration, figureOf, gapTexts, type Health, type Listed, noResponse, size } from "#diagnosis";
 import { ApiError, call } from "./api.js";
 import { cluster, rates, type Sampled, syncTimes, writesOf } from "./cluster.js";
-import { fill, h } from "./dom.js";
+import { fill, h, timeText, zoneText } from "./dom.js";
 import { type Diagnosis, diagnoseNow, FindingsList, headingOf } from "./findings.js";
 import { memberTable, millis, type Row, short } from "./member-table.js";
 import { Plot } from "./plot.js";
@@ -39,6 +39,7 @@ export async function membersView(root: HTMLElement, signal: AbortSignal): Promi
   ];
   const figures = h("section", { class: "plots", "aria-label": "The last few hours" });
   fill(figures, ...plots.map(({ element }) => element));
+  const zone = h("p", { class: "quiet" }, `The times in the plots are in ${zoneText(Date.now())}.`);
   let listed = await listMembers(signal);
 
   const draw = (): void => {
@@ -61,7 +62,7 @@ export async function membersView(root: HTMLElement, signal: AbortSignal): Promi
     }
   };
   // Plots read their colours and sizes from the page, so they must be attached before they are drawn.
-  fill(root, headline, list.element, table, figures);
+  fill(root, headline, list.element, table, figures, zone);
   draw();
   cluster.addEventListener("change", () => void update(), { signal });
 }
@@ -93,6 +94,7 @@ function headlineOf(diagnosis: Diagnosis): HTMLElement {
       { class: `headline ${style}` },
       h("h1", {}, title),
       h("p", {}, summary),
+      cluster.isConnected !== false && restorableOf(diagnosis),
       ...notes.map((note) => h("p", { class: "note" }, note)),
     );
   if (cluster.isConnected === false)
@@ -103,6 +105,26 @@ function headlineOf(diagnosis: Diagnosis): HTMLElement {
     ...gapTexts(diagnosis.gaps).map((text) => `Not examined: ${text}.`),
   ];
   return section(style, title, summaryOf(diagnosis), notes);
+}
+
+/**
+ * Of the members' oldest backups it takes the latest, because a member may not have noticed yet that another one
+ * has deleted the oldest. The members know only the names of the files, and the text says so.
+ */
+function restorableOf({ facts: { members } }: Diagnosis): HTMLElement | undefined {
+  const [from, to] = ["oldest", "restorable"].map((end) =>
+    Math.max(0, ...members.map((one) => figureOf(one, `etcd_backup_${end}_timestamp_seconds`) ?? 0)),
+  );
+  if (from === 0 || to === 0) return undefined;
+  const time = (seconds: number): HTMLElement => h("time", {}, timeText(seconds * 1000));
+  const command = (text: string): HTMLElement => h("code", {}, text);
+  return h(
+    "p",
+    { class: "restorable" },
+    ...["The oldest restore point is ", time(from), ", and the newest is ", time(to), ". "],
+    ...[command("etcdctl backup list --spans"), " shows the points between them, and "],
+    ...[command("etcdutl snapshot verify"), " checks that the files are intact."],
+  );
 }
 
 function summaryOf({ facts: { members, nowMs } }: Diagnosis): string {

@@ -75,6 +75,12 @@ export function addressOfSizes(prefix: Bytes): string {
   return `#/keys/?sizes=${encodeURIComponent(prefix)}`;
 }
 
+/** A link to the history of a prefix. Its label names the prefix, because a page can have many of them. */
+export function historyLink(prefix: Bytes): HTMLElement {
+  const label = `History of ${nameOf(prefix) || "all keys"}`;
+  return h("a", { class: "history-link", href: addressOfHistory(prefix), "aria-label": label }, "History");
+}
+
 /** The URL fragment of the history of a prefix. @param upTo the newest revision; undefined means no limit */
 export function addressOfHistory(prefix: Bytes, upTo?: number): string {
   return `#/keys/?history=${encodeURIComponent(prefix)}${upTo === undefined ? "" : `&revision=${upTo}`}`;

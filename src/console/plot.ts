@@ -3,7 +3,7 @@
 
 import uPlot from "uplot";
 import type { Sampled } from "./cluster.js";
-import { h } from "./dom.js";
+import { h, zoneText } from "./dom.js";
 
 /** The number of line colours. Further lines reuse them. */
 export const COLOURS = 6;
@@ -112,7 +112,10 @@ export class Plot {
         },
         { ...axis, size: 58, space: 30, values: (_, values) => values.map((value) => this.print(value)) },
       ],
-      series: [{ label: "", value: (_, time) => (time === null ? "now" : clock(time, true)) }, ...series],
+      series: [
+        { label: "", value: (_, time) => (time === null ? "now" : `${clock(time, true)} ${zoneText(time)}`) },
+        ...series,
+      ],
     };
     this.plot = new uPlot(options, this.data(), this.box);
   }

@@ -5,7 +5,7 @@ import { size } from "#diagnosis";
 import type { KeyValue } from "./api.js";
 import { type Bytes, common, folderOf, prefixed, type Range } from "./bytes.js";
 import { type Child, fill, h, table } from "./dom.js";
-import { addressOfSizes, nameOf, shownName } from "./names.js";
+import { addressOfSizes, historyLink, nameOf, shownName } from "./names.js";
 import { scanView, sizeOf } from "./scan.js";
 
 const ROWS_MAX = 50;
@@ -43,6 +43,7 @@ export function showSizes(
     root,
     h("a", { class: "back", href: "#/keys/" }, "‹ All keys"),
     h("h1", { class: "name" }, "Sizes: ", shownName(name)),
+    h("p", { class: "links" }, historyLink(prefix)),
     scanView({ ranges: wanted, hasValues: true, onPage }, signal),
     result,
     h(
@@ -68,7 +69,8 @@ function tableOf(sums: ReadonlyMap<Bytes, Sum>, prefix: Bytes): HTMLElement {
       h("td", { class: "number" }, keys.toLocaleString("en")),
       h("td", { class: "number" }, size(bytes)),
       h("td", { class: "number" }, `${Math.round((bytes * 100) / Math.max(total, 1))} %`),
+      h("td", {}, folder !== REST && historyLink(folder)),
     );
   });
-  return table("", ["Folder", "Keys", "Size", "Share"], h("tbody", {}, ...rows));
+  return table("", ["Folder", "Keys", "Size", "Share", ""], h("tbody", {}, ...rows));
 }

@@ -4,7 +4,7 @@
 
 import { type Bytes, common, EVERYTHING, folderOf, LAST, prefixEnd, prefixed, type Range } from "./bytes.js";
 import { button, fill, h, messageOf } from "./dom.js";
-import { addressOf, isPrefix, isSingle, nameOf, nameOfRange, shownName } from "./names.js";
+import { addressOf, historyLink, isPrefix, isSingle, nameOf, nameOfRange, shownName } from "./names.js";
 import { countKeys, range } from "./reads.js";
 
 /**
@@ -167,7 +167,10 @@ function folderItem({ label, prefix, keys }: Folder, signal: AbortSignal): HTMLL
   row.setAttribute("aria-expanded", "false");
   row.title = label;
   fill(row, h("span", { class: "label" }, shownName(shortened(label))), h("span", { class: "count" }));
-  return h("li", {}, row, inside);
+  // A range of a permission need not be a prefix.
+  const shown = isPrefix(keys) ? keys.start : prefix;
+  const history = shown !== "" && historyLink(shown);
+  return h("li", {}, h("div", { class: "folder-line" }, row, history), inside);
 }
 
 /** Adds the number of keys to each directory, using one transaction for all of them. */

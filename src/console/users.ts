@@ -5,7 +5,7 @@ import { type Permission, permissionsOf, rangeOf, rolesOf } from "./access.js";
 import { ApiError, call, change, session } from "./api.js";
 import { bytesOf, prefixed, rangeFields } from "./bytes.js";
 import { type Child, fill, form, h, sureButton } from "./dom.js";
-import { nameOfRange } from "./names.js";
+import { historyLink, isPrefix, nameOfRange } from "./names.js";
 
 interface User {
   readonly name: string;
@@ -112,7 +112,14 @@ function roleCard({ name, permissions }: Role, act: Act): HTMLElement {
   const allows = permissions.map((permission) => {
     const { key = "", range_end = "", permType = "READ" } = permission;
     const revoke = (): Promise<void> => act("auth/role/revoke", { role: name, key, range_end });
-    const keys = h("code", {}, nameOfRange(rangeOf(permission)));
+    const range = rangeOf(permission);
+    const keys = h(
+      "span",
+      {},
+      h("code", {}, nameOfRange(range)),
+      " ",
+      isPrefix(range) && historyLink(range.start),
+    );
     return h("li", {}, `${ACCESS[permType]} `, keys, sureButton("Revoke", "Really revoke", revoke));
   });
   const isRoot = name === "root";

@@ -5,7 +5,7 @@ import { readableRanges } from "./access.js";
 import { follow, type WatchEvent } from "./api.js";
 import { bytesOf, common, prefixed, type Range, rangeFields, textOf } from "./bytes.js";
 import { fill, h, keyForm, messageOf, table } from "./dom.js";
-import { addressOf, nameOf, shownName, shownText } from "./names.js";
+import { addressOf, historyLink, nameOf, shownName, shownText } from "./names.js";
 import { range } from "./reads.js";
 
 /** The number of changes shown. Older ones are dropped. */
@@ -19,9 +19,10 @@ export async function watchView(root: HTMLElement, signal: AbortSignal): Promise
     location.hash = `#/watch/${encodeURIComponent(prefix)}`;
   });
   const state = h("p", { class: "quiet", role: "status" });
+  const links = h("p", { class: "links" });
   const body = h("tbody");
   const changes = table("events", ["Revision", "", "Key", "Value"], body);
-  fill(root, search, state, h("div", { class: "scroll" }, changes));
+  fill(root, search, links, state, h("div", { class: "scroll" }, changes));
 
   let controller = new AbortController();
   signal.addEventListener("abort", () => controller.abort());
@@ -32,6 +33,7 @@ export async function watchView(root: HTMLElement, signal: AbortSignal): Promise
     const prefix = decodeURIComponent(rest);
     search.querySelector("input")!.value = prefix;
     fill(body);
+    fill(links, historyLink(bytesOf(prefix)));
     const all = prefixed(bytesOf(prefix));
     const wanted = (known ?? [all]).map((one) => common(one, all)).filter(({ start, end }) => start < end);
     state.textContent =

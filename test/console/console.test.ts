@@ -1,9 +1,14 @@
 // Tests each page of the console in a real browser, with authentication enabled and through `etcdctl
 // console`. Tests wait for what the page shows, up to playwright's timeout.
 
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { rpcpb } from "#proto";
-import { have, newMember, type Target, TestClient } from "../support/index.js";
+import { have, newMember, ownBin, type Target, TestClient } from "../support/index.js";
 import { complaints, open, signIn } from "./browser.js";
 import { serveConsole } from "./served.js";
 
@@ -156,7 +161,7 @@ describe.runIf(have("chromium"))("without users", () => {
     const { header } = await put(`${prefix}${MARKUP}`, "1");
     await client.must(KV.deleteRange, { key: bytes(`${prefix}${MARKUP}`) });
     const page = await open(member.endpoint, `#/keys/${encodeURIComponent(prefix)}/`);
-    await page.getByRole("link", { name: "History" }).click();
+    await page.locator(".detail").getByRole("link", { name: "History" }).click();
     await page.getByText("deleted", { exact: true }).waitFor();
     const newest = page.locator("article.version").first();
     expect(await newest.getByRole("link").textContent()).toBe(`${prefix}${MARKUP}`);
@@ -166,6 +171,17 @@ describe.runIf(have("chromium"))("without users", () => {
     expect(await page.locator("article.version").count()).toBe(2);
     expect(await page.locator("img").count()).toBe(0);
     expect(complaints).toEqual([]);
+  });
+
+  test("the tree, the sizes and the changes link to the history of each prefix", async () => {
+    const page = await open(member.endpoint, "#/keys");
+    const link = { name: "History of /app/", exact: true };
+    await page.locator(".side").getByRole("link", link).click();
+    await page.getByRole("heading", link).waitFor();
+    await page.getByRole("link", { name: "Sizes by prefix" }).click();
+    await page.locator(".detail").getByRole("link", link).waitFor();
+    await page.goto(`http://${member.endpoint}/console/#/watch/${encodeURIComponent("/app/")}`);
+    await page.locator(".links").getByRole("link", link).waitFor();
   });
 
   test("input that the browser would alter is not sent: lone carriage returns, and spaces in a role name", async () => {
@@ -204,6 +220,29 @@ describe.runIf(have("chromium"))("without users", () => {
     await member.start();
     await page.getByText("No connection to").waitFor({ state: "hidden" });
   });
+});
+
+test.runIf(have("chromium"))("the start page shows two restore points, which etcdutl accepts", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-console-"));
+  const member = newMember("process", [
+    "--enable-console",
+    `--backup-dir=${directory}`,
+    "--backup-continuous",
+  ]);
+  onTestFinished(async () => {
+    await member.destroy();
+    rmSync(directory, { recursive: true });
+  });
+  await member.start();
+  const page = await open(member.endpoint);
+  await page.getByText("The oldest restore point is").waitFor();
+  const times = await page.locator(".restorable time").allTextContents();
+  expect(times).toEqual(Array(2).fill(expect.stringMatching(/ UTC[+-]\d\d:\d\d$/)));
+  for (const [i, time] of times.entries()) {
+    const args = ["snapshot", "restore", directory, `--at=${time}`, `--data-dir=${join(directory, `d${i}`)}`];
+    const { stdout } = await promisify(execFile)(process.execPath, [join(ownBin(), "etcdutl"), ...args]);
+    expect(stdout).toContain("Restored revision 1");
+  }
 });
 
 describe.runIf(have("chromium"))("with users", () => {
