@@ -123,8 +123,17 @@ export class Membership {
 
   /** Whether there may be members of etcd 3.6 or older. */
   get mayBeBefore37(): boolean {
+    return this.isVersionBefore(7);
+  }
+
+  /** Whether there may be members of etcd 3.5 or older. */
+  get mayBeBefore36(): boolean {
+    return this.isVersionBefore(6);
+  }
+
+  private isVersionBefore(minor: number): boolean {
     const version = parseVersion(this.version) ?? MIN_CLUSTER_VERSION;
-    return compareVersions(version, { major: 3, minor: 7, patch: 0 }) < 0;
+    return compareVersions(version, { major: 3, minor, patch: 0 }) < 0;
   }
 
   /**

@@ -24,6 +24,9 @@ const LARGE_DELETE = note(
   `one write changed more than ${LARGE_DELETE_KEYS} keys, which pauses every member of etcd-ts (docs/limits.md)`,
 );
 const NO_SPACE = note("the NOSPACE alarm was raised. In etcd-ts it clears itself when there is space again");
+const UNCHECKED = note(
+  "the NOSPACE alarm was raised while authentication was on. etcd 3.5 then applies deletions that etcd-ts and newer versions deny, which shows as a difference (docs/migrating-from-etcd.md)",
+);
 const INVALID_NAME = note(
   "the name of a user or role is not valid UTF-8, so etcd-ts replaces some of its bytes (docs/migrating-from-etcd.md)",
 );
@@ -42,9 +45,11 @@ export function findingInRevision(changes: number): Finding | undefined {
   return changes > LARGE_DELETE_KEYS ? LARGE_DELETE : undefined;
 }
 
-export function findingsInState({ alarms, auth }: State): Finding[] {
+export function findingsInState({ alarms, auth, members }: State): Finding[] {
+  const isUnchecked = alarms.noSpace && auth.enabled && members.mayBeBefore36;
   const hasInvalidName = [...auth.users.names(), ...auth.roles.names()].some(isReplaced);
-  return [...(alarms.noSpace ? [NO_SPACE] : []), ...(hasInvalidName ? [INVALID_NAME] : [])];
+  const findings = [alarms.noSpace && NO_SPACE, isUnchecked && UNCHECKED, hasInvalidName && INVALID_NAME];
+  return findings.filter((finding) => finding !== false);
 }
 
 /** Whether bytes of a name were replaced when it was decoded. */

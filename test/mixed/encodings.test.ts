@@ -154,6 +154,24 @@ describe.runIf(have("reference"))("a Go member applies what we apply", () => {
     const results = await sendRandom([...WRITES, ...LEASES], seeds(3_000_000, 120), limited);
     const denials = WRITES.map(({ name }) => `${name} ${StatusCode.PermissionDenied}`);
     expect(results).toEqual(expect.arrayContaining([...successes(WRITES), ...denials]));
+
+    // Under this alarm, etcd 3.5 applies entries without checking permissions.
+    const { ID } = await ours.must(lease.leaseGrant, { TTL: 600n }, root);
+    await ours.must(kv.put, { key: utf8("f"), lease: ID }, root);
+    const alarm = { memberID: 1n, alarm: rpcpb.AlarmType.NOSPACE };
+    await ours.must(maintenance.alarm, { ...alarm, action: rpcpb.AlarmRequest_AlarmAction.ACTIVATE }, root);
+    const deletion = { request: { case: "requestDeleteRange", value: { key: utf8("f") } } } as const;
+    const denied: [Method, Uint8Array][] = [
+      [kv.deleteRange, messageBytes(kv.deleteRange.input, deletion.request.value)],
+      [kv.txn, messageBytes(kv.txn.input, { success: [deletion] })],
+      [lease.leaseRevoke, messageBytes(lease.leaseRevoke.input, { ID })],
+      [auth.userGrantRole, messageBytes(auth.userGrantRole.input, { user: "limited", role: "root" })],
+    ];
+    for (const [method, request] of denied)
+      expect(await send(method, request, new SeededRandom(1), limited)).toBe(StatusCode.PermissionDenied);
+    await ours.must(kv.deleteRange, { key: utf8("a") }, limited);
+    await ours.must(maintenance.alarm, { ...alarm, action: rpcpb.AlarmRequest_AlarmAction.DEACTIVATE }, root);
+
     await ours.must(auth.authDisable, {}, root);
     root = {};
   });
@@ -192,15 +210,15 @@ async function keysAndLeases(client: TestClient, caller: TestCallOptions): Promi
   return { revision: header?.revision, kvs, leases: leases.map(({ ID }) => ID).sort() };
 }
 
-async function usersAndRoles(client: TestClient): Promise<unknown> {
+async function usersAndRoles(client: TestClient, caller: TestCallOptions): Promise<unknown> {
   const [{ users }, { roles }, { authRevision }] = await Promise.all([
-    client.must(auth.userList, {}),
-    client.must(auth.roleList, {}),
-    client.must(auth.authStatus, {}),
+    client.must(auth.userList, {}, caller),
+    client.must(auth.roleList, {}, caller),
+    client.must(auth.authStatus, {}, caller),
   ]);
   return Promise.all([
     authRevision,
-    ...users.map(async (name) => [name, (await client.must(auth.userGet, { name })).roles]),
-    ...roles.map(async (role) => [role, (await client.must(auth.roleGet, { role })).perm]),
+    ...users.map(async (name) => [name, (await client.must(auth.userGet, { name }, caller)).roles]),
+    ...roles.map(async (role) => [role, (await client.must(auth.roleGet, { role }, caller)).perm]),
   ]);
 }

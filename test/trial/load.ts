@@ -17,6 +17,8 @@ export class Load {
   count = 0;
   private readonly random: SeededRandom;
   private revision = 1;
+  private readonly inFlight = new Set<Promise<unknown>>();
+  private mayChangeUsers = true;
 
   /** @param keys the size of the key space, from which the number of retained revisions follows */
   constructor(
@@ -30,7 +32,12 @@ export class Load {
   /** Sends requests from several writers for as long as `goesOn` says. */
   async run(writers: number, goesOn: () => boolean): Promise<void> {
     const write = async (): Promise<void> => {
-      while (goesOn()) await this.tolerate(this.request());
+      while (goesOn()) {
+        const request = this.tolerate(this.request());
+        this.inFlight.add(request);
+        await request;
+        this.inFlight.delete(request);
+      }
     };
     await Promise.all(Array.from({ length: writers }, write));
   }
@@ -51,9 +58,15 @@ export class Load {
       memberID: 1n,
       alarm: rpcpb.AlarmType.NOSPACE,
     };
+    // A change of a user makes the requests in flight fail their authorization, which etcd 3.5 skips under the
+    // alarm. That would be a real difference. So wait for the last change, and then for those requests.
+    this.mayChangeUsers = false;
+    await Promise.all(this.inFlight);
+    await Promise.all(this.inFlight);
     await this.tolerate(this.client.call(rpcpb.Maintenance.method.alarm, alarm, OPTIONS));
     await this.tolerate(this.put());
     while ((await this.tolerate(maintenance.disarm(undefined, OPTIONS))) === undefined);
+    this.mayChangeUsers = true;
   }
 
   private async tolerate<T>(request: Promise<T>): Promise<T | undefined> {
@@ -108,7 +121,7 @@ export class Load {
     if (kind < 93) return lease.grant([1, 3, 100 + n][random.below(3)], { id: this.leaseId(), ...OPTIONS });
     if (kind < 97) return lease.revoke(this.leaseId(), OPTIONS);
     // Each change of a user makes the cluster reject the requests in flight, so large loads have fewer.
-    return random.below(this.keys) < 300 ? this.account() : this.put();
+    return random.below(this.keys) < 300 && this.mayChangeUsers ? this.account() : this.put();
   }
 
   private txn(n: number): Promise<unknown> {

@@ -22,6 +22,7 @@ import type { Replica, Waiter } from "#replica";
 import type { Scheduler } from "../clients/scheduler.js";
 import { type Caller, failWith, type Unauthorized } from "./call.js";
 import { metadataOf } from "./client-metadata.js";
+import { earlyDenial } from "./early-denial.js";
 
 export class Authorizer {
   constructor(
@@ -31,6 +32,8 @@ export class Authorizer {
     private readonly clock: Clock,
     /** Whether a client certificate identifies the user (--client-cert-auth). */
     private readonly clientCertAuth: boolean,
+    /** Whether some member may apply an entry without authorizing it (see early-denial.ts). */
+    private readonly mayBeUnchecked: () => boolean,
   ) {}
 
   /** Whether the token was issued by a log entry that this member has not applied yet. */
@@ -110,7 +113,10 @@ export class Authorizer {
   /** Proposes a request together with its user, who is authorized when the entry is applied. */
   propose(call: Unauthorized<unknown>, operation: LogOperation, body: Uint8Array, waiter: Waiter): void {
     const identity = this.identify(call);
-    if (identity === undefined) waiter.onFailed(ErrInvalidAuthToken);
+    if (identity === undefined) return waiter.onFailed(ErrInvalidAuthToken);
+    const { auth } = this;
+    const denial = auth.enabled && this.mayBeUnchecked() && earlyDenial(auth, identity, operation, body);
+    if (denial) waiter.onFailed(denial);
     else this.scheduler.propose(call, operation, body, waiter, identity.caller);
   }
 

@@ -50,7 +50,9 @@ export class Services {
     const { auditLog, clock, config, logger } = environment;
     const { alarms, auth, leases, members, store } = state;
     const scheduler = new Scheduler(replica, leases, environment);
-    const authorizer = new Authorizer(auth, replica, scheduler, clock, config.clientTls.clientCertAuth);
+    const { clientCertAuth } = config.clientTls;
+    const mayBeUnchecked = (): boolean => alarms.noSpace && members.mayBeBefore36;
+    const authorizer = new Authorizer(auth, replica, scheduler, clock, clientCertAuth, mayBeUnchecked);
     const responder = new Responder(store, authorizer, replica, scheduler);
     const leaderGuard = new LeaderGuard(replica, clock, config.electionTimeoutMs);
     this.scheduler = scheduler;
