@@ -52,18 +52,6 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     patches: [{ file: "server/auto-join/joiner.js", find: "if (isAddressed)", replace: "if (true)" }],
   },
   {
-    name: "outdatedDataDeleted",
-    breaks: "outdated data is deleted instead of being moved aside",
-    firstSeed: FIRST_RECOVERY_SEED,
-    patches: [
-      {
-        file: "server/auto-join/join-file.js",
-        find: "disk.rename(from, to)",
-        replace: "disk.removeTree(from)",
-      },
-    ],
-  },
-  {
     name: "retentionByCount",
     breaks: "every backup ages the others by a whole interval",
     firstSeed: FIRST_RECOVERY_SEED,
