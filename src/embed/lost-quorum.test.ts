@@ -45,3 +45,36 @@ test("calls outlast a short loss of quorum, and only those with hasleader fail f
   cluster.heal();
   expect(await held).toEqual(Object.keys(CALLS).map(() => "ok"));
 });
+
+test("calls with hasleader do not fail during a leadership transfer", async () => {
+  await using cluster = await Etcd.cluster(3, { memory: true, settings: { electionTimeoutMs: 4000 } });
+  const urls = cluster.endpoints.map((endpoint) => `http://${endpoint.replace(/^http:\/\//, "")}`);
+  const post = (member: number, path: string, request: object): Promise<Response> =>
+    fetch(`${urls[member]}/v3/${path}`, {
+      method: "POST",
+      headers: { "Grpc-Metadata-hasleader": "true" },
+      body: JSON.stringify(request),
+    });
+  const clientOf = (member: number) => cluster.client({ endpoints: [cluster.endpoints[member % 3]] });
+  for (const member of [0, 1, 2]) await clientOf(member).kv.get("k");
+  const results = new Set<string>();
+  let isTransferring = true;
+  const readers = urls.map(async (_, member) => {
+    while (isTransferring) {
+      const response = await post(member, "kv/range", { key, serializable: true });
+      const text = await response.text();
+      results.add(response.ok ? "ok" : text);
+    }
+  });
+  try {
+    for (let i = 0; i < 5; i++) {
+      const leader = await cluster.leader();
+      const { memberId } = (await clientOf(leader + 1).kv.get("k")).header;
+      await clientOf(leader).maintenance.moveLeader(memberId);
+    }
+  } finally {
+    isTransferring = false;
+    await Promise.all(readers);
+  }
+  expect([...results]).toEqual(["ok"]);
+});

@@ -330,7 +330,9 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
    */
   get isChangingLeader(): boolean {
     const { leaderLostAt, lastLeaderTerm } = this;
-    if (leaderLostAt === undefined || this.isCutOff || this.term !== lastLeaderTerm + 1) return false;
+    if (this.isCutOff || this.term !== lastLeaderTerm + 1) return false;
+    // Raft forgets the leader when a message arrives, but `onLeadership` notes that only in the next turn.
+    if (leaderLostAt === undefined) return true;
     const { clock, config } = this.environment;
     return clock.now() - leaderLostAt < config.electionTimeoutMs / 2;
   }
