@@ -115,3 +115,14 @@ test.each(["commit", "openView"] as const)(
     expect(readApplied(await BboltBackend.open({ disk, path: "/db", inProcess: true })).index).toBe(7);
   },
 );
+
+test("after a restart, the applied term is known before any entry is applied, for the snapshots that are sent", async () => {
+  const backend = await BboltBackend.open({ disk: new MemoryDisk(), path: "/db", inProcess: true });
+  const start = (): Committer => committerOf(backend, new ManualClock(), 100, 10_000, vi.fn());
+  const first = start();
+  first.appliedIndex = 9;
+  first.appliedTerm = 4;
+  await first.commit();
+  expect(start()).toMatchObject({ appliedIndex: 9, appliedTerm: 4 });
+  await backend.close();
+});

@@ -152,4 +152,15 @@ describe("LinearizableReads", () => {
     all.onConfirmed(all.nextAttempt(0), 10, 9);
     expect([confirmation.outcome, all.waiting]).toEqual(["ready", 0]);
   });
+
+  test("keeps a read that is retried from the callback of its timeout", () => {
+    const { reads: all, probe } = reads();
+    let retry: Probe | undefined;
+    probe(0).onFailed = () => {
+      retry = probe(7000);
+    };
+    all.expire(7000);
+    all.onConfirmed(all.nextAttempt(7000), 10, 10);
+    expect(retry?.outcome).toBe("ready");
+  });
 });

@@ -2,8 +2,8 @@
 // must survive a restart, and nothing may be acknowledged after a failure.
 
 import { describe, expect, test } from "vitest";
-import { Panic, SeededRandom, utf8 } from "#base";
-import { ErrStopped, messageBytes, Operation, type RpcError, rpcpb } from "#proto";
+import { Panic, SeededRandom, utf8, WireWriter } from "#base";
+import { decodeRangeRequest, ErrStopped, messageBytes, Operation, type RpcError, rpcpb } from "#proto";
 import { until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { Life } from "./testkit.js";
@@ -199,4 +199,20 @@ test("a member that fails before it is ready reports the failure", async () => {
   disk.plan = (operation) =>
     operation.kind === "datasync" && operation.path.startsWith("/d/member/wal/") ? { fail: "EIO" } : {};
   await expect(Life.begin(disk)).rejects.toThrow("etcdserver: server stopped");
+});
+
+test("a database read that fails during a range request is a panic, and not only that request's error", async () => {
+  const disk = new FaultyDisk();
+  const first = await Life.begin(disk);
+  await first.put("old");
+  // The start reads this value last, so the key is no longer in the read buffer.
+  const large = { key: utf8("large"), value: new Uint8Array(1 << 20) };
+  await first.propose(Operation.Put, messageBytes(rpcpb.PutRequestSchema, large));
+  await first.server.stop();
+  const { server } = await Life.begin(disk);
+  const request = decodeRangeRequest(messageBytes(rpcpb.RangeRequestSchema, { key: utf8("old") }));
+  disk.plan = ({ kind, path }) => (kind === "read" && path.endsWith("/db") ? { fail: "EIO" } : {});
+  expect(() => server.state.store.range(request, new WireWriter(64))).toThrow(Panic);
+  disk.plan = () => ({});
+  await server.stop();
 });

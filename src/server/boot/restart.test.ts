@@ -27,6 +27,15 @@ async function storeConfiguration(confState: ConfState | undefined): Promise<voi
   await backend.close();
 }
 
+/** Gives a member the stored database as if it had arrived with a snapshot. */
+async function receiveDatabase(life: Life, index: number): Promise<void> {
+  const image = await disk.open(DATABASE, "r");
+  const { disk: target, snapshotter } = life.server.booted.origin;
+  const file = await target.open(snapshotter.databasePath(index), "w+");
+  await file.write(0, await image.read(0, await image.size()));
+  await Promise.all([image.close(), file.close()]);
+}
+
 beforeEach(async () => {
   disk = new MemoryDisk();
   await (await live(disk, 20)).server.stop();
@@ -47,15 +56,24 @@ describe.each([
     await ahead.server.stop();
     const { localId, appliedIndex, term } = ahead.server.replica;
     await storeConfiguration(stored);
-    const image = await disk.open(DATABASE, "r");
-    const { disk: target, snapshotter } = behind.server.booted.origin;
-    const file = await target.open(snapshotter.databasePath(appliedIndex), "w+");
-    await file.write(0, await image.read(0, await image.size()));
-    await Promise.all([image.close(), file.close()]);
+    await receiveDatabase(behind, appliedIndex);
     await behind.server.replica.installer.installSnapshot(
       new Snapshot(appliedIndex, term, new ConfState([localId])),
     );
     expect(behind.server.replica.isOnlyVoter).toBe(true);
     await behind.server.stop();
   });
+});
+
+test("a member that installs a snapshot takes its voters and learners", async () => {
+  const behind = await live(disk.clone(), 0);
+  const ahead = await live(disk, 20);
+  await ahead.server.stop();
+  const { localId, appliedIndex, term } = ahead.server.replica;
+  const withLearner = new ConfState([localId], [7n]);
+  await storeConfiguration(withLearner);
+  await receiveDatabase(behind, appliedIndex);
+  await behind.server.replica.installer.installSnapshot(new Snapshot(appliedIndex, term, withLearner));
+  expect(behind.server.replica.confState).toEqual(withLearner);
+  await behind.server.stop();
 });

@@ -66,3 +66,20 @@ test("a wait for a compaction ends when a database snapshot brings the finished 
   expect(finished).toEqual([5]);
   compact.stop();
 });
+
+test("a compaction that was under way in an installed snapshot is finished", async () => {
+  const store = {
+    compactedRevision: 5,
+    finishedCompactRevision: -1,
+    compactionHashes: () => [],
+    compactionStep() {
+      store.finishedCompactRevision = store.compactedRevision;
+      return CompactionProgress.Finished;
+    },
+  };
+  const compact = new Compact(store as unknown as Store, environmentOf(new ManualClock()));
+  compact.onApplied();
+  await new Promise((resolve) => setImmediate(resolve));
+  compact.stop();
+  expect(store.finishedCompactRevision).toBe(5);
+});

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { ANONYMOUS } from "#auth";
 import type { Clock, Timer } from "#base";
 import { Lessor } from "#lease";
-import { messageBytes, Operation, rpcpb } from "#proto";
+import { ErrNoLeader, messageBytes, Operation, rpcpb } from "#proto";
 import type { Replica } from "#replica";
 import { NODE_CLOCK } from "#rpc";
 import { MemoryDisk } from "#storage";
@@ -218,4 +218,13 @@ test("a renewal that waits for a revocation resumes when a new leader's database
   task.onLeadership();
   expect(leases.exists(ID)).toBe(true);
   expect(isOver).toBe(true);
+});
+
+test("a revocation that Raft rejects during a leadership transfer is retried within a second", () => {
+  const { replica, run } = leaderWithLease();
+  for (let ms = 0; ms < 5000 && replica.propose.mock.calls.length === 0; ms += 100) run(100);
+  const [, , waiter] = replica.propose.mock.calls[0];
+  waiter.onFailed(ErrNoLeader);
+  run(1000);
+  expect(replica.propose).toHaveBeenCalledTimes(2);
 });

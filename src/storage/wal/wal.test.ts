@@ -85,6 +85,15 @@ test("a received snapshot replaces the entries that conflict with it", async () 
 });
 
 describe("fsyncs", () => {
+  test("the commit index of a received snapshot is fsynced with its record", async () => {
+    const { disk, wal } = await newWal();
+    await wal.save(state(1, 1), [entry(1)]);
+    const snapshot = new WalSnapshot(5, 1);
+    expect(await count(disk, "datasync", () => wal.saveSnapshot(snapshot, state(1, 5)))).toBe(1);
+    expect((await reopen(disk.clone(), snapshot)).hardState).toEqual(state(1, 5));
+    await wal.close();
+  });
+
   test("entries, term and vote are fsynced, and a commit index alone causes no write", async () => {
     const { disk, wal } = await newWal();
     const writes = (work: () => Promise<unknown>): Promise<number> => count(disk, "write", work);
