@@ -2,6 +2,7 @@
 // interfaces to the clock, disk and logger. It depends on no other module and knows nothing about etcd.
 
 export * from "./abort-listeners.js";
+export * from "./backoff.js";
 export * from "./byte-pages.js";
 export * from "./bytes.js";
 export * from "./crc32c.js";
@@ -16,6 +17,7 @@ export * from "./pool.js";
 export * from "./ports.js";
 export * from "./quote.js";
 export * from "./random.js";
+export * from "./raw-text.js";
 export * from "./ring.js";
 export * from "./room-ahead.js";
 export * from "./secret.js";

@@ -1,4 +1,4 @@
-// Promise-based sleeps and timeouts. They use the `Clock` that the caller passes instead of Node's timers, so
+// Promise-based sleeps and deadlines. They use the `Clock` that the caller passes instead of Node's timers, so
 // that tests can run them on virtual time.
 
 import type { Clock } from "./ports.js";
@@ -8,14 +8,25 @@ export function sleep(clock: Clock, ms: number): Promise<void> {
 }
 
 /**
- * Waits for `work` to settle, but for no longer than `ms`. It rejects if `work` does, and resolves on
- * timeout.
+ * Settles like `work`, but after `ms` at the latest. That does not cancel `work`.
+ * @param onTimeout returns the result, or throws the error, for that case. By default the result is undefined.
  */
-export async function endOf(work: Promise<unknown>, clock: Clock, ms: number): Promise<void> {
+export async function withDeadline<T, Late = undefined>(
+  work: Promise<T>,
+  clock: Pick<Clock, "clearTimer" | "setTimer">,
+  ms: number,
+  onTimeout?: () => Late,
+): Promise<T | Late> {
   let timer: unknown;
-  const late = new Promise<void>((resolve) => {
-    timer = clock.setTimer(ms, resolve);
+  const late = new Promise<typeof TIMED_OUT>((resolve) => {
+    timer = clock.setTimer(ms, () => resolve(TIMED_OUT));
   });
-  await Promise.race([work, late]);
-  clock.clearTimer(timer);
+  try {
+    const result = await Promise.race([work, late]);
+    return result === TIMED_OUT ? (onTimeout?.() as Late) : result;
+  } finally {
+    clock.clearTimer(timer);
+  }
 }
+
+const TIMED_OUT = Symbol("timed out");

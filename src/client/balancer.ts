@@ -6,7 +6,7 @@
 // The balancer also owns the timer that drives the links' health checks, and it decides when to fail over:
 // calls move away from an unhealthy member only after another member has passed a probe.
 
-import { errorText, listenForAbort } from "#base";
+import { type Backoff, backoffMs, errorText, listenForAbort } from "#base";
 import { StatusCode } from "#proto";
 import type { ResolvedConfig } from "./config.js";
 import { parseEndpoint } from "./endpoint.js";
@@ -17,9 +17,7 @@ import { StatusBoard } from "./status.js";
 import { CallFailure, type Target } from "./transport.js";
 import { timerMs } from "./within.js";
 
-const REDIAL_MS_MIN = 50;
-const REDIAL_MS_MAX = 3000;
-const REDIAL_GROWTH = 1.6;
+const REDIALING: Backoff = { firstMs: 50, maxMs: 3000, growth: 1.6 };
 /**
  * The interval of the health timer when `silentAfterMs` is 0. It then only probes members that are avoided.
  */
@@ -27,7 +25,7 @@ const DEFAULT_TICK_MS = 250;
 
 class Endpoint {
   link: Link | undefined;
-  redialMs = REDIAL_MS_MIN;
+  redials = 0;
   timer: NodeJS.Timeout | undefined;
   /** Why the endpoint is unusable. Undefined if it is usable or has not been tried yet. */
   failure: CallFailure | undefined;
@@ -325,9 +323,9 @@ export class Balancer implements LinkOwner {
     if (connectedAt === undefined) return this.redialLater(endpoint);
     // If connections keep closing soon after they are established, as with a proxy that has no backend, only
     // the first redial is immediate. Later ones back off.
-    if (performance.now() - connectedAt >= REDIAL_MS_MAX) endpoint.redialMs = REDIAL_MS_MIN;
-    else if (endpoint.redialMs > REDIAL_MS_MIN) return this.redialLater(endpoint);
-    else endpoint.redialMs *= REDIAL_GROWTH;
+    if (performance.now() - connectedAt >= REDIALING.maxMs) endpoint.redials = 0;
+    else if (endpoint.redials > 0) return this.redialLater(endpoint);
+    else endpoint.redials++;
     this.dial(endpoint);
   }
 
@@ -342,8 +340,7 @@ export class Balancer implements LinkOwner {
   }
 
   private redialLater(endpoint: Endpoint): void {
-    const pause = endpoint.redialMs * (0.8 + 0.4 * Math.random());
-    endpoint.redialMs = Math.min(endpoint.redialMs * REDIAL_GROWTH, REDIAL_MS_MAX);
+    const pause = backoffMs(REDIALING, endpoint.redials++) * (0.8 + 0.4 * Math.random());
     endpoint.timer = setTimeout(() => {
       endpoint.timer = undefined;
       this.dial(endpoint);

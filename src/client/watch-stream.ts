@@ -19,7 +19,7 @@
 // once its reader has caught up.
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
-import { Ring } from "#base";
+import { type Backoff, backoffMs, Ring } from "#base";
 import { ErrCompacted, ErrFutureRev, ErrNoLeader, messageBytes, rpcpb, StatusCode } from "#proto";
 import { type Caller, pathOf } from "./caller.js";
 import type { CallOptions } from "./config.js";
@@ -29,8 +29,7 @@ import type { CallFailure, ClientStream, StreamObserver } from "./transport.js";
 import type { Watcher } from "./watcher.js";
 
 const PATH = pathOf(rpcpb.Watch.method.watch);
-const REOPEN_MS_MIN = 10;
-const REOPEN_MS_MAX = 100;
+const REOPENING: Backoff = { firstMs: 10, maxMs: 100 };
 /**
  * How many consecutive streams may be rejected, for their token or by an unsuitable member, before watches
  * fail.
@@ -74,7 +73,7 @@ export class WatchStream implements StreamObserver {
   private opening: AbortController | undefined;
   /** True while the stream is paused because its only watch has too many unread responses. */
   private paused = false;
-  private reopenMs = REOPEN_MS_MIN;
+  private reopenings = 0;
   private refusals = 0;
   private progressWanted = false;
   private closed = false;
@@ -134,7 +133,7 @@ export class WatchStream implements StreamObserver {
   }
 
   onMessage(message: Uint8Array): void {
-    this.reopenMs = REOPEN_MS_MIN;
+    this.reopenings = 0;
     const response = fromBinary(rpcpb.WatchResponseSchema, message);
     if (response.canceled && this.isRetryableRejection(response.cancelReason)) return this.restart();
     if (response.created) return this.onCreated(response);
@@ -293,8 +292,7 @@ export class WatchStream implements StreamObserver {
   }
 
   private reopenLater(): void {
-    setTimeout(() => void this.open(), this.reopenMs);
-    this.reopenMs = Math.min(this.reopenMs * 2, REOPEN_MS_MAX);
+    setTimeout(() => void this.open(), backoffMs(REOPENING, this.reopenings++));
   }
 
   /** Replaces the stream with a new one, which may have a new token or go to another member. */

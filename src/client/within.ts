@@ -46,7 +46,7 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
  * Returns a signal that is aborted as soon as any of `signals` is, until `stopListening` is called. Use it
  * for short operations under long-lived signals, where `AbortSignal.any` would leak memory on every call.
  */
-export function firstOf(...signals: readonly (AbortSignal | undefined)[]): {
+export function linkedSignal(...signals: readonly (AbortSignal | undefined)[]): {
   readonly signal: AbortSignal;
   readonly stopListening: () => void;
 } {
@@ -60,7 +60,7 @@ export function firstOf(...signals: readonly (AbortSignal | undefined)[]): {
 
 /** Resolves when any of the signals is aborted. */
 export async function whenAborted(...signals: readonly AbortSignal[]): Promise<void> {
-  const { signal, stopListening } = firstOf(...signals);
+  const { signal, stopListening } = linkedSignal(...signals);
   await new Promise<void>((resolve) => onAbort(signal, resolve));
   stopListening();
 }

@@ -5,7 +5,7 @@
 import { lstatSync, unlinkSync } from "node:fs";
 import type { Server as HttpServer, ServerResponse } from "node:http";
 import { connect } from "node:net";
-import { endOf, errorCode, errorText, type Logger } from "#base";
+import { errorCode, errorText, type Logger, withDeadline } from "#base";
 import type { ServerCertificates } from "#certificates";
 import { type EtcdConfig, isSecure, lowered, parseMemberUrl } from "#config";
 import { openFilesMax } from "#observability";
@@ -143,7 +143,7 @@ export class Listeners {
   async drainHttp(graceMs: number): Promise<void> {
     const open = [...this.responses].filter(({ req, headersSent }) => req.complete || headersSent);
     const ends = open.map((response) => new Promise((resolve) => response.once("close", resolve)));
-    await endOf(Promise.all(ends), NODE_CLOCK, graceMs);
+    await withDeadline(Promise.all(ends), NODE_CLOCK, graceMs);
   }
 
   /**

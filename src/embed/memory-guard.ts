@@ -7,7 +7,7 @@
 // their watches resume where they were. The next sample shows whether that has helped. If not, the memory is
 // in something else, such as the keys, and the guard backs off until it has grown further.
 
-import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
+import { type Backoff, backoffMs, type Clock, LimitedLog, type Logger, type Timer } from "#base";
 import { type MemoryPlan, memoryNeeded } from "#config";
 
 const MIB = 1024 * 1024;
@@ -19,8 +19,7 @@ const CONNECTION_BYTES = 32 * 1024;
 /** Closing connections has helped if it freed this much. */
 const RELIEF_BYTES_MIN = MIB;
 /** The backoff after closing connections in vain. It doubles each time. */
-const FIRST_BACKOFF_MS = 10_000;
-const BACKOFF_MS_MAX = 3_600_000;
+const IN_VAIN: Backoff = { firstMs: 10_000, maxMs: 3_600_000 };
 
 /** The memory limit of the process in which a member runs. */
 export interface MemoryLimit {
@@ -51,7 +50,7 @@ export class MemoryGuard {
   /** The memory in use when connections were closed, until the effect has been checked. */
   private shedFromBytes: number | undefined;
   /** Set if that has not helped. No connection is closed before `untilMs`, unless the use exceeds `bytes`. */
-  private backoff: { readonly ms: number; readonly untilMs: number; readonly bytes: number } | undefined;
+  private backoff: { readonly retries: number; readonly untilMs: number; readonly bytes: number } | undefined;
   private readonly log: LimitedLog;
 
   constructor(
@@ -123,8 +122,9 @@ export class MemoryGuard {
     const nowMs = this.clock.now();
     // Memory that grows faster than it is freed must not raise the threshold step by step.
     if (backoff !== undefined && nowMs < backoff.untilMs) return;
-    const ms = backoff === undefined ? FIRST_BACKOFF_MS : Math.min(2 * backoff.ms, BACKOFF_MS_MAX);
-    this.backoff = { ms, untilMs: nowMs + ms, bytes: shedFromBytes + growthBytes };
+    const retries = backoff === undefined ? 0 : backoff.retries + 1;
+    const ms = backoffMs(IN_VAIN, retries);
+    this.backoff = { retries, untilMs: nowMs + ms, bytes: shedFromBytes + growthBytes };
     this.logger.warn("closing connections did not lower the memory use; keeping them open unless it grows", {
       "used-bytes": liveBytes,
       backoff: `${ms / 1000}s`,

@@ -3,7 +3,7 @@
 // peer is a member.
 
 import type { Socket } from "node:net";
-import { copyBytes, errorCode, type Timer, utf8Text } from "#base";
+import { type Backoff, backoffMs, copyBytes, errorCode, type Timer, utf8Text } from "#base";
 import type { MemberId, RaftMessage } from "#proto";
 import { FELL_SILENT, reasonOf } from "./http-client.js";
 import { DIAL_MS_MAX, REDIAL_MS_MAX, REDIAL_MS_MIN } from "./limits.js";
@@ -12,6 +12,8 @@ import type { PeerParts } from "./peer-parts.js";
 import type { PeerUrls } from "./peer-urls.js";
 import { StreamResponse } from "./stream-response.js";
 import type { StreamKind } from "./streams.js";
+
+const REDIALING: Backoff = { firstMs: REDIAL_MS_MIN, maxMs: REDIAL_MS_MAX };
 
 /** How much of an error response is retained for the log line. */
 const REASON_CHARS_MAX = 200;
@@ -43,7 +45,7 @@ export class StreamReader {
   private heardMs = 0;
   /** The timer for the next dial or, while a stream is open, for its read timeout. */
   private timer: Timer | undefined;
-  private backoffMs = REDIAL_MS_MIN;
+  private redials = 0;
 
   constructor(
     private readonly kind: StreamKind,
@@ -57,7 +59,7 @@ export class StreamReader {
 
   /** Resets the backoff and redials soon, because there is evidence that the peer is up. */
   resetBackoff(): void {
-    this.backoffMs = REDIAL_MS_MIN;
+    this.redials = 0;
     if (this.socket !== undefined || this.isClosed) return;
     this.parts.clock.clearTimer(this.timer);
     this.dialLater();
@@ -93,7 +95,7 @@ export class StreamReader {
 
   private onStatus(status: number): void {
     if (status === 200) {
-      this.backoffMs = REDIAL_MS_MIN;
+      this.redials = 0;
       this.reader = this.kind.newReader(this.from, this.parts.identity.id);
       // A socket timeout would reset its timer on every read. `watchSilence` is cheaper.
       this.socket?.setTimeout(0);
@@ -175,8 +177,7 @@ export class StreamReader {
   }
 
   private dialLater(): void {
-    this.timer = this.parts.clock.setTimer(this.backoffMs, () => this.dial());
-    this.backoffMs = Math.min(REDIAL_MS_MAX, this.backoffMs * 2);
+    this.timer = this.parts.clock.setTimer(backoffMs(REDIALING, this.redials++), () => this.dial());
   }
 
   /** Returns the next message, if it is complete. Closes the stream if the input is malformed. */

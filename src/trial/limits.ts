@@ -15,7 +15,7 @@ export const LAST_WAIT_MS = 30_000;
 /** How long the watch may take to deliver the revisions that the copy has. */
 export const WATCH_WAIT_MS = 15_000;
 /** The pause before another snapshot. It doubles each time, because a snapshot reads the whole database. */
-export const SNAPSHOT_PAUSE_MS = { first: 5000, max: 1_800_000 };
+export const SNAPSHOT_BACKOFF = { firstMs: 5000, maxMs: 1_800_000 };
 /** The timeout of a hash, which reads the whole database. */
 export const HASH_TIMEOUT_MS = 300_000;
 /** How long a snapshot may deliver nothing. */

@@ -2,7 +2,7 @@
 // the WAL loses an entry first, it records the gap and takes another snapshot. It ends at the first
 // difference, or with a last round when its time is up or it is stopped. DESIGN.md has the reasoning.
 
-import { DiskError, errorText, sleep } from "#base";
+import { backoffMs, DiskError, errorText, sleep } from "#base";
 import { CorruptBackendError } from "#storage";
 import { Follower } from "./follower.js";
 import { Ledger } from "./ledger.js";
@@ -12,7 +12,7 @@ import {
   POLL_MS,
   RESERVE_BYTES,
   ROUND_PAUSE_MS,
-  SNAPSHOT_PAUSE_MS,
+  SNAPSHOT_BACKOFF,
 } from "./limits.js";
 import { LogLostError, MemberError, type TrialEnvironment, TrialError } from "./ports.js";
 import { DifferenceFound, type Finding, type Report, SUBJECTS, type Subject } from "./report.js";
@@ -63,9 +63,9 @@ export class Trial {
   async run(): Promise<Report> {
     const { ledger } = this;
     try {
-      for (let pauseMs = SNAPSHOT_PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, SNAPSHOT_PAUSE_MS.max)) {
+      for (let retries = 0; ; retries++) {
         await this.followSnapshot();
-        await this.pause(pauseMs);
+        await this.pause(backoffMs(SNAPSHOT_BACKOFF, retries));
         if (this.isOver) break;
       }
       // A gap at the end reaches as far as the member's log.

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { inventoryOf } from "#backup";
+import { rawBytes } from "#base";
 import { Client, op } from "#client";
 import { Etcd } from "#embed";
 import { Operation, timelinepb } from "#proto";
@@ -14,7 +15,6 @@ import { Recording } from "../../src/backup/replay/testkit.js";
 import { LineReader } from "../../src/cli/etcdctl/line-reader.js";
 import { runEtcdctl } from "../../src/cli/etcdctl/run.js";
 import { shellWord } from "../../src/cli/etcdctl/undo/report.js";
-import { bytesOf } from "../../src/cli/flags/index.js";
 import { have, newMember } from "../support/index.js";
 import { type Outcome, runOurs, runOurUtl } from "./in-process.js";
 
@@ -236,7 +236,7 @@ test("values that exceed the server's request limit together are written in seve
 test.runIf(have("bash"))("a printed command is safe to paste", () => {
   for (const word of ["", "a b", "$(id)`id`", "it's!", "\\\n\x1b[2J", "ü\u202e", "\udcff", "~", "=ls", "*"]) {
     expect(shellWord(word)).toMatch(/^[ -~]+$/);
-    expect(execFileSync("bash", ["-c", `printf %s ${shellWord(word)}`])).toEqual(Buffer.from(bytesOf(word)));
+    expect(execFileSync("bash", ["-c", `printf %s ${shellWord(word)}`])).toEqual(Buffer.from(rawBytes(word)));
   }
 });
 

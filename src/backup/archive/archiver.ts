@@ -7,7 +7,7 @@
 // (shortcuts.ts). So a crash, a lost response or a second writer needs no special handling. A failed round is
 // retried; it never stops the member.
 
-import { type Clock, endOf, errorText, type Logger, systemErrorText, type Timer } from "#base";
+import { type Clock, errorText, type Logger, systemErrorText, type Timer, withDeadline } from "#base";
 import type { Mark } from "#server";
 import { stemOf } from "../backup-files.js";
 import { isNamedAfter } from "../labels.js";
@@ -138,7 +138,7 @@ export class Archiver {
       this.isUrgent = true;
       isFinished = this.standing().lagMs === undefined || (await this.tryRound());
     };
-    if (this.directory !== undefined) await endOf(finish(), clock, FINISH_MS);
+    if (this.directory !== undefined) await withDeadline(finish(), clock, FINISH_MS);
     store.close();
     if (this.directory !== undefined && !isFinished && !log.isStopped())
       logger.warn("stopping before all writes are archived", { location: store.location });

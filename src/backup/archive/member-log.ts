@@ -2,7 +2,7 @@
 // older ones from the WAL. So the write path does nothing for the archive, and during an outage of the
 // destination the backlog takes no more space than the WAL segments that --max-wals retains anyway.
 
-import { type Clock, endOf, WireReader } from "#base";
+import { type Clock, WireReader, withDeadline } from "#base";
 import { lowered } from "#config";
 import { Entry, EntryType, Operation } from "#proto";
 import { confirmed, proposeOwn, type Server, type Timeline } from "#server";
@@ -87,7 +87,7 @@ export function memberLogOf(
       const reading = confirmed(replica).then((error) => {
         isConfirmed = error === undefined;
       });
-      await endOf(reading, clock, CONFIRM_MS);
+      await withDeadline(reading, clock, CONFIRM_MS);
       return isConfirmed;
     },
     // The default action of an alarm request lists the alarms.
@@ -100,7 +100,7 @@ export function memberLogOf(
       const asking = tasks.askStanding(BigInt(`0x${memberId}`)).then((standing) => {
         if (typeof standing === "object") file = standing.lastSegment;
       });
-      await endOf(asking, clock, ASK_MS);
+      await withDeadline(asking, clock, ASK_MS);
       return file;
     },
   };

@@ -5,7 +5,7 @@
 // until it returns.
 
 import { resolve } from "node:path";
-import { endOf } from "#base";
+import { withDeadline } from "#base";
 import { CLEANUP_MS, type Deadlines, SILENCE_MS, TimeoutError } from "./deadlines.js";
 
 interface Queue {
@@ -51,7 +51,7 @@ export class DirectoryCalls {
     const released = this.enqueue(release).catch(() => {});
     if (this.isHung) return;
     await this.watch(() => released).catch(() =>
-      this.deadlines.isClosed ? endOf(released, this.deadlines.clock, CLEANUP_MS) : undefined,
+      this.deadlines.isClosed ? withDeadline(released, this.deadlines.clock, CLEANUP_MS) : undefined,
     );
   }
 

@@ -7,15 +7,14 @@
 
 import { fstatSync, readFileSync, write, writeSync } from "node:fs";
 import { isatty } from "node:tty";
-import { errorCode, errorStack, errorText, utf8 } from "#base";
-import { rawText } from "../flags/index.js";
+import { errorCode, errorStack, errorText, rawText, utf8 } from "#base";
 import type { Streams } from "../print/output.js";
 import { ExitCode } from "./command.js";
 
 export const SIGPIPE_CODE = 141;
 
 /**
- * Returns the command-line arguments with their original bytes (raw-text.ts). Node replaces invalid UTF-8
+ * Returns the command-line arguments with their original bytes (base/raw-text.ts). Node replaces invalid UTF-8
  * with U+FFFD, which would silently change a key or a path.
  */
 export function rawArguments(): string[] {

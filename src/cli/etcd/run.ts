@@ -2,10 +2,10 @@
 // After a graceful shutdown the process raises the signal again, so that its parent sees that it was
 // terminated by that signal.
 
-import { setTimeout as pause } from "node:timers/promises";
-import { errorStack } from "#base";
+import { errorStack, withDeadline } from "#base";
 import { Etcd, type EtcdConfig, RemovedError } from "#embed";
 import { logFiles, ZapShapedLogger } from "#observability";
+import { NODE_CLOCK } from "#rpc";
 import { SIGPIPE_CODE } from "../command/process.js";
 import { collectWhenIdle, findMemoryLimit } from "./memory.js";
 import { findCollector } from "./node-internals.js";
@@ -31,7 +31,7 @@ export async function runMember(config: EtcdConfig, logger: ZapShapedLogger): Pr
     // A member that is still starting has acknowledged nothing, so a slow DNS lookup or disk need not be
     // awaited.
     const ended = starting.then((etcd) => etcd?.stop());
-    const stopped = isStarted ? ended : Promise.race([ended, pause(START_MS_MAX)]);
+    const stopped = isStarted ? ended : withDeadline(ended, NODE_CLOCK, START_MS_MAX);
     stopped.then(
       () => raise(signal),
       (error: unknown) => {

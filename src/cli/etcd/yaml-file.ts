@@ -6,9 +6,8 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { DocumentOptions, LineCounter, ParseOptions, SchemaOptions } from "yaml";
-import { errorText, utf8Text, utf16Text } from "#base";
+import { errorText, isRaw, rawText, utf8Text, utf16Text } from "#base";
 import { ConfigError, orConfigError } from "#config";
-import { isRaw, rawText } from "../flags/index.js";
 
 export interface YamlEntry {
   /** The key as written in the file. */

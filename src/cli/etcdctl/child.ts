@@ -2,8 +2,7 @@
 // standard output and error, and its failures are described in Go's words, for scripts that compare them.
 
 import { type ChildProcess, type StdioOptions, spawn } from "node:child_process";
-import { errorCode, errorText, systemReason } from "#base";
-import { bytesOf, isRaw } from "../flags/index.js";
+import { errorCode, errorText, isRaw, rawBytes, systemReason } from "#base";
 import { quoteText } from "../print/index.js";
 import type { Host } from "./host.js";
 
@@ -70,7 +69,7 @@ function shellWord(text: string): string {
   const octal = (byte: number): string => `\\${byte.toString(8)}`;
   return `'${text.replaceAll("'", "'\\''")}'`.replace(
     /[\udc80-\udcff]+/gu,
-    (raw) => `'"$(printf '${[...bytesOf(raw)].map(octal).join("")}')"'`,
+    (raw) => `'"$(printf '${[...rawBytes(raw)].map(octal).join("")}')"'`,
   );
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { bytesOf } from "../flags/index.js";
+import { rawBytes } from "#base";
 import { LineReader } from "./line-reader.js";
 
 /** The lines of an input that arrives in two pieces. */
@@ -30,7 +30,7 @@ test.each([
 
 test("keeps bytes that are not UTF-8", async () => {
   const [line] = await linesOf(Buffer.from("put a M\xfcller\n", "latin1"));
-  expect(Buffer.from(bytesOf(line)).toString("latin1")).toBe("put a M\xfcller");
+  expect(Buffer.from(rawBytes(line)).toString("latin1")).toBe("put a M\xfcller");
 });
 
 test("an empty first line is returned without waiting for more input", async () => {

@@ -1,8 +1,7 @@
 // Reads standard input or a file on demand, either line by line or to its end. A line keeps its original
-// bytes (raw-text.ts), so it can contain binary keys. Lines in UTF-16, as Windows saves them, are decoded.
+// bytes (base/raw-text.ts), so it can contain binary keys. Lines in UTF-16, as Windows saves them, are decoded.
 
-import { utf16Text } from "#base";
-import { rawText } from "../flags/index.js";
+import { rawText, utf16Text } from "#base";
 
 const LF = 0x0a;
 const CR = 0x0d;

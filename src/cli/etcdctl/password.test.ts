@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { rawText } from "../flags/index.js";
+import { rawText } from "#base";
 import type { Host } from "./host.js";
 import { askPassword, passwordIn } from "./password.js";
 

@@ -3,8 +3,8 @@
 
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
+import { isRaw } from "#base";
 import { badArgs } from "../command/command.js";
-import { isRaw } from "../flags/index.js";
 import type { Host } from "./host.js";
 
 /** Returns the line without surrounding whitespace, or "" at the end of the input. */

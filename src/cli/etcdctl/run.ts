@@ -2,11 +2,10 @@
 // rejects invalid UTF-8 in arguments that are not keys or values, creates the command's context, prints its
 // result, and closes its clients.
 
-import { systemErrorText, utf8Text } from "#base";
+import { isRaw, rawBytes, systemErrorText, utf8Text } from "#base";
 import { badArgs, ExitCode, ExitError } from "../command/command.js";
 import { execute } from "../command/execute.js";
 import type { Found } from "../command/find.js";
-import { bytesOf, isRaw } from "../flags/index.js";
 import { ROOT } from "./commands/index.js";
 import { Context } from "./context.js";
 import type { Host } from "./host.js";
@@ -41,7 +40,7 @@ export function runEtcdctl(host: Host): Promise<number> {
     const names = path.slice(1).map(({ name }) => name);
     const unreadable = TAKE_BYTES.has(names.join(" ")) ? undefined : args.find(isRaw);
     if (unreadable !== undefined) {
-      throw badArgs(`${JSON.stringify(utf8Text(bytesOf(unreadable)))} has bytes that are not UTF-8`);
+      throw badArgs(`${JSON.stringify(utf8Text(rawBytes(unreadable)))} has bytes that are not UTF-8`);
     }
     const context = new Context(host, { args, flags });
     try {

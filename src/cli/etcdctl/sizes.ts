@@ -2,7 +2,7 @@
 // like file paths, and added one at a time to a tree of prefixes. Only prefixes down to the requested depth
 // are stored, so memory grows with the number of prefixes and not with the number of keys.
 
-import { rawText } from "../flags/index.js";
+import { rawText } from "#base";
 
 export interface Sizes {
   keys: number;
@@ -13,7 +13,7 @@ export interface Sizes {
 }
 
 export interface SizeTree extends Sizes {
-  /** It may contain arbitrary bytes; see raw-text.ts. */
+  /** It may contain arbitrary bytes; see base/raw-text.ts. */
   readonly prefix: string;
   readonly children: SizeTree[];
 }

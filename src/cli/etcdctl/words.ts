@@ -1,9 +1,8 @@
 // Splits the input lines of `etcdctl txn` and `etcdctl watch -i` into words, as etcd does. Single quotes are
-// literal, and double quotes support Go's escapes. Words may contain arbitrary bytes; see raw-text.ts.
+// literal, and double quotes support Go's escapes. Words may contain arbitrary bytes; see base/raw-text.ts.
 
-import { SHORT_ESCAPES, utf8 } from "#base";
+import { rawBytes, rawText, SHORT_ESCAPES, utf8 } from "#base";
 import { ExitCode, ExitError } from "../command/command.js";
-import { bytesOf, rawText } from "../flags/index.js";
 
 /** Only ASCII whitespace separates words. */
 const WORD = /"(?:\\.|[^"\\])*"|'[^']*'|[^\t\n\f\r '"][^\t\n\f\r ]*/g;
@@ -31,7 +30,7 @@ export function unquote(quoted: string): string | undefined {
   for (let at = 0; at < body.length; ) {
     if (body[at] !== "\\") {
       const character = String.fromCodePoint(body.codePointAt(at) ?? 0);
-      bytes.push(...bytesOf(character));
+      bytes.push(...rawBytes(character));
       at += character.length;
       continue;
     }

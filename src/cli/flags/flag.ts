@@ -2,9 +2,8 @@
 // with its name, type, default and description. The parser, the environment variables, the help and the
 // documentation are all derived from that declaration.
 
-import { splitAddresses } from "#base";
+import { isRaw, splitAddresses } from "#base";
 import * as go from "./go-values.js";
-import { isRaw } from "./raw-text.js";
 
 /** The type of a flag. `int` and `uint` are clamped to ±(2^53 - 1), and durations are in nanoseconds. */
 export type FlagType = "string" | "bool" | "int" | "uint" | "uint32" | "duration" | "list" | "enum";

@@ -8,5 +8,4 @@ export * from "./go-flag-parser.js";
 export * from "./go-values.js";
 export * from "./identity.js";
 export * from "./named-flag.js";
-export * from "./raw-text.js";
 export * from "./time.js";

@@ -10,7 +10,7 @@ import type { GetResponse } from "../kv-messages.js";
 import type { GetOptions } from "../range.js";
 import { compare } from "../txn.js";
 import type { WatchOptions } from "../watcher.js";
-import { firstOf, within } from "../within.js";
+import { linkedSignal, within } from "../within.js";
 import { Claim, ClaimGoneError, OLDEST, SharedKey, type WaitOptions } from "./claim.js";
 import { eventsOf } from "./events.js";
 import { isTransient, pause, persist, tidied } from "./persist.js";
@@ -163,7 +163,7 @@ async function waitForTurn(
   signal: AbortSignal | undefined,
 ): Promise<ResponseHeader> {
   const { ended = session.lost } = session;
-  const { signal: over, stopListening } = firstOf(signal, ended);
+  const { signal: over, stopListening } = linkedSignal(signal, ended);
   try {
     await waitForOlder(session, contest, claim.revision - 1, over);
     const { isHeld, header } = await persist(over, () =>

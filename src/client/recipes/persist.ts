@@ -3,6 +3,7 @@
 // backoff until their signal is aborted.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { backoffMs } from "#base";
 import { ErrNoSpace } from "#proto";
 import { canceled, EtcdError, UnreachableError } from "../errors.js";
 import { shareSignal, within } from "../within.js";
@@ -25,7 +26,7 @@ export async function persist<T>(
   onRetry?: (error: Error) => void,
 ): Promise<T> {
   let last: Error | undefined;
-  for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+  for (let retries = 0; ; retries++) {
     if (signal?.aborted) throw canceled(signal, last?.message);
     try {
       return await work();
@@ -34,7 +35,7 @@ export async function persist<T>(
       last = error as Error;
     }
     onRetry?.(last);
-    await pause(pauseMs, signal);
+    await pause(backoffMs({ firstMs: PAUSE_MS_MIN, maxMs: PAUSE_MS_MAX }, retries), signal);
   }
 }
 

@@ -3,7 +3,7 @@
 // session and the cluster cannot tell them apart.
 
 import { canceled } from "../errors.js";
-import { firstOf, onAbort } from "../within.js";
+import { linkedSignal, onAbort } from "../within.js";
 
 /** @typeParam T stands for a call; the first one in the queue of a name has the turn */
 export class Turns<T> {
@@ -35,7 +35,7 @@ export class Turns<T> {
     expired: () => Error,
   ): Promise<void> {
     if (this.tryAcquire(name, call)) return;
-    const { signal: givenUp, stopListening } = firstOf(signal, ended);
+    const { signal: givenUp, stopListening } = linkedSignal(signal, ended);
     try {
       await new Promise<void>((resolve, reject) => {
         this.queues.get(name)?.set(call, resolve);

@@ -13,7 +13,10 @@ function source(endpoint: string, puts: number, overrides: Partial<MetricsSource
 
 /** What a page gets after the sampler has run for `ms`. */
 async function sampledAfter(ms: number, sources: readonly MetricsSource[]) {
-  const samples = new MemberSamples(() => sources);
+  const samples = new MemberSamples(() => sources, undefined, {
+    setTimer: (delayMs, callback) => setTimeout(callback, delayMs),
+    clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
+  });
   samples.start();
   await vi.advanceTimersByTimeAsync(ms);
   const response = samples.since(0);

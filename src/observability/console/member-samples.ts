@@ -2,7 +2,7 @@
 // few hours of samples are kept on the server, so that a page can plot the past as soon as it is opened.
 // Anyone who can reach a member can read its /metrics and /health, so the samples disclose nothing new.
 
-import { errorText } from "#base";
+import { type Clock, errorText, withDeadline } from "#base";
 import type { Page } from "#client";
 import {
   clockAhead,
@@ -12,6 +12,7 @@ import {
   noResponse,
   readFailureOf,
 } from "#diagnosis";
+import { BACKGROUND_CLOCK } from "#rpc";
 
 /** The interval between two stored samples. */
 const ROUND_MS = 10_000;
@@ -76,6 +77,7 @@ export class MemberSamples {
   constructor(
     private readonly sources: () => readonly MetricsSource[] | Promise<readonly MetricsSource[]>,
     private readonly deadlineMs = DEADLINE_MS,
+    private readonly clock: Pick<Clock, "clearTimer" | "setTimer"> = BACKGROUND_CLOCK,
   ) {}
 
   start(): void {
@@ -90,7 +92,7 @@ export class MemberSamples {
   async since(after: number): Promise<{ members: SampledMember[] }> {
     const round = this.refresh();
     await this.first;
-    await briefly(round);
+    await withDeadline(round, this.clock, WAIT_MS);
     const members = [...this.records.values()].map(({ answer, readFailure, samples }) => ({
       ...answer,
       readFailure,
@@ -135,12 +137,12 @@ export class MemberSamples {
    */
   private async poll(source: MetricsSource, record: MemberRecord, at: number): Promise<void> {
     record.reading ??= this.read(source, record);
-    await Promise.all([briefly(record.reading), this.scrape(source, record)]);
+    await Promise.all([withDeadline(record.reading, this.clock, WAIT_MS), this.scrape(source, record)]);
     if (record.answer.failure === "") store(record, at);
   }
 
   private async read(source: MetricsSource, record: MemberRecord): Promise<void> {
-    record.readFailure = await withDeadline(source.read(), this.deadlineMs).then(
+    record.readFailure = await this.ask(source.read()).then(
       () => "",
       (error: unknown) => readFailureOf(errorText(error)),
     );
@@ -150,7 +152,7 @@ export class MemberSamples {
   private async scrape(source: MetricsSource, record: MemberRecord): Promise<void> {
     const beganMs = Date.now();
     try {
-      const { text, certificateEndsMs } = await withDeadline(source.scrape(), this.deadlineMs);
+      const { text, certificateEndsMs } = await this.ask(source.scrape());
       const metrics = metricsIn(text);
       const clockMs = 1000 * (metrics.etcd_clock_timestamp_seconds?.[0]?.value ?? 0);
       const clockAheadMs = clockMs === 0 ? 0 : clockAhead(clockMs, beganMs, Date.now());
@@ -159,6 +161,12 @@ export class MemberSamples {
       record.answer = { ...record.answer, failure: errorText(error) };
     }
   }
+
+  private ask<T>(request: Promise<T>): Promise<T> {
+    return withDeadline(request, this.clock, this.deadlineMs, () => {
+      throw new Error(`no response within ${this.deadlineMs / 1000} s`);
+    });
+  }
 }
 
 function store({ answer, samples }: MemberRecord, at: number): void {
@@ -166,16 +174,4 @@ function store({ answer, samples }: MemberRecord, at: number): void {
   const values = Object.entries(STORED).map(([name, metric]) => [name, figureOf(answer, metric) ?? null]);
   samples.push({ at, ...Object.fromEntries(values) });
   if (samples.length > SAMPLES_MAX) samples.shift();
-}
-
-/** Waits for `work`, but for no longer than WAIT_MS. */
-function briefly(work: Promise<void>): Promise<void> {
-  return Promise.race([work, new Promise<void>((resolve) => setTimeout(resolve, WAIT_MS).unref())]);
-}
-
-function withDeadline<T>(work: Promise<T>, ms: number): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`no response within ${ms / 1000} s`)), ms).unref();
-    work.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
 }

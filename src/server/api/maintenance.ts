@@ -2,7 +2,7 @@
 // transfer and downgrade. Work that covers the whole store runs in slices or on other threads, so that it
 // does not block other requests.
 
-import { endOf, errorText, Lane, Panic } from "#base";
+import { errorText, Lane, Panic, withDeadline } from "#base";
 import { downgradeTarget, parseVersion, versionText } from "#cluster";
 import { type Environment, featureEnabled } from "#config";
 import {
@@ -227,7 +227,7 @@ export class MaintenanceService {
     const run = this.runSnapshot(sessions).finally(() => {
       hasEnded = true;
     });
-    do await endOf(run, this.environment.clock, SNAPSHOT_TURN_MS);
+    do await withDeadline(run, this.environment.clock, SNAPSHOT_TURN_MS);
     while (!hasEnded && backend.viewCount() > SNAPSHOTS_OPEN_MAX);
   }
 

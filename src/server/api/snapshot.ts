@@ -4,7 +4,7 @@
 // because some applications open several streams and then read one after the other.
 
 import { createHash } from "node:crypto";
-import { type Clock, endOf, type Lane, sleep, type Task, WireWriter } from "#base";
+import { type Clock, type Lane, sleep, type Task, WireWriter, withDeadline } from "#base";
 import type { DatabaseSnapshot, StatusCode } from "#proto";
 import type { CallObserver } from "#rpc";
 import { SNAPSHOT_BLOB_BYTES, SNAPSHOT_PAUSE_MS, SNAPSHOT_STALL_TIMEOUT_MS } from "../limits.js";
@@ -147,7 +147,7 @@ async function sendOnce(
     }
     const sent = takers.map(({ done }) => done);
     await Promise.race(sent);
-    await endOf(Promise.all(sent), clock, SNAPSHOT_STALL_TIMEOUT_MS);
+    await withDeadline(Promise.all(sent), clock, SNAPSHOT_STALL_TIMEOUT_MS);
     // A session that is left behind still refers to this buffer.
     if (takers.some(({ isBusy }) => isBusy)) out = new WireWriter();
   };

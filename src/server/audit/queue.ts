@@ -3,7 +3,7 @@
 // queue is full, new lines are dropped and counted. When the output has caught up, a line at the position of
 // the gap says how many are missing.
 
-import { type Clock, endOf, errorText, type Logger, type Timer } from "#base";
+import { type Clock, errorText, type Logger, type Timer, withDeadline } from "#base";
 import {
   AUDIT_CHUNK_BYTES,
   AUDIT_CLOSE_MS,
@@ -119,7 +119,7 @@ export class AuditQueue {
     const drained = drain().catch((error: unknown) =>
       this.logger.warn("failed to close the audit log", { error: errorText(error) }),
     );
-    await endOf(drained, this.clock, AUDIT_CLOSE_MS);
+    await withDeadline(drained, this.clock, AUDIT_CLOSE_MS);
     this.isClosed = true;
     this.clock.clearTimer(this.timer);
     const unwritten = this.chunks.reduce((sum, { lines }) => sum + lines, 0);

@@ -2,7 +2,7 @@
 // ID, tells the peer transport which senders have another one, and stops a member whose peers have gone on
 // without its data. decide.ts makes the decisions.
 
-import { DiskError } from "#base";
+import { type Backoff, backoffMs, DiskError } from "#base";
 import { type History, hexId, type Member, type Membership } from "#cluster";
 import type { Environment } from "#config";
 import type { Standing } from "#peer";
@@ -25,8 +25,7 @@ import {
 import { describeRecord, OtherHistoryError, REMEDY } from "./texts.js";
 
 /** The interval between polls doubles from the first value to the second, as a Go member never responds. */
-const POLL_MS_MIN = 50;
-const POLL_MS_MAX = 2000;
+const POLLING: Backoff = { firstMs: 50, maxMs: 2000 };
 /** How often the rejection of a peer is logged. */
 const REMINDER_MS = 10_000;
 
@@ -42,7 +41,7 @@ export class MemberHistory implements BackgroundTask {
   private isPolling = false;
   private isStopped = false;
   private hasSeenConflict = false;
-  private pollMs = POLL_MS_MIN;
+  private polls = 0;
   private nextPollAt = 0;
   private memberChanges = 0;
   private readonly loggedAt = new Map<MemberId, number>();
@@ -127,8 +126,7 @@ export class MemberHistory implements BackgroundTask {
     if (this.isStopped || this.isPolling || this.writing !== undefined || nowMs < this.nextPollAt) return;
     if (hasLeader ? this.current !== null || !hasAppliedInTerm : !this.hasSeenConflict) return;
     this.hasSeenConflict = false;
-    this.nextPollAt = nowMs + this.pollMs;
-    this.pollMs = Math.min(POLL_MS_MAX, 2 * this.pollMs);
+    this.nextPollAt = nowMs + backoffMs(POLLING, this.polls++);
     if (this.unwritten !== undefined) return this.persist(this.unwritten);
     this.isPolling = true;
     this.poll()
@@ -137,7 +135,7 @@ export class MemberHistory implements BackgroundTask {
   }
 
   private pollSoon(): void {
-    this.pollMs = POLL_MS_MIN;
+    this.polls = 0;
     this.nextPollAt = 0;
   }
 

@@ -1,10 +1,11 @@
 // `etcdctl del`, which deletes a key, a prefix or a range. `etcdctl txn` uses the same flags and request
 // builder for its `del` lines.
 
+import { rawBytes } from "#base";
 import { deleteRequest, encodeDelete } from "#client";
 import type { DeleteRangeRequest } from "#proto";
 import { badArgs, type Invocation } from "../../command/command.js";
-import { bytesOf, flag } from "../../flags/index.js";
+import { flag } from "../../flags/index.js";
 import { type Output, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 
@@ -55,6 +56,6 @@ export async function delRequest(
       await new Promise((resolve) => setTimeout(resolve, GRACE_MS));
     }
   }
-  const rangeEnd = args.length > 1 ? bytesOf(args[1]) : undefined;
-  return deleteRequest(bytesOf(args[0]), { prefix, fromKey, rangeEnd, prevKv: flags.bool("prev-kv") });
+  const rangeEnd = args.length > 1 ? rawBytes(args[1]) : undefined;
+  return deleteRequest(rawBytes(args[0]), { prefix, fromKey, rangeEnd, prevKv: flags.bool("prev-kv") });
 }

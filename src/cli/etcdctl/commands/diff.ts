@@ -2,10 +2,10 @@
 // both sides in key order, and reads a cluster one page at a time, so the cluster's keys need not fit in
 // memory.
 
-import { compareBytes } from "#base";
+import { compareBytes, rawBytes } from "#base";
 import { type Client, type KeyValue, pagesOf } from "#client";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
-import { bytesOf, flag, parseEndpoints } from "../../flags/index.js";
+import { flag, parseEndpoints } from "../../flags/index.js";
 import { pointOrLatest } from "../../flags/points.js";
 import { quoteBytes } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
@@ -81,7 +81,7 @@ async function setsOf(context: Context): Promise<[Keys, Keys]> {
   const other = endpoints.length === 0 ? client : await context.client(endpoints);
   // Both sides share one revision. Otherwise a write between their first pages would appear as a difference.
   const isShared = client !== undefined && other === client && files[0] === files[1];
-  const now = isShared ? await revisionNow(client, bytesOf(args[0])) : 0;
+  const now = isShared ? await revisionNow(client, rawBytes(args[0])) : 0;
   const hasBackups = flags.text("from") !== "";
   const keysOf = async (side: "" | "other-", from: Client | undefined, prefix: Uint8Array): Promise<Keys> => {
     const [file, revision] = [flags.text(`${side}snapshot`), flags.number(`${side}rev`)];
@@ -98,8 +98,8 @@ async function setsOf(context: Context): Promise<[Keys, Keys]> {
     return keysOfCluster(from, prefix, revision || now);
   };
   return [
-    await keysOf("", client, bytesOf(args[0])),
-    await keysOf("other-", other, bytesOf(args[1] ?? args[0])),
+    await keysOf("", client, rawBytes(args[0])),
+    await keysOf("other-", other, rawBytes(args[1] ?? args[0])),
   ];
 }
 

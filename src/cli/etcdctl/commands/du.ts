@@ -1,10 +1,11 @@
 // `etcdctl du`, which shows how many keys, bytes and revisions each prefix has, like `du` for a file system.
 // It reads all keys page by page at one revision, and adds them up with ../sizes.ts.
 
+import { rawBytes } from "#base";
 import { pagesOf } from "#client";
 import { size } from "#diagnosis";
 import { badArgs } from "../../command/command.js";
-import { bytesOf, flag } from "../../flags/index.js";
+import { flag } from "../../flags/index.js";
 import { quoteBytes } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
@@ -32,7 +33,7 @@ async function du(context: Context): Promise<undefined> {
   if (args.length > 1) throw badArgs("du takes one prefix at most");
   const separator = flags.text("separator");
   if (!/^[\x01-\x7e]$/.test(separator)) throw badArgs("--separator must be a single ASCII character");
-  const prefix = bytesOf(args[0] ?? "");
+  const prefix = rawBytes(args[0] ?? "");
   const [client, isJson] = [await context.client(), await context.wantsJson()];
   const sizes = new KeySizes(prefix, flags.number("depth"), separator);
   for await (const { kvs } of pagesOf(client, prefix, { revision: flags.number("rev") || undefined }))
@@ -46,7 +47,7 @@ async function du(context: Context): Promise<undefined> {
 }
 
 function jsonOf({ prefix, children, ...sizes }: SizeTree): object {
-  return { ...fieldOf("prefix", bytesOf(prefix)), ...sizes, children: children.map(jsonOf) };
+  return { ...fieldOf("prefix", rawBytes(prefix)), ...sizes, children: children.map(jsonOf) };
 }
 
 const HEADER = ["KEYS", "BYTES", "REVISIONS"];
@@ -57,7 +58,7 @@ function linesOf(tree: SizeTree, top: number, level: number): string[] {
   const own = columns([String(keys), size(bytes), String(revisions)]);
   const shown = top > 0 ? children.slice(0, top) : children;
   const lines = [
-    `${own}  ${indent}${prefix === "" ? "(all keys)" : quoteBytes(bytesOf(prefix)).slice(1, -1)}\n`,
+    `${own}  ${indent}${prefix === "" ? "(all keys)" : quoteBytes(rawBytes(prefix)).slice(1, -1)}\n`,
   ];
   lines.push(...shown.flatMap((child) => linesOf(child, top, level + 1)));
   const hidden = children.length - shown.length;

@@ -1,9 +1,10 @@
 // `etcdctl elect`, which campaigns in a leader election and then stays the leader until it is interrupted.
 // With --listen it only observes the election, and prints each leader.
 
+import { rawBytes } from "#base";
 import { Election, whenAborted } from "#client";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
-import { bytesOf, flag } from "../../flags/index.js";
+import { flag } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { currentKey, inSession, rangeOutput } from "./claims.js";
 
@@ -21,9 +22,9 @@ async function elect(context: Context): Promise<undefined> {
   const isObserver = context.flags.bool("listen");
   if (proposal === undefined && !isObserver) throw badArgs("no proposal argument but -l not set");
   if (proposal !== undefined && isObserver) throw badArgs("proposal given but -l is set");
-  const election = new Election(await context.client(), bytesOf(name));
+  const election = new Election(await context.client(), rawBytes(name));
   if (proposal === undefined) await observe(context, election);
-  else await campaign(context, election, bytesOf(proposal));
+  else await campaign(context, election, rawBytes(proposal));
 }
 
 async function observe(context: Context, election: Election): Promise<void> {

@@ -1,9 +1,10 @@
 // `etcdctl export`, which writes all keys under a prefix to standard output as JSON lines (../entries.ts),
 // for `etcdctl import` or other tools. It reads page by page at one revision, so the result is consistent.
 
+import { rawBytes } from "#base";
 import { pagesOf } from "#client";
 import { badArgs } from "../../command/command.js";
-import { bytesOf, flag } from "../../flags/index.js";
+import { flag } from "../../flags/index.js";
 import { pointOrLatest } from "../../flags/points.js";
 import type { Context, CtlCommand } from "../context.js";
 import { lineOf } from "../entries.js";
@@ -37,7 +38,7 @@ $ etcdctl export app/ --at "1h ago" --from /backup
 async function exportKeys(context: Context): Promise<undefined> {
   const { args, flags, streams } = context;
   if (args.length > 1) throw badArgs("export takes one prefix at most");
-  const prefix = bytesOf(args[0] ?? "");
+  const prefix = rawBytes(args[0] ?? "");
   const point = pointOrLatest(flags, "at", "rev");
   if (flags.has("at") || flags.text("from") !== "") {
     for await (const kv of pastKeys(context, prefix, point)) {

@@ -1,10 +1,11 @@
 // `etcdctl get`, which reads a key, a prefix or a range, with etcd's flags for sorting, filtering and past
 // revisions. `etcdctl txn` uses the same flags and request builder for its `get` lines.
 
+import { rawBytes } from "#base";
 import { encodeRange, type GetOptions, rangeRequest, rangeResponseIn } from "#client";
 import type { RangeRequest } from "#proto";
 import { badArgs, ExitCode, ExitError, type Invocation } from "../../command/command.js";
-import { bytesOf, flag } from "../../flags/index.js";
+import { flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 
@@ -87,10 +88,10 @@ export function getRequest({ args, flags }: Invocation): RangeRequest {
   const sort = sortOf({ args, flags });
   checkBounds(flags.number("min-create-rev"), flags.number("max-create-rev"), "Create");
   checkBounds(flags.number("min-mod-rev"), flags.number("max-mod-rev"), "Mod");
-  return rangeRequest(bytesOf(args[0]), {
+  return rangeRequest(rawBytes(args[0]), {
     prefix,
     fromKey,
-    rangeEnd: args.length > 1 ? bytesOf(args[1]) : undefined,
+    rangeEnd: args.length > 1 ? rawBytes(args[1]) : undefined,
     limit: flags.number("limit"),
     revision: Math.max(0, flags.number("rev")),
     ...sort,

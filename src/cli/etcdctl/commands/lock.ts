@@ -1,9 +1,10 @@
 // `etcdctl lock`, which acquires a distributed lock and holds it until it is interrupted. If a command is
 // given, it runs that command while holding the lock, and then releases it.
 
+import { rawBytes, rawText } from "#base";
 import { Mutex, whenAborted } from "#client";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
-import { bytesOf, flag, rawText } from "../../flags/index.js";
+import { flag } from "../../flags/index.js";
 import { runChild } from "../child.js";
 import type { Context, CtlCommand } from "../context.js";
 import { currentKey, inSession } from "./claims.js";
@@ -20,7 +21,7 @@ async function lock(context: Context): Promise<undefined> {
     throw badArgs("lock takes a lock name argument and an optional command to execute");
   }
   await inSession(context, { ttl: context.flags.number("ttl") }, async (session, interrupted) => {
-    const held = await new Mutex(session, bytesOf(name)).lock({ signal: interrupted, reentrant: false });
+    const held = await new Mutex(session, rawBytes(name)).lock({ signal: interrupted, reentrant: false });
     if (command.length > 0) {
       const variables = {
         ETCD_LOCK_KEY: rawText(held.key),

@@ -1,9 +1,10 @@
 // `etcdctl make-mirror`, which copies keys to another cluster and then keeps replicating their changes. This
 // file connects to both clusters and prints the progress; the client's `mirror` does the copying.
 
+import { rawBytes } from "#base";
 import { mirror } from "#client";
 import { badArgs } from "../../command/command.js";
-import { bytesOf, flag } from "../../flags/index.js";
+import { flag } from "../../flags/index.js";
 import { credentialsOf, tlsOf } from "../connection.js";
 import type { Context, CtlCommand } from "../context.js";
 import { openClient } from "../open-client.js";
@@ -61,7 +62,7 @@ async function makeMirror(context: Context): Promise<undefined> {
     await mirror({
       source: await context.client(),
       destination,
-      prefix: bytesOf(flags.text("prefix")),
+      prefix: rawBytes(flags.text("prefix")),
       destinationPrefix,
       startRevision: startRevision > 1 ? startRevision : undefined,
       maxTxnOps: flags.number("max-txn-ops"),
@@ -77,7 +78,7 @@ async function makeMirror(context: Context): Promise<undefined> {
 
 function destinationPrefixOf({ flags }: Context): Uint8Array | undefined {
   const prefix = flags.text("dest-prefix");
-  if (!flags.bool("no-dest-prefix")) return prefix === "" ? undefined : bytesOf(prefix);
+  if (!flags.bool("no-dest-prefix")) return prefix === "" ? undefined : rawBytes(prefix);
   if (prefix === "") return new Uint8Array(0);
   throw badArgs("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
 }

@@ -1,10 +1,11 @@
 // `etcdctl put`, which writes one key, with the value from an argument or from standard input. `etcdctl txn`
 // uses the same flags and request builder for its `put` lines.
 
+import { rawBytes } from "#base";
 import { encodePut, putRequest } from "#client";
 import type { PutRequest } from "#proto";
 import { badArgs, type Invocation } from "../../command/command.js";
-import { bytesOf, flag } from "../../flags/index.js";
+import { flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { parseLeaseId } from "./ids.js";
@@ -53,12 +54,12 @@ export async function putRequestOf(
   const ignoreValue = flags.bool("ignore-value");
   if (ignoreValue && args.length > 1)
     throw badArgs("put command needs only 1 argument when 'ignore-value' is set");
-  let value = args.length > 1 ? bytesOf(args[1]) : new Uint8Array(0);
+  let value = args.length > 1 ? rawBytes(args[1]) : new Uint8Array(0);
   if (!ignoreValue && args.length === 1) {
     value = await readValue();
     if (value.length === 0) throw badArgs(NEEDS);
   }
   const lease = parseLeaseId(flags.text("lease"), "bad lease ID");
   const [prevKv, ignoreLease] = [flags.bool("prev-kv"), flags.bool("ignore-lease")];
-  return putRequest(bytesOf(args[0]), value, { lease, prevKv, ignoreValue, ignoreLease });
+  return putRequest(rawBytes(args[0]), value, { lease, prevKv, ignoreValue, ignoreLease });
 }

@@ -2,11 +2,11 @@
 // roles of RBAC. A role has read or write permissions on key ranges, and user.ts grants roles to users.
 
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
-import { utf8, utf8Text } from "#base";
+import { rawBytes, utf8, utf8Text } from "#base";
 import { type Client, prefixEnd, type UnaryMethod } from "#client";
 import { authpb, rpcpb } from "#proto";
 import { badArgs } from "../../command/command.js";
-import { bytesOf, flag } from "../../flags/index.js";
+import { flag } from "../../flags/index.js";
 import { field, type Output, quoteBytes, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 
@@ -158,7 +158,7 @@ function revokedText(role: string, key: string, end: Uint8Array): string {
 /** Returns the range that the arguments `<key> [endkey]` and the flags select. */
 function permissionRange({ flags }: Context, args: string[]): { key: Uint8Array; rangeEnd: Uint8Array } {
   const [prefix, fromKey] = [flags.bool("prefix"), flags.bool("from-key")];
-  const key = bytesOf(args[0]);
+  const key = rawBytes(args[0]);
   if (prefix && fromKey && (key.length === 0 || args.length === 1)) {
     throw badArgs("--from-key and --prefix flags are mutually exclusive");
   }
@@ -166,5 +166,5 @@ function permissionRange({ flags }: Context, args: string[]): { key: Uint8Array;
   if (args.length === 1) return { key, rangeEnd: prefix ? prefixEnd(key) : fromKey ? ZERO : NOTHING };
   if (prefix) throw badArgs("unexpected endkey argument with --prefix flag");
   if (fromKey) throw badArgs("unexpected endkey argument with --from-key flag");
-  return { key, rangeEnd: bytesOf(args[1]) };
+  return { key, rangeEnd: rawBytes(args[1]) };
 }

@@ -2,19 +2,12 @@
 // terminated by an empty line: the conditions, the operations to run if all are true, and the operations to
 // run otherwise.
 
+import { rawBytes } from "#base";
 import { type CompareOperator, compare, encodeTxn, type TxnOp, txnRequest } from "#client";
 import type { Compare } from "#proto";
 import { ExitCode, ExitError, type Invocation } from "../../command/command.js";
 import { parseFlags } from "../../command/pflag.js";
-import {
-  bytesOf,
-  clampToNumber,
-  FlagError,
-  FlagValues,
-  flag,
-  parsed,
-  parseInt64,
-} from "../../flags/index.js";
+import { clampToNumber, FlagError, FlagValues, flag, parsed, parseInt64 } from "../../flags/index.js";
 import { type Output, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { splitWords, unquote } from "../words.js";
@@ -135,7 +128,7 @@ function parseCompare(line: string): Compare {
     throw badInput(`malformed comparison: ${line}; got ${got}`);
   }
   if (!isOperator(operator)) throw badInput(`malformed comparison: ${line} (unknown operator ${operator})`);
-  const compared = (text: string): Compare => comparison(line, target, bytesOf(key), operator, text);
+  const compared = (text: string): Compare => comparison(line, target, rawBytes(key), operator, text);
   return parsed(value, compared, () => badInput(`invalid txn compare request: ${line}`));
 }
 
@@ -168,7 +161,7 @@ function comparison(line: string, target: string, key: Uint8Array, operator: Com
       return compare.modRevision(key, operator, clampToNumber(parseInt64(value)));
     case "val":
     case "value":
-      return compare.value(key, operator, bytesOf(value));
+      return compare.value(key, operator, rawBytes(value));
     case "lease":
       return compare.lease(key, operator, parseInt64(value, 16));
     default:

@@ -3,6 +3,7 @@
 // environment, but not from both. With -i, watch requests are read from standard input.
 
 import { create } from "@bufbuild/protobuf";
+import { rawBytes } from "#base";
 import {
   type Client,
   EtcdError,
@@ -14,7 +15,7 @@ import {
 import { headerMessage, keyValueMessage, mvccpb, rpcpb } from "#proto";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { parseFlags } from "../../command/pflag.js";
-import { bytesOf, type Flag, FlagError, FlagValues, flag } from "../../flags/index.js";
+import { type Flag, FlagError, FlagValues, flag } from "../../flags/index.js";
 import { quoteBytes, quoteText } from "../../print/index.js";
 import { runChild } from "../child.js";
 import { type Context, type CtlCommand, WATCH_KEY, WATCH_RANGE_END } from "../context.js";
@@ -64,7 +65,7 @@ function parseWatchArgs(
   const keys = fromEnv.length > 0 ? fromEnv : given;
   if (keys.length === 0) throw badArgs(BAD_NUMBER);
   const prefix = flags.bool("prefix");
-  const rangeEnd = keys.length === 2 ? bytesOf(keys[1]) : undefined;
+  const rangeEnd = keys.length === 2 ? rawBytes(keys[1]) : undefined;
   if (rangeEnd !== undefined && prefix) throw badArgs("`range_end` and `--prefix` are mutually exclusive");
   const options = {
     rangeEnd,
@@ -74,7 +75,7 @@ function parseWatchArgs(
     prevKv: flags.bool("prev-kv"),
     progressNotify: flags.bool("progress-notify"),
   };
-  return { key: bytesOf(keys[0]), options, command };
+  return { key: rawBytes(keys[0]), options, command };
 }
 
 async function watch(context: Context): Promise<undefined> {

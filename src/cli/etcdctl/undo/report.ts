@@ -1,8 +1,7 @@
 // Formats the plan and the result of `etcdctl undo`. Keys are data that other users control, so they are
 // always quoted, and values are never printed.
 
-import { formatTime } from "#base";
-import { bytesOf } from "../../flags/index.js";
+import { formatTime, rawBytes } from "#base";
 import { hexId, quoteBytes } from "../../print/index.js";
 import { fieldOf } from "../entries.js";
 import type { Plan, Step } from "./plan.js";
@@ -128,7 +127,7 @@ export function shellWord(word: string): string {
   if (/^[\w%+,./:@-]+$/.test(word)) return word;
   if (/^[ -&(-~]*$/.test(word)) return `'${word}'`;
   const escaped = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`;
-  return `$'${Buffer.from(bytesOf(word))
+  return `$'${Buffer.from(rawBytes(word))
     .toString("latin1")
     .replace(/[^ -~]|['\\!]/g, escaped)}'`;
 }

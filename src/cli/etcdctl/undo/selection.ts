@@ -1,10 +1,10 @@
 // Which keys a command concerns: a prefix or a single key, optionally narrowed by a regular expression.
 
 import type { KeyRange } from "#backup";
-import { errorText, utf8Text } from "#base";
+import { errorText, rawBytes, utf8Text } from "#base";
 import { rangeOf } from "#client";
 import { badArgs, type Invocation } from "../../command/command.js";
-import { bytesOf, type Flag, flag } from "../../flags/index.js";
+import { type Flag, flag } from "../../flags/index.js";
 
 export interface Selection extends KeyRange {
   /** Whether a key of the range is selected. */
@@ -25,7 +25,7 @@ export function selectionOf(command: string, { args, flags }: Invocation): Selec
   if (args.length !== 1) throw badArgs(`${command} takes one prefix; '' selects all keys`);
   const isExact = flags.bool("exact");
   if (isExact && args[0] === "") throw badArgs("--exact needs a key that is not empty");
-  const { key, end } = rangeOf(bytesOf(args[0]), { prefix: !isExact });
+  const { key, end } = rangeOf(rawBytes(args[0]), { prefix: !isExact });
   try {
     const pattern = new RegExp(flags.text("match"), "s");
     return { key, rangeEnd: end, has: (one) => pattern.test(utf8Text(one)) };

@@ -2,6 +2,7 @@
 // gets. This file validates the options, fills in the defaults, and wraps the application's callbacks so that
 // an exception in one cannot stop a worker.
 
+import { backoffMs } from "#base";
 import { checkFunction, milliseconds, mustBe, secondsOf } from "../../check.js";
 import { type Codec, checkCodec, json } from "../../codec.js";
 import { checkOptions, type OptionNames } from "../../options.js";
@@ -150,7 +151,7 @@ export function rulesOf<T>(options: WorkOptions<T>): Rules<T> {
 }
 
 function doubling(failures: number): number {
-  return Math.min(RETRY_MS_MIN * 2 ** (failures - 1), RETRY_MS_MAX);
+  return backoffMs({ firstMs: RETRY_MS_MIN, maxMs: RETRY_MS_MAX }, failures - 1);
 }
 
 /** The application's backoff, or the default one if its function throws or returns no number. */

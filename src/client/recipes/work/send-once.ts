@@ -1,6 +1,7 @@
 // Sends a work queue's transaction in a single attempt with a timeout. Retrying is left to the caller, which
 // must know whether an earlier attempt may have taken effect. The client's automatic retries would hide that.
 
+import { backoffMs } from "#base";
 import { StatusCode } from "#proto";
 import type { BaseClient } from "../../base-client.js";
 import type { CallOptions } from "../../config.js";
@@ -26,7 +27,10 @@ export async function sendOnce(
 ): Promise<TxnResponse> {
   const attempt = new AbortController();
   const stopListening = onAbort(options.signal, () => attempt.abort(options.signal?.reason));
-  const timer = setTimeout(() => attempt.abort(), Math.min(FIRST_TIMEOUT_MS * 2 ** failures, TIMEOUT_MS_MAX));
+  const timer = setTimeout(
+    () => attempt.abort(),
+    backoffMs({ firstMs: FIRST_TIMEOUT_MS, maxMs: TIMEOUT_MS_MAX }, failures),
+  );
   try {
     return await client.kv.txn(txn, { ...options, repeatable: false, signal: attempt.signal });
   } catch (error) {

@@ -12,7 +12,7 @@ import type { BaseClient } from "../../base-client.js";
 import { checkFunction } from "../../check.js";
 import { EtcdError, isTooLarge } from "../../errors.js";
 import { warnOnce } from "../../warn-once.js";
-import { firstOf, onAbort, timerMs, within } from "../../within.js";
+import { linkedSignal, onAbort, timerMs, within } from "../../within.js";
 import { endSession, inNewSession, isGone, RELEASE_MS } from "../hold.js";
 import { isTransientOrNoSpace, pause, persist } from "../persist.js";
 import type { BaseSession } from "../session.js";
@@ -145,7 +145,7 @@ class Worker<T> {
     if (slots === 0) return this.untilWoken();
     if (this.isolation.isContended) return pause(ISOLATION_POLL_MS, this.stopping.signal);
     const claims = await this.openClaims();
-    const { signal, stopListening } = firstOf(this.stopping.signal, claims.scope.session.ended);
+    const { signal, stopListening } = linkedSignal(this.stopping.signal, claims.scope.session.ended);
     try {
       const chosen = await this.persist(signal, () => this.freeJobs.choose(slots, claims, signal));
       if (signal.aborted || this.isolation.isContended) return;
