@@ -42,6 +42,8 @@ const ARCHIVE_WAIT_MS = 15_000;
 
 /** How often a member that is waiting for that, for a history ID or for its clock checks again. */
 const WAIT_POLL_MS = 100;
+/** A confirmation of the state that takes longer is repeated once, so that a backup's name has the right time. */
+const CONFIRM_MS_MAX = 100;
 
 /** What the simulation supplies in place of S3 and of the system's random numbers. */
 export interface BackupPorts {
@@ -307,10 +309,11 @@ export class Backups {
   /** @returns the name of the backup, or undefined if another member is writing or has just written one */
   private async write(): Promise<string | undefined> {
     const { archiver, server, keeper } = this;
-    const madeAt = this.clock.wallTime();
     // The state is confirmed afterwards, so it is not from before the directory's first entry.
     const directory = archiver?.directory;
-    await this.confirmState();
+    let madeAt = await this.confirmState();
+    // After a wait, as for an election, the state is newer than that time, and could not serve as its base.
+    if (this.clock.wallTime() - madeAt > CONFIRM_MS_MAX) madeAt = await this.confirmState();
     // The view has exactly the state of this mark, because nothing is awaited between them.
     const mark = server.tasks.timeline.mark();
     if (mark === undefined) throw new Error("the member is installing a snapshot");
@@ -334,11 +337,14 @@ export class Backups {
   /**
    * Confirms with the leader that the local state is current. A partitioned member may have stale state, and
    * its backups would count as the newest ones and push out those of the other members.
+   * @returns the time up to which the state has all writes
    */
-  private async confirmState(): Promise<void> {
+  private async confirmState(): Promise<number> {
     const { replica } = this.server;
+    const askedAt = this.clock.wallTime();
     const error = replica.hasLeader ? await confirmed(replica) : ErrNoLeader;
     if (error !== undefined) throw new Error(`the member's state may be stale: ${error.message}`);
+    return askedAt;
   }
 
   /** Lists the location, and updates the metrics. */

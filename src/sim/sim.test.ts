@@ -48,7 +48,7 @@ test.each([3, 9])("members with --auto-join cause no violations: seed %i of thei
   await expectPromisesKept(FIRST_AUTO_JOIN_SEED + offset);
 });
 
-test.each([4, 180])("a cluster recovers from the wrong volumes: seed %i of that range", async (offset) => {
+test.each([180, 1065])("a cluster recovers from the wrong volumes: seed %i of that range", async (offset) => {
   await expectPromisesKept(FIRST_RECOVERY_SEED + offset);
 });
 
