@@ -16,6 +16,7 @@ import {
   bootstrapContext,
   clusterIdOf,
   encodeV2Store,
+  type History,
   hexId,
   initialMembers,
   type Member,
@@ -37,7 +38,7 @@ import {
   serverpb,
   writeRevisionKey,
 } from "#proto";
-import { sha1 } from "#server";
+import { HISTORY_KEY, historyBytes, sha1 } from "#server";
 import {
   allOrNothing,
   type DatabaseChanges,
@@ -106,7 +107,9 @@ export async function restoreBackup(
   if (point !== "newest" || history || clusterId || (await isLocation(snapshotPath))) {
     const ids = members.members.map(({ id }) => id);
     const request = { ...options, newClusterId: hexId(clusterIdOf(ids, sha1)) };
-    return withDatabaseAt(request, logger, (database) => restoreFile(database, options, members, logger));
+    return withDatabaseAt(request, logger, (path, history) =>
+      restoreFile({ path, history }, options, members, logger),
+    );
   }
   // Download next to the data directory, whose file system must have space for a database anyway.
   const copy = `${resolve(dataDir)}.download`;
@@ -114,15 +117,21 @@ export async function restoreBackup(
   const restore = (database: string): Promise<void> => {
     if (!options.skipHashCheck && !checkSnapshotHash(database))
       throw new OfflineError("snapshot missing hash but --skip-hash-check=false");
-    return restoreFile(database, options, members, logger);
+    return restoreFile({ path: database, history: undefined }, options, members, logger);
   };
   await withSnapshotFile(snapshotPath, copy, restore, options.identities);
   return undefined;
 }
 
-/** @param database a local file, whose SHA-256 the caller has checked */
+interface Database {
+  /** A local file, whose SHA-256 the caller has checked. */
+  readonly path: string;
+  /** Replaces the history in the file, which becomes the parent of the new cluster's. */
+  readonly history: History | undefined;
+}
+
 async function restoreFile(
-  database: string,
+  database: Database,
   options: RestoreOptions,
   { members, local }: NewMembers,
   logger: Logger,
@@ -146,7 +155,7 @@ async function restoreFile(
   await allOrNothing([building, buildingWal, final], async () => {
     await disk.removeTree(buildingWal); // A power failure may have interrupted an earlier restore.
     await disk.makeDirectory(`${building}/snap`);
-    await writeDatabase({ ...options, snapshotPath: database }, members, `${building}/snap`, logger);
+    await writeDatabase(database, options, members, `${building}/snap`, logger);
     logMembers(members, logger);
     if (existsSync(buildingWal)) {
       const found = JSON.stringify(readdirSync(buildingWal));
@@ -184,7 +193,8 @@ function newMembers(options: RestoreOptions): NewMembers {
 }
 
 async function writeDatabase(
-  { snapshotPath, skipHashCheck, bumpRevision }: RestoreOptions,
+  { path: snapshotPath, history }: Database,
+  { skipHashCheck, bumpRevision }: RestoreOptions,
   members: readonly Member[],
   snapDirectory: string,
   logger: Logger,
@@ -195,10 +205,13 @@ async function writeDatabase(
   try {
     warnOfOldIds(source, members, logger);
     warnOfCorruption(source, logger);
+    const entries = [...members.map(recordOf), ...metaOf(members)];
+    if (history !== undefined)
+      entries.push({ bucket: "meta", key: utf8(HISTORY_KEY), value: historyBytes(history) });
     const changes: DatabaseChanges = {
       // An alarm names a member of the old cluster, and would block the writes of the new one.
       cleared: ["members", "members_removed", "alarm"],
-      entries: [...members.map(recordOf), ...metaOf(members)],
+      entries,
     };
     const bumped = bumpRevision === 0 ? {} : bump(source, bumpRevision, changes, logger);
     const path = databasePaths(snapDirectory).bbolt;

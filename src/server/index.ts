@@ -18,7 +18,7 @@ export type { FirstCluster } from "./boot/first-start.js";
 export { checkInitialCluster } from "./boot/initial-cluster.js";
 export { resolveUrl } from "./boot/resolve-url.js";
 export { ownerOf } from "./boot/restart.js";
-export { HISTORY_KEY, historyOfDatabase, parseHistory } from "./history/record.js";
+export { HISTORY_KEY, historyBytes, historyOfDatabase, parseHistory } from "./history/record.js";
 export { OtherHistoryError } from "./history/texts.js";
 export { answer, type Exchange, type Route, refuse } from "./http/exchange.js";
 export { HealthChecks } from "./http/health.js";

@@ -6,8 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import { inventoryOf, openBackups } from "#backup";
-import { formatTime, utf8 } from "#base";
+import { formatTime, utf8, utf8Text } from "#base";
 import { Operation } from "#proto";
+import { HISTORY_KEY, parseHistory } from "#server";
+import { openDatabaseFile } from "#storage";
 import { LABELS_DIRECTORY } from "../../src/backup/labels.js";
 import { Recording, type RecordingOptions, START_MS } from "../../src/backup/replay/testkit.js";
 import { DirectoryStore } from "../../src/backup/store/directory-store.js";
@@ -188,6 +190,60 @@ describe("at a location with several clusters", () => {
     empty.label(B, "bootstrap");
     expect((await restore(plain)).stderr).toMatch(`--history ${B} (cluster c1,`);
     expect((await restore(plain, "--history", B)).stdout).toContain(empty.backups[0]);
+  });
+
+  test.each([
+    ["bootstrap", 1],
+    ["upgrade", 0],
+  ])(
+    "after backups that are labeled without an ID, a restore of a later %s exits with %i",
+    async (cause, code) => {
+      const location = newPath();
+      const [mixed, next] = [
+        await Recording.open(location, 1),
+        await Recording.open(location, 1, later(1, B)),
+      ];
+      for (const recording of [mixed, next]) {
+        recording.mark();
+        await recording.backUp(false);
+      }
+      mixed.labelWithoutId();
+      next.label(B, cause);
+      expect((await restore(location)).code).toBe(code);
+      // The cluster has labeled those backups again, so they are its own.
+      mixed.label(B, cause);
+      expect((await restore(location)).code).toBe(0);
+    },
+  );
+
+  test.each([true, false])(
+    "a restore records the history that only the labels know as its parent (archive: %s)",
+    async (isArchived) => {
+      const recording = await Recording.open(newPath(), 1, later(0, B));
+      recording.mark();
+      await (isArchived ? recording.begin() : recording.backUp(false));
+      put(recording);
+      if (isArchived) await flush(recording);
+      recording.label(B, "restore", A);
+      const dataDir = newPath();
+      await runOurUtl("snapshot", "restore", recording.location, "--data-dir", dataDir);
+      const file = openDatabaseFile(join(dataDir, "member/snap/db"));
+      const found: unknown[] = [];
+      file.scan("meta", (key, value) => {
+        if (utf8Text(key) === HISTORY_KEY) found.push(parseHistory(value));
+      });
+      file.close();
+      expect(found).toEqual([{ id: B, ancestors: [A], cause: "restore", createdMs: START_MS }]);
+    },
+  );
+
+  test("--bump-revision must pass the revisions of a restore whose parent is unknown", async () => {
+    const upgraded = await begin(newPath(), later(0, A));
+    const { location } = upgraded;
+    upgraded.label(A, "upgrade");
+    (await begin(location, { ...later(1, B), clusterId: "c2" }, 13)).label(B, "restore");
+    const { stderr } = await restore(location, "--cluster-id=c1", "--bump-revision=10", "--mark-compacted");
+    expect(stderr).toContain("have seen revision 14");
   });
 
   /** Saves a full backup without an archive, of the history `id`, which was restored from A. */

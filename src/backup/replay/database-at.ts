@@ -2,8 +2,10 @@
 
 import { existsSync } from "node:fs";
 import { formatTime, isInFuture, type Logger } from "#base";
+import { HISTORY_CAUSES, type History } from "#cluster";
 import { OfflineError } from "#offline";
 import { allOrNothing, NodeDisk } from "#storage";
+import { lineageOfArchive, lineageOfBackup } from "../labels.js";
 import { choose } from "./choose.js";
 import type { Inventory } from "./inventory.js";
 import { linesOf, successorsOf } from "./lines.js";
@@ -34,11 +36,12 @@ interface Request extends SourceOptions {
 /**
  * Calls `use` with a verified database file. Temporary files go into the data directory, because its parent
  * may be a small or read-only file system. It is removed again if it was created here and the restore fails.
+ * @param use also gets the history of the state, if the labels know it and the database does not
  */
 export async function withDatabaseAt(
   request: Request,
   logger: Logger,
-  use: (path: string) => Promise<void>,
+  use: (path: string, history: History | undefined) => Promise<void>,
 ): Promise<RestoredPoint> {
   const { snapshotPath, dataDir, point = "newest" } = request;
   const hash = request.skipHashCheck ? "ignored" : "required";
@@ -56,9 +59,11 @@ export async function withDatabaseAt(
     const wanted = await source.routeTo(point);
     try {
       const route = await source.intact(wanted);
+      const labeled = labeledHistory(source, route);
+      const isInDatabase = labeled?.id === (await source.startOf(route)).historyId;
       const { revision, index } = await useEndOf(source, route, logger, (path, reached) => {
         checkBump(source, route, reached, request);
-        return use(path);
+        return use(path, isInDatabase ? undefined : labeled);
       });
       const { history, backup, nextMs } = route;
       const pinned = pinnedArguments(source, route, point, revision, index);
@@ -99,6 +104,17 @@ async function useEndOf(
     await use(path, replayer.revision);
     return { revision: replayer.revision, index };
   });
+}
+
+/** A full backup from before its cluster had a history ID has none, or still that of the cluster's parent. */
+function labeledHistory({ listed }: BackupSource, { history, backup }: Route): History | undefined {
+  if (listed === undefined) return undefined;
+  const { labels } = listed;
+  const lineage =
+    (history && lineageOfArchive(labels, history.clusterId, history.id)) ?? lineageOfBackup(labels, backup);
+  const origin = labels.histories.find(({ id }) => id === lineage?.id);
+  const cause = HISTORY_CAUSES.find((one) => one === origin?.cause) ?? "upgrade";
+  return lineage && { ...lineage, cause, createdMs: origin?.createdMs ?? 0 };
 }
 
 function credibleTime(source: BackupSource, { timeMs }: Route): number | undefined {

@@ -5,7 +5,7 @@
 import { formatTime } from "#base";
 import type { History } from "../archive/index.js";
 import type { Backup } from "../backup-files.js";
-import { type Labels, type Lineage, lineageOfArchive, lineageOfBackup } from "../labels.js";
+import { type Labels, type Lineage, lineageOfArchive, lineageOfBackup, type Origin } from "../labels.js";
 import type { Inventory } from "./inventory.js";
 import type { RestorePoint } from "./types.js";
 
@@ -83,11 +83,12 @@ export function rivalsOf(
 export function successorsOf(inventory: Inventory, backup: string): Line[] {
   const lines = linesOf(inventory);
   const line = lines.find((one) => hasBackup(one, { name: backup }))!;
+  // The oldest known ancestor is a restore if the restored file had no history ID, so it may be any file.
+  const mayDescend = (other: Line): boolean =>
+    rootOf(inventory.labels, other)?.cause === "restore" || !areUnrelated(inventory.labels, line, other);
   return lines.filter(
     (other) =>
-      other === line ||
-      shareHistory(line, other) ||
-      (other.startMs > line.endMs && !areUnrelated(inventory.labels, line, other)),
+      other === line || shareHistory(line, other) || (other.startMs > line.endMs && mayDescend(other)),
   );
 }
 
@@ -113,13 +114,9 @@ export function choicesText(lines: readonly Line[]): string {
 export function areUnrelated(labels: Labels, a: Line, b: Line): boolean {
   if (a.lineage !== undefined && b.lineage !== undefined) return !shareHistory(a, b);
   const [earlier, later] = a.startMs <= b.startMs ? [a, b] : [b, a];
-  const rootId = later.lineage?.ancestors.at(-1) ?? later.lineage?.id;
-  const root = labels.histories.find(({ id }) => id === rootId);
-  if (root?.cause === "bootstrap") {
-    // A new cluster can save a backup before it has its ID. That backup has a label, unlike older ones.
-    const isLabeled = labels.backups.some(({ backup }) => earlier.backups.at(-1)?.name.startsWith(backup));
-    return earlier.endMs < root.createdMs && !isLabeled;
-  }
+  const root = rootOf(labels, later);
+  // A new cluster can save a backup before it has its ID, but then labels that backup again (keeper.ts).
+  if (root?.cause === "bootstrap") return earlier.endMs < root.createdMs;
   const [before, after] = [revisionsOf(earlier), revisionsOf(later)];
   if (before === undefined || after === undefined || later.history?.cause !== "new") return false;
   return (after.first === 1 && before.last > 1) || after.last < before.first;
@@ -135,6 +132,11 @@ function wroteBeside(other: Line, line: Line): boolean {
   const overlapMs = other.endMs - line.startMs;
   if (other.history !== undefined && line.history !== undefined) return overlapMs > OVERLAP_MS;
   return areDistinct(other, line) && overlapMs >= NAME_RESOLUTION_MS;
+}
+
+function rootOf({ histories }: Labels, { lineage }: Line): Origin | undefined {
+  const rootId = lineage?.ancestors.at(-1) ?? lineage?.id;
+  return histories.find(({ id }) => id === rootId);
 }
 
 function shareHistory({ lineage: a }: Line, { lineage: b }: Line): boolean {

@@ -115,6 +115,12 @@ export class Recording {
       this.save(backupLabelPath({ backup, id, spanMs: 0, nonce: "1" }), EMPTY_BYTES);
   }
 
+  /** Labels the full backups so far as those of a cluster without a history ID. */
+  labelWithoutId(): void {
+    for (const backup of this.backups)
+      this.save(backupLabelPath({ backup, id: undefined, spanMs: 0, nonce: "2" }), EMPTY_BYTES);
+  }
+
   /** Writes `periods` full backups, each followed by three segments. */
   async record(periods: number): Promise<this> {
     this.run(60);

@@ -56,6 +56,11 @@ export function parseRecord(json: string): HistoryRecord | undefined {
   return decode(json, record);
 }
 
+/** Returns the value of `HISTORY_KEY`. */
+export function historyBytes(value: History): Uint8Array {
+  return utf8(encode(value));
+}
+
 /** Parses the value of `HISTORY_KEY`. Returns null if it is missing or malformed. */
 export function parseHistory(value: Uint8Array | undefined): History | null {
   return (value && decode(utf8Text(value), history)) ?? null;
@@ -70,5 +75,5 @@ export function historyOfDatabase(backend: Pick<Backend, "get">): History | null
 }
 
 export function writeHistoryToDatabase(backend: Pick<Backend, "put">, value: History): void {
-  backend.put("meta", utf8(HISTORY_KEY), utf8(encode(value)));
+  backend.put("meta", utf8(HISTORY_KEY), historyBytes(value));
 }
