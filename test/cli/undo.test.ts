@@ -378,6 +378,30 @@ describe("from backups", () => {
     expect(await warningOf(restored)).toBe("");
   });
 
+  test("--since with a time that only the parent history has omits none of the cluster's changes", async () => {
+    const [location, dataDir] = ["parent-archive", "since-child"].map((name) => join(directory, name));
+    const parent = await Recording.open(location, 1, { history: "000001-new-aaaaaaaa" });
+    parent.apply(Operation.Put, { key: Buffer.from("/app/a") });
+    await parent.begin();
+    for (let i = 0; i < 2; i++) parent.apply(Operation.Put, { key: Buffer.from("/abandoned") });
+    parent.mark();
+    await parent.archive(false);
+    parent.label("a".repeat(16), "bootstrap");
+    await runOurUtl("snapshot", "restore", location, "--at-revision=2", "--data-dir", dataDir);
+    const { kv, ctl } = await start({ dataDir, backupDir: location, backupContinuous: true });
+    await expect.poll(async () => (await inventoryOf(location)).backups.length).toBe(2);
+    await kv.delete("/app/a");
+    for (let i = 0; i < 2; i++) await kv.put("/other", "");
+    await kv.compact(5);
+    const since = `--since=${new Date(parent.timeMs).toISOString()}`;
+    await expect
+      .poll(() => ctl("history", "/app/", since, "--from", location), { interval: 500 })
+      .toMatchObject({
+        stdout: expect.stringContaining("deleted"),
+        stderr: expect.stringContaining("--since cannot be applied: only the backups of the earlier history"),
+      });
+  });
+
   test("after a snapshot file and a gap, only missing keys come back by default", async () => {
     const { client, kv, ctl, keys } = await start();
     await expect.poll(() => hasHistoryId(client)).toBe(true);

@@ -129,10 +129,10 @@ function argumentsFor(part: Beginning["earlier"][number]): string {
   return `--history ${history} --until-revision ${to.revision}  (${formatTime(from.timeMs)} to ${formatTime(to.timeMs)})`;
 }
 
-/** Returns undefined if no source knows the time, as when it is before the members started. */
+/** Returns undefined if the revision at that time is unknown, as when it is before the members started. */
 async function startOf(past: Past, since: Point, { streams }: Context): Promise<number | undefined> {
   try {
-    return await past.revisionOf(since);
+    return await past.startOf(since);
   } catch (error) {
     if (!(error instanceof ExitError) || "revision" in since) throw error;
     streams.err(

@@ -77,6 +77,22 @@ export class Past {
     return ((await this.inCluster(point)) ?? (await this.inBackups(point))).revision;
   }
 
+  /**
+   * Returns the revision after which the changes since a point begin.
+   * @throws ExitError for a time that only an ancestor has, whose revisions this cluster may have used again
+   */
+  async startOf(point: Point): Promise<number> {
+    const { revision, backups } = (await this.inCluster(point)) ?? (await this.inBackups(point));
+    if (backups === undefined) return revision;
+    const historyId = await orExit(ExitCode.IO, () => backups.reader.historyIdAt({ revision }));
+    const [, ...ancestors] = await this.cluster.historyIds();
+    if (!ancestors.some((id) => id === historyId)) return revision;
+    throw new ExitError(
+      ExitCode.Error,
+      `only the backups of the earlier history ${historyId} have that time, and the cluster may have used their revisions again`,
+    );
+  }
+
   /** Yields the selected keys in ascending order. */
   async *keysAt({ revision, backups }: Omit<Found, "timeMs">): AsyncGenerator<KeyValue, void> {
     const keys = backups
