@@ -2,6 +2,7 @@
 
 import {
   copyFileSync,
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -38,7 +39,7 @@ afterEach(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-async function start(backupDir: string): Promise<string> {
+async function start(backupDir: string, dataDir?: string): Promise<string> {
   const logger = new ZapShapedLogger("warn", "json", { write: (line) => void lines.push(line) });
   etcd = await Etcd.start(
     {
@@ -47,8 +48,9 @@ async function start(backupDir: string): Promise<string> {
       backupDir,
       backupIntervalMs: 1000,
       backupKeep: 2,
+      ...(dataDir && { dataDir }),
     },
-    { memory: true, logger },
+    { memory: dataDir === undefined, logger },
   );
   return `http://127.0.0.1:${etcd.clientPort()}`;
 }
@@ -118,6 +120,28 @@ test("a partitioned member saves no backup, because the others may have moved on
   expect(await newest()).toBe(last);
   cluster.heal();
   await expect.poll(newest).not.toBe(last);
+});
+
+test("a copy of the only member's disk keeps the backup that the original saved later", async () => {
+  const [original, copy] = [join(root, "original"), join(root, "copy")];
+  const runUntilSaved = async (dataDir: string, count: number): Promise<void> => {
+    const seen = new Set((await backupsIn(root)).map(({ name }) => name));
+    const wanted = seen.size + count;
+    await start(root, dataDir);
+    await until(async () => {
+      for (const { name } of await backupsIn(root)) seen.add(name);
+      return seen.size >= wanted;
+    });
+    await etcd?.stop();
+  };
+  await runUntilSaved(original, 1);
+  cpSync(original, copy, { recursive: true });
+  await runUntilSaved(original, 1);
+  expect(lines.join()).not.toContain("a copy of this cluster's data");
+  const [{ name }] = await backupsIn(root);
+  await runUntilSaved(copy, 3);
+  expect(lines.join()).toContain("a copy of this cluster's data");
+  expect(existsSync(join(root, name))).toBe(true);
 });
 
 const BYTES = Buffer.alloc(3_000_000, "database ");

@@ -16,6 +16,7 @@ import { memberLogOf } from "./archive/member-log.js";
 import { HISTORY_ID_WAIT_MS } from "./archive/schedule.js";
 import { BackupBucket, type Bucket } from "./backup-bucket.js";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
+import { watchAlone } from "./divergence.js";
 import { OUT_OF_TURN_MAX, type Turn, turnOf } from "./due.js";
 import { Keeper } from "./keeper.js";
 import type { Policy } from "./retention.js";
@@ -156,6 +157,7 @@ export class Backups {
   ) {
     const { archiveStore, encoding, intervalMs, random } = settings;
     this.figures.intervalMs = intervalMs;
+    const aloneAfter = watchAlone(server);
     this.keeper = new Keeper({
       store: destination.store,
       clusterId: server.booted.clusterId.toString(16),
@@ -163,6 +165,7 @@ export class Backups {
       history: () => server.history.current,
       isClosed: () => this.isClosed,
       followed: () => this.archiver?.followed ?? [],
+      evidence: () => ({ aloneAfter: aloneAfter(), foreign: this.archiver?.foreignNames ?? [] }),
       clock,
       logger,
       random,
@@ -324,7 +327,7 @@ export class Backups {
         image,
         madeAt,
         () => this.isClosed,
-        (wanted) => keeper.claim(wanted),
+        (wanted) => keeper.claim(wanted, mark.index),
       );
       if (name !== undefined && directory !== undefined)
         await archiver?.addBase(directory, { ...mark, name });

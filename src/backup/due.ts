@@ -6,13 +6,13 @@
 
 import type { Backup } from "./backup-files.js";
 import { type Holdings, type Owner, Ownership } from "./ownership.js";
-import { isInFuture, type Policy } from "./retention.js";
+import { copiesOf, isInFuture, type Policy } from "./retention.js";
 
 /** How many backups beyond --backup-keep may be saved out of turn within `keep` intervals. */
 export const OUT_OF_TURN_MAX = 10;
 
 export interface Turn {
-  /** The backups that stand for this history, newest first. */
+  /** The backups that stand for this history, in any format, newest first. */
   readonly own: readonly Backup[];
   readonly isInTurn: boolean;
   readonly allowsOutOfTurn: boolean;
@@ -28,7 +28,9 @@ export function turnOf(
 ): Turn {
   const { keep, intervalMs } = policy;
   const ownership = new Ownership(holdings, owner);
-  const backups = holdings.backups.filter((backup) => backup.bytes > 0 && !isInFuture(backup, policy, nowMs));
+  const backups = [...holdings.backups, ...copiesOf(holdings)]
+    .filter((backup) => backup.bytes > 0 && !isInFuture(backup, policy, nowMs))
+    .sort((a, b) => b.madeAt - a.madeAt);
   // Without an ID, the members that share a location can take turns only by trusting the cluster ID.
   const own = backups.filter(({ name }) => {
     const id = ownership.ofBackup(name);

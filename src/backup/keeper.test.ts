@@ -51,7 +51,9 @@ class Member {
   readonly own = new Set<string>();
   keeper!: Keeper;
   directory = "";
-  private index = 0;
+  index = 0;
+  /** The directories that the archiver has found to be of another log. */
+  foreign: string[] = [];
   private startedAtMs = 0;
 
   constructor(
@@ -75,12 +77,14 @@ class Member {
     const { world } = this;
     const logger: Logger = { ...SILENT, warn: (message) => void this.warnings.push(message) };
     this.startedAtMs = world.nowMs;
+    const aloneAfter = this.index;
     this.keeper = new Keeper({
       store: this.store,
       clusterId: "c",
       policy: this.policy,
       history: () => this.history,
       followed: () => [`archive-c/${this.directory}`],
+      evidence: () => ({ aloneAfter, foreign: this.foreign }),
       isClosed: () => false,
       clock: { now: () => world.nowMs, wallTime: () => world.nowMs },
       logger,
@@ -98,7 +102,7 @@ class Member {
     const lacksBase = !world.spans().some((span) => span.directory === this.directory);
     if (!savesBackups || !(turn.isInTurn || (lacksBase && turn.allowsOutOfTurn))) return;
     const name = backupName("c", timeMs);
-    if (!(await keeper.claim(name))) return;
+    if (!(await keeper.claim(name, index))) return;
     this.own.add(stemOf(name));
     world.files.set(name, CONTENT);
     world.files.set(basePath(directory, { name, index, revision: index, timeMs }), CONTENT);
@@ -228,14 +232,42 @@ test("a member that restarts with --force-new-cluster in a loop fills nothing, a
   expect([world.backups.length, world.files.size, member.warnings]).toEqual([3, 13, []]);
 });
 
+test.each(["a later backup", "the archive"])(
+  "a copy of the data keeps the original's files, also after a restart, if %s shows that it has diverged",
+  async (proof) => {
+    const { world, member } = alone();
+    await member.run(1);
+    const copy = new Member(world, member.history, member.policy);
+    copy.index = member.index;
+    copy.restart();
+    await member.step(proof === "a later backup");
+    if (proof === "the archive") copy.foreign = [member.directory];
+    const newest = world.backups.at(-1)!;
+    world.nowMs += INTERVAL_MS;
+    await copy.run(2);
+    copy.foreign = [];
+    copy.restart();
+    await copy.run(6);
+    expect([world.backups.length, world.backups[0]]).toEqual([3, newest]);
+    expect(world.spans()[0]).toMatchObject({ directory: member.directory });
+    expect(copy.warnings[0]).toBe("a copy of this cluster's data has written to the backup location");
+    expect(copy.keeper.unmanaged).toBeGreaterThan(0);
+
+    for (const name of world.files.keys())
+      if (name === newest || name.includes(`/${member.directory}/`)) world.files.delete(name);
+    await copy.run(3);
+    expect([...world.files.keys()].filter((name) => name.includes("diverged"))).toEqual([]);
+  },
+);
+
 test("of two clusters that want the same name at once, at most one gets it", async () => {
   const { world, member } = alone();
   const other = new Member(world, world.origin("bootstrap"), member.policy);
   const name = backupName("c", world.nowMs);
-  const claims = await Promise.all([member.keeper.claim(name), other.keeper.claim(`${name}.gz`)]);
+  const claims = await Promise.all([member.keeper.claim(name, 1), other.keeper.claim(`${name}.gz`, 1)]);
   expect(claims).toContain(false);
   const next = backupName("c", world.nowMs + 1000);
-  expect([await member.keeper.claim(next), await other.keeper.claim(next)]).toEqual([true, false]);
+  expect([await member.keeper.claim(next, 1), await other.keeper.claim(next, 1)]).toEqual([true, false]);
   expect(lineageOfBackup(labelsOf([...world.files.keys()]), next)?.id).toBe(member.history?.id);
 });
 

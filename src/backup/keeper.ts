@@ -8,9 +8,11 @@ import { type Clock, errorText, type Logger, systemErrorText } from "#base";
 import { listGroup, listHistories, listHistory, listNewest } from "./archive/listing.js";
 import { archiveDirectory, lastPart } from "./archive/names.js";
 import { type Backup, backupOf, madeAtOf, stemOf } from "./backup-files.js";
+import { type Evidence, newlyDiverged } from "./divergence.js";
 import {
   archiveLabelPath,
   backupLabelPath,
+  divergedLabelPath,
   historyLabelPath,
   isNamedAfter,
   type Labels,
@@ -30,6 +32,7 @@ const NAMES_IN_LOG_MAX = 100;
 
 const NOT_DELETED = "cannot delete old backups";
 const NOT_LABELED = "cannot record the history of the backups";
+const DIVERGED = "a copy of this cluster's data has written to the backup location";
 const DENIED = "access to a part of the backup location is denied";
 
 export interface KeeperOptions {
@@ -43,6 +46,8 @@ export interface KeeperOptions {
   readonly history: () => Origin | null;
   /** The paths of the archive's directories that this process has followed. */
   readonly followed: () => Iterable<string>;
+  /** What shows that a file with this history's ID is not of this member's log. */
+  readonly evidence: () => Evidence;
   /** Tells how old a listing is, and which backups are dated in the future. */
   readonly clock: Pick<Clock, "now" | "wallTime">;
   /** Receives the files that are left alone, and what cannot be labeled or deleted. */
@@ -64,8 +69,12 @@ export class Keeper {
   private listed: { readonly holdings: Holdings; readonly key: string; readonly atMs: number } | undefined;
   /** The warnings that are in force. Each is logged once. */
   private readonly warned = new Set<string>();
+  /** Begins the nonces of this process. */
+  private readonly run: string;
 
-  constructor(private readonly options: KeeperOptions) {}
+  constructor(private readonly options: KeeperOptions) {
+    this.run = options.random().toString(16).padStart(8, "0");
+  }
 
   get owner(): Owner {
     const { clusterId, history, followed } = this.options;
@@ -87,12 +96,13 @@ export class Keeper {
   /**
    * Labels a backup that is about to get its name. Names have a resolution of one second, so two members may
    * want the same one. Each writes its label before it looks for the other's, so at most one of them goes on.
+   * @param index of the last entry in the backup
    * @returns false if the name is taken
    */
-  async claim(name: string): Promise<boolean> {
+  async claim(name: string, index: number): Promise<boolean> {
     const { store } = this.options;
     const stem = stemOf(name);
-    const [path, hasId] = [this.labelOf(stem), this.options.history() !== null];
+    const [path, hasId] = [this.labelOf(stem, index), this.options.history() !== null];
     await this.labelHistory(this.listed?.holdings.labels ?? NO_LABELS);
     await this.writeLabel(path);
     const hasRival = (await this.listLabels()).backups.some(
@@ -139,7 +149,7 @@ export class Keeper {
     for (const path of (await this.unlessDenied(listHistories(store, clusterId), [])).reverse())
       directories.push(...(await this.unlessDenied(this.listDirectory(path), [])));
     const files = await this.listFiles();
-    const holdings = { ...files, directories, labels: await this.listLabels() };
+    const holdings = await this.withDiverged({ ...files, directories, labels: await this.listLabels() });
     const key = this.keyOf(files);
     await this.addMissingLabels(holdings);
     this.listed = { holdings, key, atMs: clock.now() };
@@ -166,22 +176,45 @@ export class Keeper {
 
   private async listLabels(): Promise<Labels> {
     const { store, clusterId } = this.options;
-    const { histories, backups, archives } = await this.unlessDenied(loadLabels(store), NO_LABELS);
+    const { histories, backups, archives, diverged } = await this.unlessDenied(loadLabels(store), NO_LABELS);
     const isOurs = (label: { clusterId: string }): boolean => label.clusterId === clusterId;
     return {
       histories: histories.filter(isOurs),
       backups: backups.filter(isOurs),
       archives: archives.filter(isOurs),
+      diverged: diverged.filter(isOurs),
     };
   }
 
   private keyOf({ backups, unrecognized }: Files): string {
     const { history, followed } = this.owner;
-    return JSON.stringify([history?.id, [...followed], backups, unrecognized]);
+    return JSON.stringify([history?.id, [...followed], this.options.evidence(), backups, unrecognized]);
   }
 
   private planFor(holdings: Holdings): Plan {
     return planRetention(holdings, this.owner, this.options.policy, this.options.clock.wallTime());
+  }
+
+  /** Labels the files that have diverged. They count as labeled even if that fails. */
+  private async withDiverged(holdings: Holdings): Promise<Holdings> {
+    const { clusterId, evidence, logger, store } = this.options;
+    const names = newlyDiverged(holdings, this.owner, evidence(), this.run);
+    const added = names.map((name) => ({ path: divergedLabelPath(clusterId, name), clusterId, name }));
+    if (added.length > 0 && !this.warned.has(DIVERGED)) {
+      this.warned.add(DIVERGED);
+      logger.warn(DIVERGED, {
+        location: store.location,
+        names: names.slice(0, NAMES_IN_LOG_MAX).join(" "),
+        remedy:
+          "if this member runs on an old disk, these files have the writes that it lacks; otherwise give each copy of the data its own backup location",
+      });
+    }
+    try {
+      for (const { path } of added) await this.writeLabel(path);
+    } catch (error) {
+      this.warnOnce(NOT_LABELED, error, "make the backup location writable");
+    }
+    return { ...holdings, labels: { ...holdings.labels, diverged: [...holdings.labels.diverged, ...added] } };
   }
 
   /** Records what only this process knows: the files that it wrote or followed before it had an ID. */
@@ -218,10 +251,10 @@ export class Keeper {
       await this.writeLabel(historyLabelPath(clusterId, history));
   }
 
-  private labelOf(stem: string): string {
+  private labelOf(stem: string, index?: number): string {
     const { history, policy, random } = this.options;
-    const [spanMs, nonce] = [policy.keep * policy.intervalMs, random().toString(16)];
-    return backupLabelPath({ backup: `${stem}.db`, id: history()?.id, spanMs, nonce });
+    const [spanMs, nonce] = [policy.keep * policy.intervalMs, this.run + random().toString(16)];
+    return backupLabelPath({ backup: `${stem}.db`, id: history()?.id, spanMs, nonce, index });
   }
 
   private async writeLabel(path: string): Promise<void> {

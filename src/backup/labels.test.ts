@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import {
   archiveLabelPath,
   backupLabelPath,
+  divergedLabelPath,
   historyLabelPath,
   labelsOf,
   lineageOf,
@@ -23,6 +24,16 @@ test("the names of labels are those of the format", () => {
     `.histories/backup-c-20260102T030405Z-${B}-3000-1f`,
     ".histories/backup-c-20260102T030405Z-none-3000-1f",
   ]);
+});
+
+test("a label has the index of its backup, or says that a file has diverged", () => {
+  const indexed = backupLabelPath({ backup: BACKUP, id: B, spanMs: 3000, nonce: "1f", index: 12 });
+  const diverged = divergedLabelPath("c", "000001-new-bbbbbbbb");
+  expect([indexed, diverged]).toEqual([`${labelOf(B)}-12`, ".histories/diverged-c-000001-new-bbbbbbbb"]);
+  expect(labelsOf([`${indexed}.gz`, `${diverged}.gz`])).toMatchObject({
+    backups: [{ nonce: "1f", index: 12 }],
+    diverged: [{ name: "000001-new-bbbbbbbb" }],
+  });
 });
 
 test.each(["", ".gz"])("a backup has its history when all files have the suffix '%s'", (suffix) => {

@@ -3,8 +3,10 @@
 // They are in a hidden directory, because scripts and older releases rely on the names of all other files.
 //
 //   .histories/history-CLUSTER-ID-CAUSE-CREATED[-ANCESTOR]...    where a history came from
-//   .histories/backup-CLUSTER-TIME-ID-SPAN-NONCE                 the history of etcd-CLUSTER-TIME.db
+//   .histories/backup-CLUSTER-TIME-ID-SPAN-NONCE[-INDEX]         the history of etcd-CLUSTER-TIME.db
 //   .histories/archive-CLUSTER-DIRECTORY-ID                      that of a directory that is not named after it
+//   .histories/diverged-CLUSTER-NAME                             a backup or directory that is not of the same
+//                                                                log as all others with its history ID
 
 import type { BackupStore } from "./store/index.js";
 
@@ -17,8 +19,10 @@ const NO_ID = "none";
 
 // Another program may have compressed a label, which adds a suffix.
 const HISTORY = /^history-([0-9a-f]+)-([0-9a-f]{16})-([a-z-]+)-(\d+)((?:-[0-9a-f]{16})*)(?:\..*)?$/;
-const BACKUP = /^backup-([0-9a-f]+)-(\d{8}T\d{6}Z)-([0-9a-f]{16}|none)-(\d+)-([0-9a-f]+)(?:\..*)?$/;
+const BACKUP =
+  /^backup-([0-9a-f]+)-(\d{8}T\d{6}Z)-([0-9a-f]{16}|none)-(\d+)-([0-9a-f]+)(?:-(\d+))?(?:\..*)?$/;
 const ARCHIVE = /^archive-([0-9a-f]+)-(\d+-[a-z]+-[0-9a-f]{8})-([0-9a-f]{16})(?:\..*)?$/;
+const DIVERGED = /^diverged-([0-9a-f]+)-([^.]+)(?:\..*)?$/;
 
 /** A history, and those that it descends from. */
 export interface Lineage {
@@ -51,6 +55,8 @@ export interface BackupLabel extends Label {
   readonly spanMs: number;
   /** Random hex digits, which tell apart the labels of members that want the same name. */
   readonly nonce: string;
+  /** The index of the last entry in the backup, if it is known. */
+  readonly index?: number | undefined;
 }
 
 export interface ArchiveLabel extends Label {
@@ -59,13 +65,19 @@ export interface ArchiveLabel extends Label {
   readonly id: string;
 }
 
+export interface DivergedLabel extends Label {
+  /** The stem of a backup, or the name of a directory of the archive. */
+  readonly name: string;
+}
+
 export interface Labels {
   readonly histories: readonly HistoryLabel[];
   readonly backups: readonly BackupLabel[];
   readonly archives: readonly ArchiveLabel[];
+  readonly diverged: readonly DivergedLabel[];
 }
 
-export const NO_LABELS: Labels = { histories: [], backups: [], archives: [] };
+export const NO_LABELS: Labels = { histories: [], backups: [], archives: [], diverged: [] };
 
 /** Lists the labels of all clusters at a location. */
 export async function loadLabels(store: Pick<BackupStore, "list">): Promise<Labels> {
@@ -87,13 +99,15 @@ export function labelsOf(paths: readonly string[]): Labels {
       createdMs: Number(created),
       ancestors: ancestors.split("-").slice(1),
     })),
-    backups: parse(BACKUP, ([clusterId, time, id, span, nonce]) => ({
+    backups: parse(BACKUP, ([clusterId, time, id, span, nonce, index]) => ({
       backup: `etcd-${clusterId}-${time}.db`,
       id: id === NO_ID ? undefined : id,
       spanMs: Number(span),
       nonce,
+      index: index === undefined ? undefined : Number(index),
     })),
     archives: parse(ARCHIVE, ([, directory, id]) => ({ directory, id })),
+    diverged: parse(DIVERGED, ([, name]) => ({ name })),
   };
 }
 
@@ -138,14 +152,24 @@ export function historyLabelPath(clusterId: string, { id, cause, createdMs, ance
   return `${LABELS_DIRECTORY}/history-${parts.join("-")}`;
 }
 
-export function backupLabelPath({ backup, id, spanMs, nonce }: Omit<BackupLabel, keyof Label>): string {
+export function backupLabelPath({
+  backup,
+  id,
+  spanMs,
+  nonce,
+  index,
+}: Omit<BackupLabel, keyof Label>): string {
   const clusterAndTime = backup.slice("etcd-".length, backup.indexOf("."));
   const span = Math.min(Math.ceil(spanMs), Number.MAX_SAFE_INTEGER);
-  return `${LABELS_DIRECTORY}/backup-${clusterAndTime}-${id ?? NO_ID}-${span}-${nonce}`;
+  return `${LABELS_DIRECTORY}/backup-${clusterAndTime}-${id ?? NO_ID}-${span}-${nonce}${index === undefined ? "" : `-${index}`}`;
 }
 
 export function archiveLabelPath({ clusterId, directory, id }: Omit<ArchiveLabel, "path">): string {
   return `${LABELS_DIRECTORY}/archive-${clusterId}-${directory}-${id}`;
+}
+
+export function divergedLabelPath(clusterId: string, name: string): string {
+  return `${LABELS_DIRECTORY}/diverged-${clusterId}-${name}`;
 }
 
 function onlyLineage(labels: Labels, ids: readonly string[]): Lineage | undefined {

@@ -4,7 +4,8 @@
 // There are three proofs: a label with the member's history ID, an archive whose last entry is in the member's
 // log, and having written the file. A history also inherits the files of the one that it continues through
 // --force-new-cluster. It inherits nothing through a restore, which is also how a test cluster is made from
-// the backup of a cluster that is still running.
+// the backup of a cluster that is still running. A label is no proof for a file that has diverged
+// (divergence.ts).
 
 import type { Base, SegmentFile } from "./archive/index.js";
 import { type Backup, stemOf } from "./backup-files.js";
@@ -52,6 +53,7 @@ export class Ownership {
   private readonly ofDirectories = new Map<string, string | undefined>();
   private readonly ofBases = new Map<string, string>();
   private readonly ofBackups = new Map<string, string | undefined>();
+  private readonly diverged: ReadonlySet<string>;
 
   constructor(
     private readonly holdings: Holdings,
@@ -59,9 +61,15 @@ export class Ownership {
   ) {
     const { history, followed, clusterId } = owner;
     this.ownId = history?.id ?? OWN;
+    this.diverged = new Set(holdings.labels.diverged.map(({ name }) => name));
+    const idOf = (name: string): string | undefined => {
+      if (followed.has(name)) return this.ownId;
+      if (this.diverged.has(name)) return CONTESTED;
+      if (history !== null && isNamedAfter(name, history.id)) return this.ownId;
+      return lineageOfArchive(holdings.labels, clusterId, name)?.id;
+    };
     for (const { name, bases } of holdings.directories) {
-      const isOwn = followed.has(name) || (history !== null && isNamedAfter(name, history.id));
-      const id = isOwn ? this.ownId : lineageOfArchive(holdings.labels, clusterId, name)?.id;
+      const id = idOf(name);
       this.ofDirectories.set(name, id);
       if (id !== undefined) for (const base of bases) this.ofBases.set(stemOf(base.name), id);
     }
@@ -78,8 +86,10 @@ export class Ownership {
     const stem = stemOf(name);
     if (!this.ofBackups.has(stem)) {
       const [labeled, rival] = idsOfBackup(this.holdings.labels, `${stem}.db`);
-      const unlabeled = this.owner.written.has(stem) ? this.ownId : this.ofBases.get(stem);
-      this.ofBackups.set(stem, rival === undefined ? (labeled ?? unlabeled) : CONTESTED);
+      const isWritten = this.owner.written.has(stem);
+      const unlabeled = isWritten ? this.ownId : this.ofBases.get(stem);
+      const hasDiverged = !isWritten && (this.diverged.has(stem) || unlabeled === CONTESTED);
+      this.ofBackups.set(stem, rival !== undefined || hasDiverged ? CONTESTED : (labeled ?? unlabeled));
     }
     return this.ofBackups.get(stem);
   }

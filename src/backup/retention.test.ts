@@ -147,6 +147,8 @@ test.each<[string, Location, [number, boolean, boolean]]>([
   ["a backup is in turn after the interval, whatever another history saves", { backups: "10a 69d", now: 70 }, [1, true, true]],
   ["a new history may save its first backup out of turn", { backups: "10 20d", now: 21 }, [0, false, true]],
   ["without an ID, unlabeled backups count as the cluster's", { backups: "10 20d", now: 21, causes: [["none", 0]] }, [1, false, true]],
+  ["a backup in an unknown format counts", { backups: "10a.zst", now: 69 }, [1, false, true]],
+  ["a checksum file does not count", { backups: "10a 60a.sha256", now: 70 }, [1, true, true]],
   ["backups out of turn are limited", { backups: LOOP }, [13, false, false]],
   ["another cluster's schedule does not use up that limit", { backups: LOOP.replaceAll("a", "d") }, [0, false, true]],
 ])("%s", (_, location, expected) => {

@@ -53,7 +53,7 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
   const expired = managed.filter(
     ({ name, madeAt }) => ages.isExpired(madeAt, ownership.ofBackup(name)) && !needed.has(stemOf(name)),
   );
-  const copies = holdings.unrecognized.filter(({ bytes }) => bytes >= COPY_BYTES_MIN);
+  const copies = copiesOf(holdings);
   const remaining = stemsOf([...holdings.backups.filter((backup) => !expired.includes(backup)), ...copies]);
   const isGone = (name: string, id: string | undefined): boolean =>
     !remaining.has(stemOf(name)) && ages.isExpired(madeAtOf(name), id);
@@ -81,6 +81,11 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
     ],
     unmanaged: unmanagedOf(holdings, copies, owner, ownership, policy, nowMs),
   };
+}
+
+/** Returns the backups that another program has converted to an unknown format. */
+export function copiesOf({ unrecognized }: Holdings): Backup[] {
+  return unrecognized.filter(({ bytes }) => bytes >= COPY_BYTES_MIN);
 }
 
 /** Whether a backup was dated by a clock that was ahead. One interval allows for clock skew. */
@@ -166,7 +171,7 @@ function cutOf(
   return { ...cut, beforeIndex: Math.min(tip?.last ?? 0, ...held.map(({ index }) => index)) };
 }
 
-/** Returns the labels of directories that are gone, and of the oldest ancestors if nothing is left of them. */
+/** Returns the labels of files that are gone, and of the oldest ancestors if nothing is left of them. */
 function unusedLabels({ labels, directories }: Holdings, ownership: Ownership): string[] {
   const names = new Set(directories.map(({ name }) => name));
   const used = new Set([
@@ -175,7 +180,9 @@ function unusedLabels({ labels, directories }: Holdings, ownership: Ownership): 
   ]);
   const ancestors = [...ownership.inherited.keys()];
   const unused = new Set(ancestors.slice(ancestors.findLastIndex((id) => used.has(id)) + 1));
+  const stems = new Set(labels.backups.map(({ backup }) => stemOf(backup)));
   return [
+    ...labels.diverged.filter(({ name }) => !names.has(name) && !stems.has(name)),
     ...labels.archives.filter(({ id, directory }) => ownership.manages(id) && !names.has(directory)),
     ...labels.histories.filter(({ id }) => unused.has(id)),
   ].map(({ path }) => path);

@@ -329,6 +329,25 @@ test("a writer notices that the archive was deleted between two listings, and as
   expect([writer.missed, await writer.archiver.lacksBase(backups)]).toEqual([1, true]);
 });
 
+test("a member notices that the base of its directory was deleted", async () => {
+  const cluster = await started(1);
+  const [{ archiver }] = cluster.members;
+  const backups = [{ name: "etcd-first" }];
+  expect(await archiver.lacksBase(backups)).toBe(false);
+  cluster.files.delete((await cluster.catalog())[0].bases[0].path);
+  expect(await archiver.lacksBase(backups)).toBe(true);
+});
+
+test("a backup from before the archive was deleted is no base of the next directory", async () => {
+  const cluster = await started(1);
+  const [{ archiver }] = cluster.members;
+  const directory = archiver.directory!;
+  cluster.files.clear();
+  await cluster.run(PROMISED_MS, () => cluster.commit());
+  await archiver.addBase(directory, { name: "etcd-slow", index: 1, revision: 1, timeMs: cluster.timeMs });
+  expect(await archiver.lacksBase([{ name: "etcd-first" }, { name: "etcd-slow" }])).toBe(true);
+});
+
 test("a member ignores the segments that the writer reports for another location", async () => {
   const cluster = await started(2);
   await cluster.run(20_000, () => cluster.commit());
@@ -354,6 +373,8 @@ test.each([0, 1000, 2000, 3000])(
     const entries = first.segments.flatMap((file) => decodeSegment(one.files.get(file.path)!, file).entries);
     expect(entries.filter(({ data }) => Buffer.from(data).includes("b"))).toEqual([]);
     expect(second.segments.at(-1)?.last).toBeGreaterThan(two.entries.length - 100);
+    const { followed, foreignNames } = two.members[0].archiver;
+    expect([followed, foreignNames]).toEqual([[`archive-c/${second.id}`], [first.id]]);
   },
 );
 

@@ -106,7 +106,14 @@ export class Archiver {
 
   /** The directories that this process has found to be of its own log and history. */
   get followed(): string[] {
-    return [...this.recognized].filter((directory) => this.mayContinue(directory));
+    return [...this.recognized].filter(
+      (directory) => this.mayContinue(directory) && !this.foreign.has(directory),
+    );
+  }
+
+  /** The names of the directories that end with an entry which is not in this member's log. */
+  get foreignNames(): string[] {
+    return [...this.foreign].map(lastPart);
   }
 
   /** How long ago this member applied the oldest entry that it has not seen in the archive. */
@@ -148,7 +155,8 @@ export class Archiver {
   async lacksBase(backups: readonly { readonly name: string }[]): Promise<boolean> {
     await this.saveBase();
     const { directory } = this;
-    if (directory === undefined || this.hasBase(backups)) return false;
+    if (directory === undefined) return false;
+    // What was seen earlier may have been deleted since.
     const { bases } = await listHistory(this.options.store, directory);
     if (directory === this.directory) this.bases = new Set(bases.map(({ name }) => stemOf(name)));
     return !this.hasBase(backups);
@@ -374,7 +382,9 @@ export class Archiver {
     if (!mayBegin(log.place(), isGap, clock.now() - this.blockedSinceMs)) return false;
     const id = log.history()?.id;
     if (id === undefined && clock.now() - this.startedAtMs < HISTORY_ID_WAIT_MS) return false;
-    const number = (parseHistoryId(lastPart(newest ?? ""))?.number ?? 0) + 1;
+    // The name of a deleted directory is not used again, because a backup in progress would become its base.
+    const numberOf = (path = ""): number => parseHistoryId(lastPart(path))?.number ?? 0;
+    const number = Math.max(numberOf(newest), numberOf(this.directory)) + 1;
     const name = historyId(
       number,
       isGap ? "gap" : "new",
@@ -420,6 +430,7 @@ export class Archiver {
     if (directory !== this.directory) this.bases = new Set();
     this.directory = directory;
     this.recognized.add(directory);
+    this.foreign.delete(directory);
   }
 
   private see(tip: SegmentFile): void {
