@@ -26,7 +26,6 @@ export * from "./text-files.js";
 export * from "./thrown.js";
 export * from "./ticks.js";
 export { CLOCK_SKEW_MS, formatTime, isInFuture, markAt } from "./times.js";
-export * from "./turns.js";
 export * from "./url.js";
 export * from "./wire.js";
 export * from "./work-queue.js";

@@ -35,6 +35,15 @@ export class Ring<T> {
     return item;
   }
 
+  /** Removes and returns the newest item, or undefined when empty. */
+  pop(): T | undefined {
+    if (this.length === 0) return undefined;
+    const at = (this.head + --this.length) & this.mask;
+    const item = this.slots[at];
+    this.slots[at] = undefined;
+    return item;
+  }
+
   /** The item at `offset` from the oldest (0-based), or undefined past the end. */
   peek(offset = 0): T | undefined {
     return offset < this.length ? this.slots[(this.head + offset) & this.mask] : undefined;

@@ -61,7 +61,7 @@ export class Etcd {
     this.peers = parts.peers;
     this.certificates = parts.certificates;
     this.rpc = createRpcServer(config, this.server, logger);
-    this.recipes = new Recipes(this.rpc, () => this.server.replica.isLearner, auditLog !== undefined);
+    this.recipes = new Recipes(this.rpc, () => this.server.replica.isLearner);
     this.backups = Backups.of(config, parts.server, NODE_CLOCK, logger);
     this.spans = config.tracing.enabled ? new SpanExporter(config.tracing, logger) : undefined;
     parts.failure.listen(() => {
@@ -199,7 +199,7 @@ export class Etcd {
 
   private guardMemory(limit: MemoryLimit, plan: MemoryPlan): MemoryGuard {
     const connections = this.rpc.group;
-    connections.requestBytesMax = plan.requestBytes;
+    connections.requests.limit = plan.requestBytes;
     const member = { store: this.server.state.store, connections };
     this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
     this.memoryGuard.start();

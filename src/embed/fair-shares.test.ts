@@ -1,8 +1,12 @@
 // Tests fair scheduling and the slow-request log with real members. Order is measured in revisions, not in
 // time.
 
+import { fromBinary } from "@bufbuild/protobuf";
 import { afterEach, expect, test } from "vitest";
+import { op } from "#client";
 import { ZapShapedLogger } from "#observability";
+import { lockpb, messageBytes } from "#proto";
+import { dial } from "#rpc";
 import { Etcd } from "./etcd.js";
 
 const open: { stop(): Promise<void> }[] = [];
@@ -29,6 +33,46 @@ test.each(["leader", "follower"])(
     expect(last - header.revision).toBeGreaterThan(flood.length / 4);
   },
 );
+
+const ALONE = { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"], logLevel: "error" as const };
+
+/** Takes a lock through the Lock service, from the loopback address. Returns the revision of the response. */
+async function lockAt(etcd: Etcd, name: string): Promise<number> {
+  const connection = await dial({ address: { host: "127.0.0.1", port: etcd.clientPort() } });
+  try {
+    const request = messageBytes(lockpb.LockRequestSchema, { name: Buffer.from(name) });
+    const response = await connection.unary("/v3lockpb.Lock/Lock", request);
+    return Number(fromBinary(lockpb.LockResponseSchema, response).header?.revision);
+  } finally {
+    connection.close();
+  }
+}
+
+test("a lock overtakes the large transactions of another client", async () => {
+  const etcd = await Etcd.start(ALONE, { memory: true });
+  open.push(etcd);
+  const { kv } = etcd.client();
+  await Promise.all(Array.from({ length: 500 }, (_, i) => kv.put(`big/${i}`, "x")));
+  await lockAt(etcd, "warm");
+  const sorted = op.get("big/", { prefix: true, limit: 1, sort: { by: "value" } });
+  const success = [...Array.from({ length: 20 }, () => sorted), op.put("greedy", "x")];
+  const flood = Array.from({ length: 150 }, () => kv.txn({ success }, { timeoutMs: 100_000 }));
+  await Promise.race(flood);
+  const locked = await lockAt(etcd, "light");
+  const last = Math.max(...(await Promise.all(flood)).map((response) => response.header.revision));
+  expect(last - locked).toBeGreaterThan(flood.length / 4);
+});
+
+test("a throttle for an address also delays the locks that it takes", async () => {
+  const etcd = await Etcd.start(
+    { ...ALONE, clientLimits: ["address=127.0.0.1;requests=50"] },
+    { memory: true },
+  );
+  open.push(etcd);
+  await Promise.all(Array.from({ length: 12 }, (_, i) => lockAt(etcd, `lock ${i}`)));
+  const metrics = await (await fetch(`http://127.0.0.1:${etcd.clientPort()}/metrics`)).text();
+  expect(metrics).toMatch(/^etcd_server_throttled_requests_total [1-9]/m);
+});
 
 test("the log line of a slow request names user, range and sizes, but no value", async () => {
   const lines: string[] = [];

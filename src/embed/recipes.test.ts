@@ -4,7 +4,7 @@ import { RpcServer } from "#rpc";
 import { RECIPES } from "./recipes.js";
 
 test("a member offers every method of Lock and Election", () => {
-  const clients = new InProcessClients(new RpcServer());
+  const clients = new InProcessClients(new RpcServer(), "lock");
   const methods = [...lockMethods(clients.withClient), ...electionMethods(clients.withClient)];
   clients.close();
   const offered = Object.entries(RECIPES).flatMap(([service, kinds]) =>

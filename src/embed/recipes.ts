@@ -18,7 +18,7 @@ export const RECIPES = {
 } as const;
 
 export class Recipes {
-  private clients: InProcessClients | undefined;
+  private clients: readonly InProcessClients[] = [];
   private methods: readonly ProxyMethod[] = [];
 
   /**
@@ -29,7 +29,6 @@ export class Recipes {
   constructor(
     private readonly rpc: RpcServer,
     isLearner: () => boolean,
-    private readonly isAudited = false,
   ) {
     for (const [service, methods] of Object.entries(RECIPES))
       for (const [name, kind] of Object.entries(methods)) {
@@ -42,15 +41,14 @@ export class Recipes {
   }
 
   close(): void {
-    this.clients?.close();
+    for (const clients of this.clients) clients.close();
   }
 
   private handlerOf(name: string): Handler {
-    if (this.clients === undefined) {
-      const clients = new InProcessClients(this.rpc);
-      const via = (name: string) => (this.isAudited ? clients.withAuditedClient(name) : clients.withClient);
-      this.clients = clients;
-      this.methods = [...lockMethods(via("lock")), ...electionMethods(via("election"))];
+    if (this.clients.length === 0) {
+      this.clients = ["lock", "election"].map((via) => new InProcessClients(this.rpc, via));
+      const [lock, election] = this.clients;
+      this.methods = [...lockMethods(lock.withClient), ...electionMethods(election.withClient)];
     }
     return this.methods.find((method) => method.name === name)!.handler as Handler;
   }

@@ -15,6 +15,9 @@ export interface ClientLimit {
   readonly bytesPerSecond: number;
 }
 
+/** The address of clients inside the process and behind a Unix socket. */
+export const LOCAL = "local";
+
 const NAME_CHARS_MAX = 256;
 const UNITS: Readonly<Record<string, number>> = {
   "": 1,
@@ -32,12 +35,17 @@ export function targetOf({ user, address }: Pick<ClientLimit, "user" | "address"
   return user === "" ? `address=${address}` : `user=${user}`;
 }
 
+/** The host of `host:port`, without the brackets of IPv6. */
+export function addressOf(remote: string | undefined): string {
+  return /^\[?(.*?)\]?:\d+$/.exec(remote ?? "")?.[1] ?? LOCAL;
+}
+
 /**
  * An IP address as a member sees it, however it was written. Undefined for anything else, except "local" and
  * "*".
  */
 export function normalAddress(text: string): string | undefined {
-  if (text === ANY_CLIENT || text === "local") return text;
+  if (text === ANY_CLIENT || text === LOCAL) return text;
   const plain = text.replace(/^\[(.*)\]$/, "$1").replace(/^::ffff:(?=\d+\.)/i, "");
   const isV4 = /^(?:(?:0|[1-9]\d{0,2})\.){3}(?:0|[1-9]\d{0,2})$/.test(plain);
   if (!isV4 && !/^[\da-f:]*:[\da-f:]*$/i.test(plain)) return undefined;

@@ -1,34 +1,26 @@
 // Detects whether a member's heavy clients share it with any light one ("company"), that is, a client that
-// sends far less than the average. Admission control tightens its limit on the requests in flight so that
+// sends far less than others. Admission control tightens its limit on the requests in flight so that
 // light clients get low latency. That costs throughput, because fewer requests share each fsync and each
 // round trip, so it is done only while such a client is present.
 
+import type { Account } from "./account.js";
 import { COMPANY_EPOCH_MS, COMPANY_MEMORY_MS, LIGHT_RATIO } from "./limits.js";
-
-/** What one connection has asked for in the epoch in which it was last seen. */
-export class Demand {
-  epoch = -1;
-  cost = 0;
-}
 
 export class Company {
   /** True while the gate has been busy for a whole epoch, with nothing but connections of similar weight. */
   isAlone = false;
-  private epoch = 0;
   private epochEndMs = Number.NEGATIVE_INFINITY;
-  private demands: Demand[] = [];
+  /** What each connection has asked for in this epoch. */
+  private readonly demands = new Map<Account, { cost: number }>();
   private wasBusy = false;
   private hasLightElsewhere = false;
   private lightSeenMs = Number.NEGATIVE_INFINITY;
 
   /** @param isBusy whether more than the minimal window is in flight */
-  note(demand: Demand, cost: number, isBusy: boolean): void {
-    if (demand.epoch !== this.epoch) {
-      demand.epoch = this.epoch;
-      demand.cost = 0;
-      this.demands.push(demand);
-    }
-    demand.cost += cost;
+  note(account: Account, cost: number, isBusy: boolean): void {
+    const demand = this.demands.get(account);
+    if (demand === undefined) this.demands.set(account, { cost });
+    else demand.cost += cost;
     this.wasBusy ||= isBusy;
   }
 
@@ -37,20 +29,31 @@ export class Company {
     this.hasLightElsewhere = true;
   }
 
-  tick(nowMs: number): void {
+  /** @param isBusy as for `note`, because a deep pipeline may see no arrival for a whole epoch */
+  tick(nowMs: number, isBusy: boolean): void {
+    this.wasBusy ||= isBusy;
     if (nowMs < this.epochEndMs) return;
     if (this.wasBusy && (this.hasLightElsewhere || this.hasLight())) this.lightSeenMs = nowMs;
     this.isAlone = this.wasBusy && nowMs - this.lightSeenMs >= COMPANY_MEMORY_MS;
-    this.epoch++;
     this.epochEndMs = nowMs + COMPANY_EPOCH_MS;
-    this.demands = [];
+    this.demands.clear();
     this.wasBusy = false;
     this.hasLightElsewhere = false;
   }
 
+  /** A client is compared with the heaviest one, and a connection with the average one. */
   private hasLight(): boolean {
-    const { demands } = this;
-    const mean = demands.reduce((sum, { cost }) => sum + cost, 0) / demands.length;
-    return demands.some(({ cost }) => cost * LIGHT_RATIO < mean);
+    const clients = new Map<string, number>();
+    let [total, heaviest] = [0, 0];
+    for (const [{ client }, { cost }] of this.demands) {
+      const sum = cost + (clients.get(client) ?? 0);
+      clients.set(client, sum);
+      heaviest = Math.max(heaviest, sum);
+      total += cost;
+    }
+    return (
+      [...clients.values()].some((cost) => cost * LIGHT_RATIO < heaviest) ||
+      [...this.demands.values()].some(({ cost }) => cost * LIGHT_RATIO < total / this.demands.size)
+    );
   }
 }

@@ -1,92 +1,109 @@
-// A backlog that is served fairly by cost, on two levels: clients get equal shares, and so do the connections
-// of one client. Opening more connections therefore gains nothing against other clients, and an application
-// is not starved by a batch job that runs on the same host or as the same user. The requests of one
-// connection stay in order.
+// The rule by which every resource is shared: next is the client that has been served least, and of that
+// client the connection that has been served least (shares.ts). The items of one connection stay in order.
+// The queue does not know what an item costs. Its user charges that, before or after the work.
 
 import { Ring } from "#base";
-import { Demand } from "./company.js";
-import { QUANTUM } from "./limits.js";
+import { type Account, ClientTable } from "./account.js";
+import { CLIENT_CREDIT, CONNECTION_CREDIT, CONNECTION_RESERVE, QUANTUM } from "./limits.js";
 import { Share, Shares } from "./shares.js";
 
-export interface Work {
-  readonly cost: number;
-  /** True if no client waits for the result any more. Such work is dropped without being charged. */
-  readonly isAbandoned: boolean;
-  /** Called when the work has left the queue and counts as in flight. */
-  start(): void;
-  /** Called instead of `start` for abandoned work. */
-  drop(): void;
-}
-
 /** A client's place in one queue. */
-export class Party extends Share {
-  readonly flows = new Shares<Flow>();
+class Party<T> extends Share {
+  readonly flows = new Shares<Flow<T>>(CONNECTION_CREDIT);
+  readonly byAccount = new WeakMap<Account, Flow<T>>();
 }
 
 /** A connection's place in one queue. */
-export class Flow extends Share {
-  readonly waiting = new Ring<Work>(2);
-  readonly demand = new Demand();
+export class Flow<T> extends Share {
+  readonly waiting = new Ring<T>(2);
 
-  constructor(readonly party: Party) {
+  constructor(readonly party: Party<T>) {
     super();
   }
 }
 
-export class FairQueue {
-  /** How many requests wait, and their cost. */
+export class FairQueue<T> {
+  /** How many items wait. */
   length = 0;
-  cost = 0;
-  private readonly parties = new Shares<Party>();
+  protected readonly parties = new Shares<Party<T>>(CLIENT_CREDIT);
+  private readonly clients = new ClientTable(() => new Party<T>());
+  /** The connection whose turn it is, and what it may still be charged in this turn. */
+  private serving: Flow<T> | undefined = undefined;
+  private turnLeft = 0;
+  /** The last lookup, because most calls in a row are for one account. */
+  private lastAccount: Account | undefined = undefined;
+  private lastFlow: Flow<T> | undefined = undefined;
 
-  /** Whether the flow uses so much less than its share that its next request need not queue. */
-  isLight(flow: Flow): boolean {
-    if (flow.position >= 0) return false;
-    const { parties } = this;
+  /**
+   * The part of the resource's reserve that work of this cost may use instead of waiting: all of it for a
+   * light client, some for a light connection of a heavy client, and otherwise 0.
+   */
+  reserveFor(account: Account, cost: number): number {
+    const flow = this.flowOf(account);
     const { party } = flow;
-    if (parties.isLight(party)) return true;
-    // A light connection of a heavy client spends that client's share, so the client must not be ahead of the
-    // others.
-    return party.flows.isLight(flow) && party.served <= (parties.first ?? party).served + QUANTUM;
+    if (this.parties.isLight(party, cost)) return 1;
+    // The connection spends its client's share, so that client must not be ahead of the others.
+    const isAhead = party.served > (this.parties.heap[0] ?? party).served + QUANTUM;
+    return !isAhead && party.flows.isLight(flow, cost) ? CONNECTION_RESERVE : 0;
   }
 
-  /** Records a request that was served while the queue was empty and the window had space for it. */
-  forgive(flow: Flow): void {
+  /** Cancels the account's debt. Call it when the account is served while nobody competes with it. */
+  forgive(account: Account): void {
+    const flow = this.flowOf(account);
     this.parties.forgive(flow.party);
     flow.party.flows.forgive(flow);
   }
 
-  /** Records a request that was served in competition with others. */
-  charge(flow: Flow, cost: number): void {
+  charge(account: Account, cost: number): void {
+    const flow = this.flowOf(account);
     this.parties.charge(flow.party, cost);
     flow.party.flows.charge(flow, cost);
+    this.turnLeft -= cost;
   }
 
-  push(flow: Flow, work: Work): void {
-    flow.waiting.push(work);
+  push(account: Account, item: T): void {
+    const flow = this.flowOf(account);
+    flow.waiting.push(item);
     flow.party.flows.add(flow);
     this.parties.add(flow.party);
-    this.length++;
-    this.cost += work.cost;
+    this.count(flow, item, 1);
   }
 
-  /**
-   * Moves about one quantum of the next flow's requests to `batch`, and charges for them. The queue must not
-   * be empty.
-   */
-  takeBatch(batch: Work[]): void {
-    const party = this.parties.pick();
-    const flow = party.flows.pick();
-    let cost = 0;
-    while (cost < QUANTUM && flow.waiting.length > 0) {
-      const work = flow.waiting.shift()!;
-      this.length--;
-      this.cost -= work.cost;
-      if (!work.isAbandoned) cost += work.cost;
-      batch.push(work);
+  /** Removes the next item, which must exist. A connection keeps its turn for about one quantum of cost. */
+  shift(): T {
+    if (this.serving === undefined || this.turnLeft <= 0) {
+      this.serving = this.parties.pick().flows.pick();
+      this.turnLeft = QUANTUM;
     }
-    if (flow.waiting.length === 0) party.flows.removeFirst();
-    if (party.flows.first === undefined) this.parties.removeFirst();
-    this.charge(flow, cost);
+    return this.take(this.serving, "shift");
+  }
+
+  /** Removes the oldest or the newest item of a connection. */
+  protected take(flow: Flow<T>, end: "shift" | "pop"): T {
+    const { party, waiting } = flow;
+    const item = (end === "shift" ? waiting.shift() : waiting.pop())!;
+    this.count(flow, item, -1);
+    if (waiting.length > 0) return item;
+    if (this.serving === flow) this.serving = undefined;
+    party.flows.remove(flow);
+    if (party.flows.heap.length === 0) this.parties.remove(party);
+    return item;
+  }
+
+  protected count(_flow: Flow<T>, _item: T, by: 1 | -1): void {
+    this.length += by;
+  }
+
+  private flowOf(account: Account): Flow<T> {
+    if (account === this.lastAccount) return this.lastFlow!;
+    const party = this.clients.rowOf(account.client);
+    let flow = party.byAccount.get(account);
+    if (flow === undefined) {
+      flow = new Flow(party);
+      party.byAccount.set(account, flow);
+    }
+    this.lastAccount = account;
+    this.lastFlow = flow;
+    return flow;
   }
 }

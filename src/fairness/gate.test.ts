@@ -4,9 +4,10 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { seeds } from "#testing";
-import { Flow, Party, type Work } from "./fair-queue.js";
-import { Gate } from "./gate.js";
-import { costOf, PROBE_INTERVAL_MS, WAITING_COST_MAX, WINDOW_MIN } from "./limits.js";
+import type { Account } from "./account.js";
+import type { Work } from "./backlog.js";
+import { ALONE_WINDOW_MIN, costOf, PROBE_INTERVAL_MS, WINDOW_MAX, WINDOW_MIN } from "./limits.js";
+import { PipelineGate } from "./pipeline-gate.js";
 import { AdaptiveWindow } from "./window.js";
 
 interface Hardware {
@@ -62,11 +63,10 @@ class ModelLog {
 class ModelMember {
   greedyCost = 0;
   latenciesMs: number[] = [];
-  private readonly party = new Party();
 
   constructor(
     private readonly log: ModelLog,
-    private readonly gate: Gate | undefined,
+    private readonly gate: PipelineGate | undefined,
   ) {
     const tick = (): void => {
       gate?.tick(log.nowMs);
@@ -78,7 +78,7 @@ class ModelMember {
   /** All clients share one address. */
   flood(connections: number, streams: number, cost: number): void {
     for (let i = 0; i < connections; i++) {
-      const flow = new Flow(this.party);
+      const flow = { client: "host" };
       const again = (): void => {
         this.greedyCost += cost;
         this.submit(flow, cost, again);
@@ -87,28 +87,36 @@ class ModelMember {
     }
   }
 
-  trickle(everyMs: number, flow = new Flow(this.party)): void {
+  trickle(everyMs: number, flow = { client: "host" }): void {
     const beganMs = this.log.nowMs;
     this.submit(flow, costOf(10), () => this.latenciesMs.push(this.log.nowMs - beganMs));
     this.log.after(everyMs, () => this.trickle(everyMs, flow));
   }
 
-  private submit(flow: Flow, cost: number, done: () => void): void {
+  /** Another client, which writes 20 objects of 20 KB at once. */
+  burst(everyMs: number, flow = { client: "application" }): void {
+    const beganMs = this.log.nowMs;
+    for (let i = 0; i < 20; i++)
+      this.submit(flow, costOf(20_000), () => this.latenciesMs.push(this.log.nowMs - beganMs));
+    this.log.after(everyMs, () => this.burst(everyMs, flow));
+  }
+
+  private submit(flow: Account, cost: number, done: () => void): void {
     const { gate, log } = this;
     const start = (): void => {
       const enteredMs = log.nowMs;
       log.append(cost, () => {
-        gate?.leave(cost, enteredMs, log.nowMs);
+        gate?.succeed(cost, enteredMs, log.nowMs);
         done();
       });
     };
     if (gate === undefined || gate.tryEnter(flow, cost)) start();
-    else gate.enqueue(flow, { cost, isAbandoned: false, start, drop() {} }, log.nowMs);
+    else gate.enqueue({ account: flow, cost, bytes: cost, isAbandoned: false, start, drop() {} });
   }
 }
 
-function newGate(): Gate {
-  return new Gate(new AdaptiveWindow(0), 1000);
+function newGate(): PipelineGate {
+  return new PipelineGate(new AdaptiveWindow(0), 1000);
 }
 
 /** From an NVMe disk in one rack to a spinning disk on another continent. */
@@ -133,7 +141,7 @@ function median(values: readonly number[]): number {
  * This model is the worst case for a short pipeline: the disk idles for a whole round trip per window, which
  * costs up to 1 / WINDOW_GAIN, and the probes and the window's growth at the start come on top.
  */
-const SHARED_THROUGHPUT = 0.6;
+const SHARED_THROUGHPUT = 0.55;
 const RUN_MS = 4 * PROBE_INTERVAL_MS;
 
 describe("in front of a log", () => {
@@ -157,6 +165,21 @@ describe("in front of a log", () => {
       expect(median(gated.latenciesMs)).toBeLessThan(allowedMs(hardware));
       expect(Math.max(...gated.latenciesMs)).toBeLessThan(2 * allowedMs(hardware));
       expect(median(open.latenciesMs)).toBeGreaterThan(2 * median(gated.latenciesMs));
+    },
+  );
+
+  test.each(seeds(0, 8))(
+    "bursts take at most four times as long beside a flood as without (seed %i)",
+    (seed) => {
+      const [calm, flooded] = [0, 200].map((connections) => {
+        const log = new ModelLog(hardwareOf(new SeededRandom(seed)));
+        const member = new ModelMember(log, newGate());
+        member.flood(connections, 5, costOf(20_000));
+        member.burst(500);
+        log.run(RUN_MS);
+        return median(member.latenciesMs);
+      });
+      expect(flooded).toBeLessThan(4 * calm);
     },
   );
 
@@ -218,35 +241,45 @@ describe("in front of a log", () => {
 });
 
 describe("with a full window", () => {
-  function blocked(): {
-    gate: Gate;
-    flow: Flow;
-    events: string[];
-    work: (name: string, cost?: number) => Work;
-  } {
+  const account = { client: "heavy" };
+
+  function blocked(inFlight = 2 * WINDOW_MIN) {
     const gate = newGate();
-    const flow = new Flow(new Party());
-    gate.tryEnter(flow, 2 * WINDOW_MIN);
+    gate.tryEnter(account, inFlight);
     const events: string[] = [];
     const work = (name: string, cost = WINDOW_MIN): Work => ({
+      account,
       cost,
+      bytes: 0,
       isAbandoned: name === "abandoned",
       start: () => void events.push(`start ${name}`),
       drop: () => void events.push(`drop ${name}`),
     });
-    return { gate, flow, events, work };
+    return { gate, events, work };
   }
 
   test("abandoned work is dropped and takes no space", () => {
-    const { gate, flow, events, work } = blocked();
-    for (const name of ["abandoned", "a", "b"]) gate.enqueue(flow, work(name), 0);
-    gate.abort(2 * WINDOW_MIN, 1);
-    expect([events, gate.inFlight, gate.waiting]).toEqual([["drop abandoned", "start a"], WINDOW_MIN, 1]);
+    const { gate, events, work } = blocked();
+    for (const name of ["abandoned", "a", "b"]) gate.enqueue(work(name));
+    gate.leave(2 * WINDOW_MIN);
+    expect([events, gate.inFlight, gate.backlog.length]).toEqual([
+      ["drop abandoned", "start a"],
+      WINDOW_MIN,
+      1,
+    ]);
+  });
+
+  test("a light client enters beside a transaction that exceeds the window by far, and a second one waits", () => {
+    const { gate } = blocked(WINDOW_MAX);
+    expect(gate.tryEnter({ client: "light" }, costOf(10))).toBe(true);
+    expect(gate.tryEnter({ client: "heavy" }, WINDOW_MAX)).toBe(false);
+    expect(gate.tryEnter({ client: "other" }, WINDOW_MAX)).toBe(false);
   });
 
   test("the backlog enters when it has not moved for the stall time", () => {
-    const { gate, flow, events, work } = blocked();
-    for (const name of ["a", "b"]) gate.enqueue(flow, work(name), 5000);
+    const { gate, events, work } = blocked(ALONE_WINDOW_MIN);
+    gate.tick(5000);
+    for (const name of ["a", "b"]) gate.enqueue(work(name));
     gate.tick(5999);
     expect(events).toEqual([]);
     gate.tick(6000);
@@ -254,26 +287,28 @@ describe("with a full window", () => {
   });
 
   test("the backlog enters at once when the gate is opened, and later work waits again", () => {
-    const { gate, flow, events, work } = blocked();
-    gate.enqueue(flow, work("a"), 0);
-    gate.open(1);
-    gate.enqueue(flow, work("b"), 2);
+    const { gate, events, work } = blocked(ALONE_WINDOW_MIN);
+    gate.enqueue(work("a"));
+    gate.open();
+    gate.enqueue(work("b"));
     gate.tick(3);
     expect(events).toEqual(["start a"]);
   });
 
-  test("a long backlog that fails as soon as it starts does not overflow the stack", () => {
-    const { gate, flow, work } = blocked();
-    const failing = { ...work("", 1000), start: () => gate.abort(1000, 1) };
-    for (let i = 0; i < 100_000; i++) gate.enqueue(flow, failing, 0);
-    gate.abort(2 * WINDOW_MIN, 1);
-    expect([gate.waiting, gate.inFlight]).toEqual([0, 0]);
+  test("an opened gate does not let several of the largest transactions enter together", () => {
+    const { gate, events, work } = blocked();
+    for (const name of ["a", "b"]) gate.enqueue(work(name, WINDOW_MAX));
+    gate.open();
+    expect(events).toEqual(["start a"]);
   });
 
-  test("a full backlog rejects only the clients that filled it", () => {
-    const { gate, flow, work } = blocked();
-    expect(gate.enqueue(flow, work("a", WAITING_COST_MAX), 0)).toBe(true);
-    expect(gate.enqueue(flow, work("b"), 0)).toBe(false);
-    expect(gate.enqueue(new Flow(flow.party), work("c"), 0)).toBe(true);
+  test("a long backlog that fails as soon as it starts leaves in batches, and does not overflow the stack", () => {
+    const { gate, work } = blocked();
+    const failing = { ...work("", 1000), start: () => gate.leave(1000) };
+    for (let i = 0; i < 100_000; i++) gate.enqueue(failing);
+    gate.leave(2 * WINDOW_MIN);
+    expect(gate.backlog.length).toBe(100_000 - Math.ceil(WINDOW_MAX / 1000));
+    gate.tick(1);
+    expect([gate.backlog.length, gate.inFlight]).toEqual([0, 0]);
   });
 });

@@ -1,19 +1,35 @@
 // The fairness module shares a member between its clients, with fair queues, admission control, rate limits
-// and usage counters. It is pure: the time is passed in. Start reading at DESIGN.md and gate.ts.
+// and usage counters. It is pure: the time is passed in. Start reading at DESIGN.md and fair-queue.ts.
 
+export { type Account, OWN_ACCOUNT } from "./account.js";
+export type { Work } from "./backlog.js";
 export {
   ANY_CLIENT,
+  addressOf,
   type ClientLimit,
+  LOCAL,
   limitFault,
   normalAddress,
   parseBytes,
   parseLimit,
   targetOf,
 } from "./client-limit.js";
-export { Flow, Party, type Work } from "./fair-queue.js";
+export { FairQueue } from "./fair-queue.js";
 export { Gate } from "./gate.js";
 export { prefixLength } from "./key-prefix.js";
-export { costOf, REQUEST_COST, THROTTLES_MAX, USAGE_PERIOD_MS } from "./limits.js";
-export { type Delayed, RateLimiter } from "./rate-limiter.js";
+export { Lane, type Task } from "./lane.js";
+export {
+  COST_PER_CPU_MS,
+  costOf,
+  QUANTUM,
+  REQUEST_COST,
+  THROTTLES_MAX,
+  USAGE_PERIOD_MS,
+  WINDOW_MAX,
+} from "./limits.js";
+export { OverloadLog } from "./overload-log.js";
+export { PipelineGate } from "./pipeline-gate.js";
+export { RateLimiter } from "./rate-limiter.js";
+export { Holding, Stock } from "./stock.js";
 export { ClientUsage, type Rates, UsageRow, UsageTable, weightOf } from "./usage.js";
 export { AdaptiveWindow } from "./window.js";

@@ -12,14 +12,24 @@ const MIB = 1024 * KIB;
  * bytes.
  */
 export const REQUEST_COST = KIB;
-/** For ranking clients: a millisecond of CPU time weighs as much as 200 small requests. */
+/** A millisecond of CPU time costs as much as 200 small requests. */
 export const COST_PER_CPU_MS = 200 * REQUEST_COST;
 /** How much a connection is served in one go. Responses that leave together share a system call. */
 export const QUANTUM = 32 * KIB;
 /**
- * How far a client that asks for less than its share may fall behind the others. It may use that as a burst.
+ * How far a client, and one of its connections, that asks for less than its share may fall behind the others.
+ * It may use that as a burst, such as the 20 objects of 20 KB that an API server writes at once.
  */
-export const CREDIT = 2 * QUANTUM;
+export const CLIENT_CREDIT = 16 * QUANTUM;
+export const CONNECTION_CREDIT = 2 * QUANTUM;
+/** The part of a resource's reserve that the light connections of heavy clients may use. */
+export const CONNECTION_RESERVE = 0.5;
+/** How many idle clients each resource remembers at least. */
+export const IDLE_CLIENTS_KEPT = 4096;
+/** The reserve of a memory budget, as a part of its limit. */
+export const STOCK_RESERVE = 0.5;
+/** A connection may always hold this much of a memory budget, which is enough for a few small calls. */
+export const HOLDING_MIN = 16 * KIB;
 
 /**
  * The window on top of what the measured latency calls for. It keeps the pipeline busy between two batches.
@@ -36,27 +46,23 @@ export const WINDOW_GAIN = 4;
 export const ALONE_FACTOR = 8;
 export const ALONE_WINDOW_MIN = 8 * MIB;
 /** Light clients may exceed the window by its own size, and by at least this much. */
-export const OVERDRAFT_MIN = MIB;
-/** A connection is light company if it asks for this many times less than the average one during an epoch. */
+export const WINDOW_RESERVE_MIN = MIB;
+/** A client or connection counts as light if it asks for, or holds, this many times less than the others. */
 export const LIGHT_RATIO = 4;
 export const COMPANY_EPOCH_MS = 1000;
 /** How long light company is remembered. */
 export const COMPANY_MEMORY_MS = 10_000;
 /** How often the unloaded latency is measured again while clients wait. */
 export const PROBE_INTERVAL_MS = 5000;
-/**
- * Requests that may wait at one gate, and their cost. Beyond that, only a connection with nothing waiting is
- * accepted.
- */
-export const WAITING_COST_MAX = 256 * MIB;
+/** The requests that may wait for the log or for a ReadIndex, and their size. */
+export const PIPELINE_BACKLOG = { length: 256 * KIB, bytes: 256 * MIB };
 
 /**
  * Calls that may wait for one throttle, and the bytes of their requests. Both are below what one connection
  * may have in flight, so that the member keeps reading a throttled connection, and with it the lease renewals
  * on it.
  */
-export const THROTTLE_QUEUE_CALLS = 1000;
-export const THROTTLE_QUEUE_BYTES = 2 * MIB;
+export const THROTTLE_BACKLOG = { length: 1000, bytes: 2 * MIB };
 /** A throttled client may use up this much of its rate at once. */
 export const THROTTLE_BURST_MS = 100;
 /** Throttles that may be in force at once. */
@@ -76,7 +82,7 @@ export const USAGE_PERIOD_MS = 2000;
 export const PREFIX_BYTES_MAX = 64;
 
 assert(2 * QUANTUM <= WINDOW_MIN && WINDOW_MIN < WINDOW_MAX, "a window holds several quanta");
-assert(WINDOW_MAX < WAITING_COST_MAX, "more may wait than is in flight");
+assert(WINDOW_MAX < PIPELINE_BACKLOG.bytes, "more may wait than is in flight");
 
 /** The cost of a request with a message of this size. */
 export function costOf(bytes: number): number {

@@ -3,8 +3,9 @@
 import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { seeds } from "#testing";
+import { OWN_ACCOUNT } from "./account.js";
 import { parseLimit } from "./client-limit.js";
-import { THROTTLE_BURST_MS, THROTTLE_QUEUE_CALLS } from "./limits.js";
+import { THROTTLE_BACKLOG, THROTTLE_BURST_MS } from "./limits.js";
 import { RateLimiter } from "./rate-limiter.js";
 
 test.each([
@@ -42,11 +43,12 @@ test.each(seeds(0, 10))("a flood is served in order, at the lower of the two rat
   let sent = 0;
   for (let nowMs = 0; nowMs < 10_000; nowMs += 1 + random.below(5)) {
     limiter.release(nowMs);
-    while (limiter.waiting < 50) {
+    while (limiter.backlog.length < 50) {
       const id = sent++;
       const start = (): void => void started.push(id);
       if (limiter.tryStart(bytes, nowMs)) start();
-      else limiter.enqueue({ bytes, isAbandoned: false, start });
+      else
+        limiter.backlog.offer({ account: OWN_ACCOUNT, cost: 1, bytes, isAbandoned: false, start, drop() {} });
     }
   }
   const perSecond = Math.min(limit.requestsPerSecond, limit.bytesPerSecond / bytes);
@@ -63,12 +65,17 @@ test("a large response delays the next call", () => {
 
 test("only a full queue rejects calls, and abandoned calls free their space", () => {
   const limiter = new RateLimiter({ requestsPerSecond: 1, bytesPerSecond: 0 });
-  const calls = Array.from({ length: THROTTLE_QUEUE_CALLS + 1 }, () => ({
+  const dropped: number[] = [];
+  const calls = Array.from({ length: THROTTLE_BACKLOG.length + 2 }, (_, id) => ({
+    account: OWN_ACCOUNT,
+    cost: 1,
     bytes: 1,
     isAbandoned: false,
     start() {},
+    drop: () => void dropped.push(id),
   }));
-  expect(calls.filter((call) => !limiter.enqueue(call))).toHaveLength(1);
+  for (const call of calls.slice(0, -1)) limiter.backlog.offer(call);
   calls[0].isAbandoned = true;
-  expect(limiter.enqueue(calls[THROTTLE_QUEUE_CALLS])).toBe(true);
+  limiter.backlog.offer(calls.at(-1)!);
+  expect(dropped).toEqual([THROTTLE_BACKLOG.length, 0]);
 });

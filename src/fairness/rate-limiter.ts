@@ -1,29 +1,17 @@
-// Slows one client down to a rate of requests and a rate of bytes. Calls above the rate wait in order, and
-// are rejected only when the queue is full. Each rate is a token bucket, kept as the time up to which its
+// Slows one client down to a rate of requests and a rate of bytes. Calls above the rate wait in a backlog,
+// and are rejected only when that is full. Each rate is a token bucket, kept as the time up to which its
 // tokens are spent.
 
-import { Ring } from "#base";
+import { Backlog } from "./backlog.js";
 import type { ClientLimit } from "./client-limit.js";
-import { THROTTLE_BURST_MS, THROTTLE_QUEUE_BYTES, THROTTLE_QUEUE_CALLS } from "./limits.js";
-
-export interface Delayed {
-  readonly bytes: number;
-  /** True if no client waits for the result any more. Such a call is dropped without being charged. */
-  readonly isAbandoned: boolean;
-  start(): void;
-}
+import { THROTTLE_BACKLOG, THROTTLE_BURST_MS } from "./limits.js";
 
 export class RateLimiter {
+  readonly backlog = new Backlog(THROTTLE_BACKLOG);
   private requestsSpentMs = Number.NEGATIVE_INFINITY;
   private bytesSpentMs = Number.NEGATIVE_INFINITY;
-  private readonly queue = new Ring<Delayed>(2);
-  private queuedBytes = 0;
 
   constructor(public limit: Pick<ClientLimit, "requestsPerSecond" | "bytesPerSecond">) {}
-
-  get waiting(): number {
-    return this.queue.length;
-  }
 
   /** When the next call may start. */
   get readyMs(): number {
@@ -32,7 +20,7 @@ export class RateLimiter {
 
   /** Charges for a call if it need not wait. */
   tryStart(bytes: number, nowMs: number): boolean {
-    if (this.queue.length > 0 || this.readyMs > nowMs) return false;
+    if (this.backlog.length > 0 || this.readyMs > nowMs) return false;
     this.chargeCall(bytes, nowMs);
     return true;
   }
@@ -44,38 +32,14 @@ export class RateLimiter {
     this.bytesSpentMs = spend(this.bytesSpentMs, bytes, this.limit.bytesPerSecond, nowMs);
   }
 
-  /** @returns false if the queue is full */
-  enqueue(call: Delayed): boolean {
-    if (this.isFull) this.dropAbandoned();
-    if (this.isFull) return false;
-    this.queue.push(call);
-    this.queuedBytes += call.bytes;
-    return true;
-  }
-
   /** Starts the waiting calls whose time has come. */
   release(nowMs: number): void {
-    while (this.queue.length > 0 && this.readyMs <= nowMs) {
-      const call = this.shift();
-      if (call.isAbandoned) continue;
+    while (this.readyMs <= nowMs) {
+      const call = this.backlog.next();
+      if (call === undefined) return;
       this.chargeCall(call.bytes, nowMs);
       call.start();
     }
-  }
-
-  private get isFull(): boolean {
-    return this.queue.length >= THROTTLE_QUEUE_CALLS || this.queuedBytes >= THROTTLE_QUEUE_BYTES;
-  }
-
-  /** Deadlines expire at the front of the queue. */
-  private dropAbandoned(): void {
-    while (this.queue.peek()?.isAbandoned === true) this.shift();
-  }
-
-  private shift(): Delayed {
-    const call = this.queue.shift()!;
-    this.queuedBytes -= call.bytes;
-    return call;
   }
 
   /** Applies other rates from now on, and forgives what was spent at the old ones. */

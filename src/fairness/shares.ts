@@ -1,10 +1,10 @@
 // Picks the client or connection that is served next, by start-time fair queuing (Goyal, Vin and Cheng,
 // SIGCOMM 1996). Every competitor has a counter of the cost that it was served, and the waiting competitor
 // with the lowest counter is next. The virtual time is the counter of the one that was picked last. A
-// competitor that returns from idleness starts at most CREDIT behind the virtual time, so it goes first for a
-// while but cannot save up.
+// competitor that returns from idleness starts at most its credit behind the virtual time, so it goes first
+// for a while but cannot save up.
 
-import { CREDIT } from "./limits.js";
+import { QUANTUM } from "./limits.js";
 
 const NEW = Number.NEGATIVE_INFINITY;
 
@@ -12,37 +12,40 @@ export class Share {
   served = NEW;
   /** Position in the heap; -1 while it has nothing waiting. */
   position = -1;
+  /** The size of what it has waiting. */
+  waitingBytes = 0;
+
+  get isIdle(): boolean {
+    return this.position < 0;
+  }
 }
 
 export class Shares<T extends Share> {
+  /** The waiting competitors, as a binary min-heap by `served`. */
+  readonly heap: T[] = [];
   private virtualTime = 0;
-  /** A binary min-heap by `served`. */
-  private readonly heap: T[] = [];
 
-  /** The waiting competitor that has been served least. */
-  get first(): T | undefined {
-    return this.heap[0];
+  constructor(private readonly credit: number) {}
+
+  /** Whether it is so far behind the others that work of this cost need not wait for them. */
+  isLight(share: T, cost: number): boolean {
+    return share.isIdle && cost <= this.credit && share.served <= this.virtualTime - QUANTUM;
   }
 
-  /** Whether it has at least half of its credit left. */
-  isLight(share: T): boolean {
-    return share.position < 0 && share.served <= this.virtualTime - CREDIT / 2;
-  }
-
-  /** Service without competition is free, and restores the full credit. */
+  /** Cancels a debt, because service without competition is free. */
   forgive(share: T): void {
-    share.served = this.virtualTime - CREDIT;
+    share.served = Math.min(this.startOf(share), this.virtualTime - 2 * QUANTUM);
   }
 
   /** Makes it wait for its turn, unless it is waiting already. */
   add(share: T): void {
-    if (share.position >= 0) return;
-    this.limitCredit(share);
+    if (!share.isIdle) return;
+    share.served = this.startOf(share);
     this.heap.push(share);
     this.moveUp(share, this.heap.length - 1);
   }
 
-  /** Starts the turn of `first`, which must exist. */
+  /** Starts the turn of the competitor that has been served least. One must be waiting. */
   pick(): T {
     const share = this.heap[0];
     if (share.served > this.virtualTime) this.virtualTime = share.served;
@@ -50,27 +53,24 @@ export class Shares<T extends Share> {
   }
 
   charge(share: T, cost: number): void {
-    if (share.position < 0) this.limitCredit(share);
+    if (share.isIdle) share.served = this.startOf(share);
     share.served += cost;
-    if (share.position >= 0) this.moveDown(share, share.position);
+    if (!share.isIdle) this.moveDown(share, share.position);
   }
 
-  /** Removes `first`, which has nothing waiting any more. */
-  removeFirst(): void {
-    const { heap } = this;
-    const [first] = heap;
-    const last = heap.pop()!;
-    first.position = -1;
-    if (last !== first) this.moveDown(last, 0);
+  /** Removes a competitor that has nothing waiting any more. */
+  remove(share: T): void {
+    const { position } = share;
+    const last = this.heap.pop()!;
+    share.position = -1;
+    if (last === share) return;
+    this.moveUp(last, position);
+    this.moveDown(last, last.position);
   }
 
-  /**
-   * A newcomer gets half of the credit, so that a crowd of new connections does not overtake the known light
-   * ones.
-   */
-  private limitCredit(share: T): void {
-    if (share.served === NEW) share.served = this.virtualTime - CREDIT / 2;
-    else share.served = Math.max(share.served, this.virtualTime - CREDIT);
+  /** A newcomer gets little credit, so that a crowd of them does not overtake the known light competitors. */
+  private startOf({ served }: T): number {
+    return served === NEW ? this.virtualTime - QUANTUM : Math.max(served, this.virtualTime - this.credit);
   }
 
   private moveUp(share: T, from: number): void {

@@ -20,6 +20,8 @@ export interface ProxyCall {
   /** The caller's address, and what forwards its call if it has no connection of its own. */
   readonly remote?: string;
   readonly origin?: CallOrigin | undefined;
+  /** The same object for all calls of one connection. */
+  readonly connectionSlot?: object;
   /**
    * A unary handler sets this to be notified of cancellation. The transport must then call its `onCancel`.
    */
@@ -47,7 +49,7 @@ export type ProxyMethod = { readonly service: string; readonly name: string } & 
 
 /** Runs `work` with a client that has the permissions of the caller of `call`. */
 export type WithClient = <T>(
-  call: Pick<ProxyCall, "commonName" | "metadata" | "origin" | "remote">,
+  call: Pick<ProxyCall, "commonName" | "connectionSlot" | "origin" | "remote">,
   work: (client: Client) => Promise<T>,
 ) => Promise<T>;
 

@@ -9,7 +9,7 @@ import { lockMethods } from "./concurrency.js";
 import { InProcessClients } from "./in-process.js";
 
 const server = new RpcServer();
-const clients = new InProcessClients(server);
+const clients = new InProcessClients(server, "lock");
 server.register("etcdserverpb.KV", "DeleteRange", "unary", (call) => {
   call.fail(StatusCode.PermissionDenied, `${call.commonName ?? ""}/${call.metadata.get("token")}`);
 });
@@ -20,7 +20,7 @@ afterEach(() => {
 });
 
 /** Who the member thinks is calling when `caller` unlocks a key. */
-function unlockAs(caller: Pick<ProxyCall, "commonName" | "metadata">): Promise<string> {
+function unlockAs(caller: Pick<ProxyCall, "commonName" | "connectionSlot" | "metadata">): Promise<string> {
   const unlock = lockMethods(clients.withClient).find(({ name }) => name === "Unlock");
   if (unlock?.kind !== "unary") throw new Error("Lock.Unlock is a unary method");
   const request = create(lockpb.UnlockRequestSchema, { key: Uint8Array.of(1) });
@@ -39,7 +39,12 @@ test("the proxy forwards the caller's token, or the name in its certificate", as
   const withToken = new Metadata([{ name: "token", value: "t1" } as Metadata["fields"][number]]);
   expect(await unlockAs({ metadata: withToken })).toBe("/t1");
   expect(await unlockAs({ commonName: "alice" })).toBe("alice/undefined");
-  expect(await unlockAs({ commonName: "alice", metadata: withToken })).toBe("/t1");
+  expect(await unlockAs({ commonName: "alice", metadata: withToken })).toBe("alice/t1");
   expect(await unlockAs({})).toBe("/undefined");
-  expect(server.group.members.size).toBe(1);
+});
+
+test("the calls of one connection share a client, and other connections have their own", async () => {
+  const [first, second] = [{}, {}];
+  for (const connectionSlot of [first, second, first]) await unlockAs({ connectionSlot });
+  expect(server.group.members.size).toBe(2);
 });

@@ -1,63 +1,69 @@
 // Clients that connect to an RPC server in the same process, without a socket. A member uses them for the
 // services that it implements on top of its own API, such as Lock and Election.
 
+import type { Timer } from "#base";
 import { Client, type Connector, rpcConnector } from "#client";
-import { type CallOrigin, connectInProcess, type RpcServer } from "#rpc";
+import { BACKGROUND_CLOCK, type CallOrigin, connectInProcess, type RpcServer } from "#rpc";
 import type { WithClient } from "./call.js";
+
+/** How long a client is kept after its caller's last call, for the next one. */
+const IDLE_MS = 1000;
 
 /**
  * Returns a connector that always connects to `server`, ignoring the endpoint.
  * @param commonName the user to authenticate as, as if by a client certificate
- * @param origin what the audit log shows about the client
+ * @param origin on whose behalf the calls are made
  */
 export function inProcessConnector(server: RpcServer, commonName?: string, origin?: CallOrigin): Connector {
   return rpcConnector(() => connectInProcess(server, { commonName, origin }));
 }
 
+interface Deputy {
+  readonly client: Client;
+  calls: number;
+  idleTimer: Timer | undefined;
+}
+
 /**
- * Provides clients that have the caller's identity. Callers with a token share one client, which forwards the
- * token. A caller that is identified by its certificate gets a dedicated client for the duration of its call.
+ * Provides one client for each connection that calls a service. It has that connection's certificate and
+ * address, and forwards the token of each call. So the server authorizes, schedules, throttles and audits its
+ * calls as those of the caller.
  */
 export class InProcessClients {
-  private readonly shared: Client;
+  private readonly deputies = new Map<object, Deputy>();
 
-  constructor(private readonly server: RpcServer) {
-    this.shared = this.create(undefined);
-  }
+  /** @param via the service, as the audit log names it */
+  constructor(
+    private readonly server: RpcServer,
+    private readonly via: string,
+  ) {}
 
-  readonly withClient: WithClient = async ({ commonName, metadata }, work) => {
-    const hasToken = metadata?.get("token") !== undefined || metadata?.get("authorization") !== undefined;
-    if (commonName === undefined || hasToken) return work(this.shared);
-    return this.withOwn(work, commonName);
+  readonly withClient: WithClient = async (call, work) => {
+    const connection = call.connectionSlot ?? call;
+    const deputy = this.deputies.get(connection) ?? this.create(call);
+    this.deputies.set(connection, deputy);
+    BACKGROUND_CLOCK.clearTimer(deputy.idleTimer);
+    deputy.calls++;
+    try {
+      return await work(deputy.client);
+    } finally {
+      if (--deputy.calls === 0)
+        deputy.idleTimer = BACKGROUND_CLOCK.setTimer(IDLE_MS, () => this.dismiss(connection));
+    }
   };
 
-  /** Like `withClient`, but every caller gets a dedicated client, so that the audit log can name it. */
-  withAuditedClient(via: string): WithClient {
-    return ({ commonName, origin, remote }, work) =>
-      this.withOwn(work, commonName, { via, remote, commonName: origin?.commonName ?? commonName });
-  }
-
   close(): void {
-    this.shared.close();
+    for (const connection of this.deputies.keys()) this.dismiss(connection);
   }
 
-  private async withOwn<T>(
-    work: (client: Client) => Promise<T>,
-    commonName: string | undefined,
-    origin?: CallOrigin,
-  ): Promise<T> {
-    const own = this.create(commonName, origin);
-    try {
-      return await work(own);
-    } finally {
-      own.close();
-    }
+  private dismiss(connection: object): void {
+    this.deputies.get(connection)?.client.close();
+    this.deputies.delete(connection);
   }
 
-  private create(commonName: string | undefined, origin?: CallOrigin): Client {
-    return new Client({
-      endpoints: ["in-process:1"],
-      connector: inProcessConnector(this.server, commonName, origin),
-    });
+  private create({ commonName, origin, remote }: Parameters<WithClient>[0]): Deputy {
+    const own = { via: this.via, remote, commonName: origin?.commonName ?? commonName };
+    const connector = inProcessConnector(this.server, commonName, own);
+    return { client: new Client({ endpoints: ["in-process:1"], connector }), calls: 0, idleTimer: undefined };
   }
 }

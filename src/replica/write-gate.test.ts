@@ -1,6 +1,7 @@
 // How the leader shares its log with the followers that forward proposals.
 
 import { expect, test } from "vitest";
+import { SILENT } from "#base";
 import { defaultConfig } from "#config";
 import { Entry, EntryType, type MemberId, MessageType, RaftMessage } from "#proto";
 import { ManualClock, turns } from "#testing";
@@ -16,7 +17,11 @@ function leader() {
     log.push(message);
     node.last.index += message.entries.length;
   };
-  const gate = new WriteGate(node, database, (id) => id <= 3n, deliver, { clock, config: defaultConfig() });
+  const gate = new WriteGate(node, database, (id) => id <= 3n, deliver, {
+    clock,
+    config: defaultConfig(),
+    logger: SILENT,
+  });
   const forward = (from: MemberId, bytes: number, type: EntryType = EntryType.Normal): RaftMessage => {
     const message = new RaftMessage(MessageType.Prop);
     message.from = from;
@@ -60,7 +65,7 @@ test("proposals that have timed out at their follower are not appended", async (
   clock.advance(REQUEST_TIMEOUT_MS);
   gate.tick(clock.now());
   await turns();
-  expect([log.length, gate.gate.waiting, gate.gate.inFlight]).toEqual([appended, 0, 0]);
+  expect([log.length, gate.gate.backlog.length, gate.gate.inFlight]).toEqual([appended, 0, 0]);
 });
 
 test("while the database is behind, only light members get into the log", async () => {

@@ -8,7 +8,7 @@
 
 import { type Clock, Ring } from "#base";
 import type { Environment } from "#config";
-import { AdaptiveWindow, costOf, Flow, Gate, Party, type Work } from "#fairness";
+import { type Account, AdaptiveWindow, costOf, OverloadLog, PipelineGate } from "#fairness";
 import { EntryType, type MemberId, MessageType, type RaftMessage } from "#proto";
 import type { RawNode } from "#raft";
 import { CONGESTION_POLL_MS, REQUEST_TIMEOUT_MS } from "./limits.js";
@@ -25,15 +25,16 @@ export function createGate({
   bounds,
   clock,
   config,
-}: Pick<Environment, "bounds" | "clock" | "config">): Gate {
+}: Pick<Environment, "bounds" | "clock" | "config">): PipelineGate {
   const window = new AdaptiveWindow(clock.wallTime() - clock.now(), bounds?.windowMax);
-  return new Gate(window, config.electionTimeoutMs);
+  return new PipelineGate(window, config.electionTimeoutMs);
 }
 
 export class WriteGate {
-  readonly gate: Gate;
+  readonly gate: PipelineGate;
+  readonly overloadLog: OverloadLog;
   private readonly clock: Clock;
-  private readonly followers = new Map<MemberId, Flow>();
+  private readonly followers = new Map<MemberId, Account>();
   private readonly appended = new Ring<Appended>();
   /** Released while entries were being applied, when Raft must not be called. */
   private released: RaftMessage[] = [];
@@ -46,10 +47,11 @@ export class WriteGate {
     private readonly database: { readonly isCongested: boolean },
     private readonly isMember: (id: MemberId) => boolean,
     private readonly deliver: (message: RaftMessage) => void,
-    environment: Pick<Environment, "bounds" | "clock" | "config">,
+    environment: Pick<Environment, "bounds" | "clock" | "config" | "logger">,
   ) {
     this.clock = environment.clock;
     this.gate = createGate(environment);
+    this.overloadLog = new OverloadLog(environment.logger, environment.clock);
   }
 
   /** Takes a message from another member. All but forwarded writes are delivered at once. */
@@ -57,28 +59,32 @@ export class WriteGate {
     // The reader has to wait until its member has applied what is committed.
     if (message.type === MessageType.ReadIndex) this.gate.company.noteBystander();
     if (!this.isForwardedWrite(message)) return this.deliver(message);
-    const flow = this.flowOf(message.from);
+    const account = this.accountOf(message.from);
     const cost = costOfMessage(message);
-    if (this.gate.tryEnter(flow, cost)) {
+    if (this.gate.tryEnter(account, cost)) {
       if (this.released.length === 0) this.append(message);
       else this.released.push(message);
       return;
     }
     const { clock } = this;
     const arrivedMs = clock.now();
-    const work: Work = {
+    // The follower has reported a timeout by then, and the write could overwrite a later one.
+    const isLate = (): boolean => clock.now() - arrivedMs >= REQUEST_TIMEOUT_MS;
+    this.gate.enqueue({
+      account,
       cost,
-      // The follower has reported a timeout by then, and the write could overwrite a later one.
+      bytes: cost,
       get isAbandoned() {
-        return clock.now() - arrivedMs >= REQUEST_TIMEOUT_MS;
+        return isLate();
       },
-      drop: () => {},
+      // The message is lost, as it may be in the network, and its requests time out.
+      drop: () => {
+        if (!isLate()) this.overloadLog.rejected(account, "log");
+      },
       start: () => {
         if (this.released.push(message) === 1) clock.setNext(() => this.appendReleased());
       },
-    };
-    // If the backlog is full the message is lost, as it may be in the network, and its requests time out.
-    this.gate.enqueue(flow, work, arrivedMs);
+    });
   }
 
   onApplied(appliedIndex: number): void {
@@ -88,7 +94,7 @@ export class WriteGate {
     const nowMs = this.clock.now();
     while (appended.length > 0 && appended.peek()!.lastIndex <= appliedIndex) {
       const { cost, enteredMs } = appended.shift()!;
-      this.gate.leave(cost, enteredMs, nowMs);
+      this.gate.succeed(cost, enteredMs, nowMs);
     }
   }
 
@@ -97,7 +103,7 @@ export class WriteGate {
     const { appended } = this;
     const latestMs = this.node.isLeader && !this.isStopped ? nowMs - REQUEST_TIMEOUT_MS : nowMs;
     while (appended.length > 0 && appended.peek()!.enteredMs <= latestMs)
-      this.gate.abort(appended.shift()!.cost, nowMs);
+      this.gate.leave(appended.shift()!.cost);
     this.gate.tick(nowMs);
   }
 
@@ -115,7 +121,7 @@ export class WriteGate {
   /** Pauses the gate until the database has caught up. */
   private followCongestion(): void {
     this.isPaused = this.isCongested;
-    this.gate.setPaused(this.isPaused, this.clock.now());
+    this.gate.setPaused(this.isPaused);
     if (this.isPaused) this.clock.setTimer(CONGESTION_POLL_MS, () => this.followCongestion());
   }
 
@@ -124,10 +130,10 @@ export class WriteGate {
     return entries.length > 0 && entries[0].type === EntryType.Normal;
   }
 
-  private flowOf(id: MemberId): Flow {
-    const flow = this.followers.get(id) ?? new Flow(new Party());
-    this.followers.set(id, flow);
-    return flow;
+  private accountOf(id: MemberId): Account {
+    const account = this.followers.get(id) ?? { client: `member=${id.toString(16)}` };
+    this.followers.set(id, account);
+    return account;
   }
 
   private appendReleased(): void {

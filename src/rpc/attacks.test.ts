@@ -598,9 +598,9 @@ test("memory is allocated for the bytes received, not for the claimed length", a
   await flood(client, 2_000, (i) => Buffer.concat([headers(1 + 2 * i), data(1 + 2 * i, lie)]));
   await expect.poll(() => server.group.counters.streamsOpened).toBeGreaterThanOrEqual(2_000);
   // 4 GiB were claimed.
-  expect(server.group.assemblyBytes).toBeLessThanOrEqual(2_000 * BUDGETS.assemblyFirstBytes);
+  expect(server.group.partial.bytes).toBeLessThanOrEqual(2_000 * BUDGETS.assemblyFirstBytes);
   await pass(BUDGETS.halfSentCallMs / 1_000 + 2);
-  expect(server.group.assemblyBytes).toBe(0);
+  expect(server.group.partial.bytes).toBe(0);
 });
 
 test("streams are rejected once half-sent messages exceed the budget", async () => {
@@ -617,7 +617,7 @@ test("streams are rejected once half-sent messages exceed the budget", async () 
   // An honest client may have sent many messages in turns, and repeats the call.
   const refused = await client.until((f) => f.type === RST_STREAM);
   expect(refused?.payload).toEqual(uint32(ErrorCode.RefusedStream));
-  expect(server.group.assemblyBytes).toBeLessThanOrEqual(BUDGETS.assemblyBytesPerConnection + 2 * MIB);
+  expect(server.group.partial.bytes).toBeLessThanOrEqual(BUDGETS.assemblyBytesPerConnection + 2 * MIB);
 });
 
 test("a unary request that is never finished is reset", async () => {

@@ -71,15 +71,12 @@ export const BUDGETS = {
    */
   queuedCalls: 4_096,
   queuedCallBytes: 4 * MIB,
-  /** The number and total message size of the calls in flight, per connection and then per server. */
+  /** The number and total message size of one connection's calls in flight. */
   callsInFlight: 1_024,
   callBytesInFlight: 4 * MIB,
-  callsInFlightTotal: 65_536,
+  /** The memory of all calls in flight, above which those of the heaviest clients are not dispatched. */
   callBytesInFlightTotal: 32 * MIB,
-  /** A connection with less than this in flight may always dispatch another call, whatever the totals are. */
-  callsReserved: 8,
-  callBytesReserved: 16 * KIB,
-  /** The approximate memory of a call, without its messages. It counts only under a memory limit. */
+  /** The approximate memory of a call, without its messages. */
   callOverheadBytes: KIB,
   /** How many urgent calls of one connection may overtake its queue, and the maximum size of each. */
   urgentCalls: 16,
@@ -189,10 +186,10 @@ export const BUDGETS = {
   largeChunkBytes: 16 * KIB,
   /** How long the handlers of all waiting connections may run in one iteration. */
   dispatchTurnMs: 0.5,
-  /**
-   * A connection with at most this many calls is served on arrival, even if the iteration's time is used up.
-   */
-  lightCalls: 4,
+  /** How long the handlers of light clients may run on arrival, between two turns of the dispatcher. */
+  dispatchReserveMs: 2,
+  /** How many stream messages of one socket read are delivered as they are parsed. */
+  promptMessages: 4,
 
   // -- output buffers -----------------------------------------------------------------------------------
 
@@ -269,8 +266,8 @@ assert(
   "a client may give up all of its calls at once",
 );
 assert(
-  BUDGETS.callsInFlight < BUDGETS.callsInFlightTotal &&
-    BUDGETS.callBytesInFlight < BUDGETS.callBytesInFlightTotal,
+  BUDGETS.callBytesInFlight + BUDGETS.callsInFlight * BUDGETS.callOverheadBytes <
+    BUDGETS.callBytesInFlightTotal,
   "one connection does not take it all",
 );
 assert(

@@ -1,6 +1,8 @@
 // Hooks through which the owner of a server measures what each client costs, for fair scheduling and usage
 // metrics, and follows calls for its audit log. The rpc module knows only connections and calls, not clients.
 
+import type { Account } from "#fairness";
+
 /** Receives the costs of one call. Its methods must not throw. */
 export interface CallMeter {
   /** A message has arrived on a client-streaming call. */
@@ -15,7 +17,7 @@ export interface CallAudit {
   onEnded(code: number, text: string): void;
 }
 
-/** On whose behalf an in-process connection makes its calls. It is only logged, and grants no permissions. */
+/** On whose behalf an in-process connection makes its calls. It grants no permissions. */
 export interface CallOrigin {
   /** The part of the server that makes the calls. */
   readonly via: string;
@@ -32,4 +34,9 @@ export interface Attachment {
 
 export interface ConnectionSlot {
   attachment: Attachment | undefined;
+  /**
+   * Whom the connection's time and memory are charged to. It is the client's certificate or address, until a
+   * handler sets it.
+   */
+  account: Account;
 }

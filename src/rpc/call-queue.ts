@@ -2,10 +2,11 @@
 // only a bounded number and total size of calls in flight, meaning dispatched but not yet responded to; its
 // other calls wait here.
 //
-// A client that floods the server therefore fills only its own connection's queue, and the server keeps
-// capacity for other clients.
+// A client that floods the server therefore fills only its own connections' queues. The memory of the calls
+// is counted in budgets that all clients share (fairness/stock.ts).
 
 import { copyBytes, isAlone, Ring } from "#base";
+import { type Account, Holding } from "#fairness";
 import { BUDGETS } from "./budgets.js";
 import type { CallMeter } from "./call-meter.js";
 import type { ConnectionGroup } from "./connection-group.js";
@@ -35,31 +36,27 @@ export class CallQueue {
   /** While true, the connection is not read and its flow-control window is not replenished. */
   isFull = false;
 
-  constructor(private readonly group: ConnectionGroup) {}
+  /** The connection's part of the memory of all requests, and of those in flight. */
+  readonly memory: Holding;
+  private readonly inFlight: Holding;
 
-  /**
-   * Whether another call may be dispatched. A few small calls are always allowed, whatever the server's load.
-   */
+  constructor(group: ConnectionGroup, connection: { readonly account: Account }) {
+    this.memory = new Holding(group.requests, connection);
+    this.inFlight = new Holding(group.inFlight, connection);
+  }
+
+  /** Whether another call may be dispatched. It always may if none is in flight. */
   get hasRoom(): boolean {
     return (
-      (this.callsInFlight < BUDGETS.callsReserved && this.bytesInFlight < BUDGETS.callBytesReserved) ||
-      (this.callsInFlight < BUDGETS.callsInFlight &&
-        this.bytesInFlight < BUDGETS.callBytesInFlight &&
-        this.group.callsInFlight < BUDGETS.callsInFlightTotal &&
-        this.group.callBytesInFlight < BUDGETS.callBytesInFlightTotal)
+      this.callsInFlight < BUDGETS.callsInFlight &&
+      this.bytesInFlight < BUDGETS.callBytesInFlight &&
+      this.inFlight.admits(0)
     );
   }
 
-  /**
-   * Whether the call may be queued. While the server is short of memory for requests, that is true only for
-   * urgent calls, and for small ones on a connection that has few others.
-   */
+  /** Whether there is memory to queue the call. */
   accepts(call: QueuedCall): boolean {
-    if (!this.group.isCrowded || (call.method.isUrgent && this.mayOvertake(call))) return true;
-    return (
-      this.calls.length + this.callsInFlight < BUDGETS.callsReserved &&
-      this.bytes + this.bytesInFlight + call.messageBytes <= BUDGETS.callBytesReserved
-    );
+    return this.memory.admits(memoryOf(call)) || (call.method.isUrgent && this.mayOvertake(call));
   }
 
   /** Drops the queued calls of a closed connection. */
@@ -82,7 +79,7 @@ export class CallQueue {
   append(call: QueuedCall): void {
     this.calls.push(call);
     this.bytes += call.messageBytes;
-    this.group.queuedCallBytes += call.messageBytes + BUDGETS.callOverheadBytes;
+    this.memory.add(memoryOf(call));
     this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
   }
 
@@ -93,7 +90,7 @@ export class CallQueue {
       if (call === undefined) return undefined;
       if (this.owned > 0) this.owned--;
       this.bytes -= call.messageBytes;
-      this.group.queuedCallBytes -= call.messageBytes + BUDGETS.callOverheadBytes;
+      this.memory.add(-memoryOf(call));
       this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
       if (call.pending !== undefined && !call.ended) return call;
     }
@@ -110,11 +107,15 @@ export class CallQueue {
   }
 
   /** Counts a call as dispatched (`by` is 1) or as finished (`by` is -1). */
-  countInFlight(by: 1 | -1, { messageBytes, method }: QueuedCall): void {
-    if (method.isUrgent) this.urgentInFlight += by;
+  countInFlight(by: 1 | -1, call: QueuedCall): void {
+    if (call.method.isUrgent) this.urgentInFlight += by;
     this.callsInFlight += by;
-    this.bytesInFlight += by * messageBytes;
-    this.group.callsInFlight += by;
-    this.group.callBytesInFlight += by * messageBytes;
+    this.bytesInFlight += by * call.messageBytes;
+    this.memory.add(by * memoryOf(call));
+    this.inFlight.add(by * memoryOf(call));
   }
+}
+
+function memoryOf({ messageBytes }: QueuedCall): number {
+  return messageBytes + BUDGETS.callOverheadBytes;
 }

@@ -6,6 +6,7 @@
 // and stalls.
 
 import { type Clock, LimitedLog, type Logger, type Timer } from "#base";
+import { OverloadLog, Stock } from "#fairness";
 import type { CutReason } from "./abuse.js";
 import { BUDGETS } from "./budgets.js";
 import { DeadlineWheel } from "./deadlines.js";
@@ -41,19 +42,15 @@ export class ConnectionGroup {
   readonly counters = new TransportCounters();
   /** The number of sweeps so far, which serves as a clock in seconds. */
   second = 0;
-  /**
-   * Totals over all connections: bytes of open streams' headers, of partial messages, and of queued output.
-   */
+  /** Totals over all connections: bytes of open streams' headers, and of queued output. */
   headBytes = 0;
-  assemblyBytes = 0;
   queuedBytes = 0;
-  /** Totals over all connections: the calls in flight, and the size of their messages. */
-  callsInFlight = 0;
-  callBytesInFlight = 0;
-  /** The memory of the calls that wait for dispatch, on all connections. */
-  queuedCallBytes = 0;
-  /** Under a memory limit, the most that partial messages, queued calls and calls in flight may use. */
-  requestBytesMax = Number.POSITIVE_INFINITY;
+  /** The memory of partial messages, and of the calls in flight. */
+  readonly partial = new Stock(BUDGETS.assemblyBytesTotal);
+  readonly inFlight = new Stock(BUDGETS.callBytesInFlightTotal);
+  /** The memory of both and of the queued calls. Under a memory limit, the server's owner sets its limit. */
+  readonly requests = new Stock(Number.POSITIVE_INFINITY);
+  readonly overloadLog: OverloadLog;
   readonly dispatcher: Dispatcher;
   readonly members = new Set<GroupedConnection>();
   /**
@@ -75,6 +72,7 @@ export class ConnectionGroup {
   ) {
     this.deadlines = new DeadlineWheel(clock);
     this.dispatcher = new Dispatcher(clock, this.flush);
+    this.overloadLog = new OverloadLog(logger, clock);
     this.cutLog = new LimitedLog(logger, clock);
   }
 
@@ -103,12 +101,6 @@ export class ConnectionGroup {
     dirty.length = 0;
     this.flushing = dirty;
   };
-
-  /** True while requests use more than `requestBytesMax`. Only small ones of light clients are accepted. */
-  get isCrowded(): boolean {
-    const inFlight = this.callBytesInFlight + this.callsInFlight * BUDGETS.callOverheadBytes;
-    return this.assemblyBytes + this.queuedCallBytes + inFlight > this.requestBytesMax;
-  }
 
   /**
    * Frees about `bytes` of memory by closing the connections that hold the most, and returns their number. A

@@ -311,25 +311,10 @@ export abstract class Http2Connection {
   /** Called when reading resumes after `pauseReading`. */
   protected onReadingAgain(): void {}
 
-  /**
-   * Whether there is memory to receive a message of this size. A few small ones are always allowed, and the
-   * partial messages of one connection leave half of the memory to the others.
-   */
-  mayAssemble(bytes: number): boolean {
-    const { assemblyBytes, group } = this;
-    if (assemblyBytes + bytes <= BUDGETS.callBytesReserved) return true;
-    return !group.isCrowded && assemblyBytes <= group.requestBytesMax / 2;
-  }
-
   /** Accounts for the memory of partial messages. Returns false if it exceeds the limits. */
   countAssembly(bytes: number): boolean {
     this.assemblyBytes += bytes;
-    this.group.assemblyBytes += bytes;
-    return (
-      bytes <= 0 ||
-      (this.assemblyBytes <= BUDGETS.assemblyBytesPerConnection &&
-        this.group.assemblyBytes <= BUDGETS.assemblyBytesTotal)
-    );
+    return bytes <= 0 || this.assemblyBytes <= BUDGETS.assemblyBytesPerConnection;
   }
 
   // -- output -------------------------------------------------------------------------------------------

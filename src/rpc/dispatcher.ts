@@ -1,19 +1,20 @@
-// Shares the event loop between connections when many calls arrive at once.
+// Shares the event loop between clients, by the time that their handlers take (fairness/DESIGN.md).
 //
-// The calls that one socket read delivers are handled immediately, for up to `dispatchQuantumMs`. All
-// connections together may use `dispatchTurnMs` of one event-loop iteration in this way; after that only
-// those with a few calls are served on arrival. The other calls wait here, and their connections are served
-// round robin, one quantum each, for up to `dispatchTurnMs` per iteration.
+// The calls that one socket read delivers are handled immediately, for up to `dispatchQuantumMs`, while no
+// connection waits and less than `dispatchTurnMs` was spent since the last turn. Light clients may exceed
+// that. All other connections wait here, and are served one quantum at a time, for up to `dispatchTurnMs` per
+// event-loop iteration.
 //
 // Sockets are read between iterations. So a waiting call that its client resets is dropped before its handler
-// runs, and a client with one small call waits for a few milliseconds instead of for all the work of the
-// others.
+// runs, and a light client waits for a few milliseconds instead of for all the work of the others.
 
-import { type Clock, Ring } from "#base";
+import type { Clock } from "#base";
+import { type Account, COST_PER_CPU_MS, FairQueue } from "#fairness";
 import { BUDGETS } from "./budgets.js";
 
 /** A connection with calls that wait for their handlers. */
 interface Waiting {
+  readonly account: Account;
   /** Handles calls for one quantum. @returns whether more could be handled now */
   dispatchFrom(beginMs: number): boolean;
   /** Calls `Dispatcher.add`, unless the connection is waiting already. */
@@ -21,9 +22,9 @@ interface Waiting {
 }
 
 export class Dispatcher {
-  private readonly waiting = new Ring<Waiting>(8);
+  private readonly queue = new FairQueue<Waiting>();
   private scheduled = false;
-  /** Time spent on serving heavy connections on arrival, since the last turn. */
+  /** The time spent in this turn, or between two turns since the last one. */
   private spentMs = 0;
 
   constructor(
@@ -32,21 +33,46 @@ export class Dispatcher {
     private readonly onTurnEnd: () => void,
   ) {}
 
-  /** Serves a connection that is not waiting and has just received `calls` calls, now or in a later turn. */
-  serveOnArrival(connection: Waiting, calls: number): void {
-    const isHeavy = calls > BUDGETS.lightCalls;
-    if (isHeavy && this.spentMs >= BUDGETS.dispatchTurnMs) return connection.awaitTurn();
-    const beginMs = this.clock.now();
-    if (connection.dispatchFrom(beginMs)) this.add(connection);
-    if (!isHeavy) return;
-    this.spentMs += this.clock.now() - beginMs;
-    this.schedule();
+  /** Serves a connection that is not waiting and has just received calls, now or in a later turn. */
+  serveOnArrival(connection: Waiting): void {
+    const { queue, spentMs } = this;
+    if (queue.length === 0 && spentMs < BUDGETS.dispatchTurnMs) queue.forgive(connection.account);
+    else if (spentMs >= queue.reserveFor(connection.account, 0) * BUDGETS.dispatchReserveMs)
+      return connection.awaitTurn();
+    this.serve(connection);
+    if (this.spentMs >= BUDGETS.dispatchTurnMs) this.schedule();
   }
 
   /** Adds a connection, which must not be waiting already. */
   add(connection: Waiting): void {
-    this.waiting.push(connection);
+    this.queue.push(connection.account, connection);
     this.schedule();
+  }
+
+  /** Resolves when it is the account's turn for work outside a handler, which takes about `ms`. */
+  turnFor(account: Account, ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const dispatchFrom = (): boolean => {
+        this.charge(account, ms);
+        resolve();
+        return false;
+      };
+      const waiting: Waiting = { account, dispatchFrom, awaitTurn: () => this.add(waiting) };
+      this.serveOnArrival(waiting);
+    });
+  }
+
+  private serve(connection: Waiting): void {
+    const beginMs = this.clock.now();
+    const hasMore = connection.dispatchFrom(beginMs);
+    // The account is read afterwards, because the handlers learn who the client is.
+    this.charge(connection.account, this.clock.now() - beginMs);
+    if (hasMore) this.add(connection);
+  }
+
+  private charge(account: Account, ms: number): void {
+    this.spentMs += ms;
+    this.queue.charge(account, ms * COST_PER_CPU_MS);
   }
 
   private schedule(): void {
@@ -56,17 +82,14 @@ export class Dispatcher {
   }
 
   private readonly turn = (): void => {
-    this.scheduled = false;
-    let now = this.clock.now();
-    const end = now + BUDGETS.dispatchTurnMs;
-    while (this.waiting.length > 0 && now < end) {
-      const connection = this.waiting.shift()!;
-      if (connection.dispatchFrom(now)) this.waiting.push(connection);
-      now = this.clock.now();
+    this.spentMs = 0;
+    try {
+      while (this.queue.length > 0 && this.spentMs < BUDGETS.dispatchTurnMs) this.serve(this.queue.shift());
+    } finally {
+      this.scheduled = false;
     }
+    this.spentMs = 0;
     this.onTurnEnd();
-    // While connections wait here, heavy newcomers queue behind them.
-    this.spentMs = this.waiting.length > 0 ? BUDGETS.dispatchTurnMs : 0;
-    if (this.waiting.length > 0) this.schedule();
+    if (this.queue.length > 0) this.schedule();
   };
 }

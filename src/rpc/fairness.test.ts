@@ -23,7 +23,7 @@ import type { ServerCall } from "./server-call.js";
 
 vi.mock("./budgets.js", async (original) => {
   const budgets = await original<typeof import("./budgets.js")>();
-  return { ...budgets, BUDGETS: { ...budgets.BUDGETS, callsInFlightTotal: 2_500 } };
+  return { ...budgets, BUDGETS: { ...budgets.BUDGETS, callBytesInFlightTotal: 6 * 1024 * 1024 } };
 });
 
 /** `work` adds the time that a handler takes. */
@@ -78,12 +78,24 @@ afterEach(async () => {
   clients.length = 0;
   server.close();
   await listener.close();
-  expect([server.group.callsInFlight, server.group.callBytesInFlight]).toEqual([0, 0]);
+  expect([server.group.inFlight.bytes, server.group.requests.bytes]).toEqual([0, 0]);
 });
 
 async function open(): Promise<RawClient> {
   const client = await RawClient.open({ host: "127.0.0.1", port: listener.port });
   clients.push(client);
+  return client;
+}
+
+/** Opens a connection that belongs to another client than those of `open`. */
+async function openAs(name: string): Promise<RawClient> {
+  const client = await open();
+  server.register("t.S", "LogIn", "unary", (rpc, bytes) => {
+    rpc.connectionSlot.account = { client: name };
+    rpc.reply(bytes);
+  });
+  client.send(call(1, "x", "/t.S/LogIn"));
+  expect(await answered(client, 1)).toBe(true);
   return client;
 }
 
@@ -137,6 +149,36 @@ test("connections with costly calls take turns with others", async () => {
   for (const client of flooders) expect(await answered(client, 199)).toBe(true);
 });
 
+test.each([
+  ["six calls at once", 6, "x"],
+  ["one call of 20 KB", 1, Buffer.alloc(20_000)],
+])("a light client with %s does not wait for each connection of a flood", async (_, count, body) => {
+  const flooders = await Promise.all(Array.from({ length: 100 }, open));
+  const bystander = await openAs("light");
+  const costlyAt: number[] = [];
+  server.register("t.S", "Mark", "unary", (rpc) => {
+    costlyAt.push(costly);
+    rpc.reply(Buffer.from("x"));
+  });
+  // The calls are sent by a handler, so that the count does not depend on the speed of the machine.
+  onCostly = () => {
+    if (costly !== 2 * flooders.length) return;
+    const frames = (stream: number): Buffer[] => {
+      const bytes = message(body);
+      const [head, rest] = [bytes.subarray(0, 16_000), bytes.subarray(16_000)];
+      return [
+        headers(stream, requestFields("/t.S/Mark")),
+        data(stream, head),
+        data(stream, rest, END_STREAM),
+      ];
+    };
+    bystander.send(all(count, (i) => Buffer.concat(frames(i + 2))));
+  };
+  for (const client of flooders) client.send(all(10, (stream) => call(stream, "x", "/t.S/Costly")));
+  expect(await answered(bystander, 2 * count + 1)).toBe(true);
+  expect(Math.max(...costlyAt) - 2 * flooders.length).toBeLessThan(flooders.length / 4);
+});
+
 test("a waiting call can still be reset", async () => {
   const client = await open();
   onCostly = () => {
@@ -173,17 +215,19 @@ test("a connection has a bounded number of calls in progress, and the others wai
   expect(server.group.counters.cuts.size).toBe(0);
 });
 
-test("all connections together have a bounded number of calls, but one with few calls may always send another", async () => {
-  const flooders = await Promise.all(Array.from({ length: 5 }, open));
-  for (const client of flooders) client.send(all(1_500, (stream) => call(stream, "x", "/t.S/Hold")));
-  await expect.poll(() => held.length).toBeGreaterThanOrEqual(BUDGETS.callsInFlightTotal);
-  const bystander = await open();
-  bystander.send(call(1, "x", "/t.S/Hold"), call(3, "x", "/t.S/Echo"));
-  expect(await answered(bystander, 3)).toBe(true);
-  expect(held.length).toBeLessThanOrEqual(
-    BUDGETS.callsInFlightTotal + flooders.length * BUDGETS.callsReserved,
+test("the calls in flight of all connections are bounded, and a light client may always send a burst", async () => {
+  const flooders = await Promise.all(Array.from({ length: 10 }, open));
+  for (const client of flooders) client.send(all(1_000, (stream) => call(stream, "x", "/t.S/Hold")));
+  const { inFlight } = server.group;
+  await expect.poll(() => inFlight.bytes).toBeGreaterThan(inFlight.limit);
+  const bystander = await openAs("light");
+  bystander.send(
+    all(20, (i) => call(i + 2, Buffer.alloc(2_000), "/t.S/Hold")),
+    call(43, "x", "/t.S/Echo"),
   );
-  for (let replies = 0; replies < 5 * 1_500 + 1; ) {
+  expect(await answered(bystander, 43)).toBe(true);
+  expect(inFlight.bytes).toBeLessThan(1.25 * inFlight.limit);
+  for (let replies = 0; replies < 10 * 1_000 + 20; ) {
     await expect.poll(() => held.length).toBeGreaterThan(0);
     for (const rpc of held.splice(0)) {
       rpc.fail(2, "done");
@@ -204,7 +248,7 @@ test("an urgent call overtakes the calls that wait on its connection", async () 
 test("large messages in progress are bounded by their total size", async () => {
   const client = await open();
   client.send(all(1_000, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));
-  await expect.poll(() => server.group.callBytesInFlight).toBeGreaterThanOrEqual(BUDGETS.callBytesInFlight);
+  await expect.poll(() => held.length * 16_000).toBeGreaterThanOrEqual(BUDGETS.callBytesInFlight);
   await turns();
   expect(held.length * 16_000).toBeLessThan(BUDGETS.callBytesInFlight + 16_001);
   expect(server.group.counters.cuts.size).toBe(0);

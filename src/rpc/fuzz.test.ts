@@ -213,7 +213,7 @@ test(`the server survives ${SESSIONS} corrupt sessions`, () => {
   }
   expect(server.group.members.size).toBe(0);
   expect(server.group.queuedBytes).toBe(0);
-  expect(server.group.assemblyBytes).toBe(0);
+  expect(server.group.requests.bytes).toBe(0);
   expect(server.group.deadlines["count"]).toBe(0);
   expect(server.group.counters.streamsOpened).toBeGreaterThan(SESSIONS / 2);
 });
@@ -289,10 +289,9 @@ test(`the client survives ${SESSIONS} corrupt sessions, and every call ends once
     } catch (error) {
       throw new Error(`RPC_FUZZ_SEED=${seed} RPC_FUZZ_SESSIONS=1`, { cause: error });
     }
-    expect(ended, `RPC_FUZZ_SEED=${seed}`).toBe(opened);
+    expect([ended, connection["assemblyBytes"]], `RPC_FUZZ_SEED=${seed}`).toEqual([opened, 0]);
   }
   expect(group.members.size).toBe(0);
   expect(group.queuedBytes).toBe(0);
-  expect(group.assemblyBytes).toBe(0);
   expect(group.deadlines["count"]).toBe(0);
 });

@@ -7,6 +7,7 @@ import { Duplex } from "node:stream";
 import type { CallOrigin } from "./call-meter.js";
 import { NODE_CLOCK } from "./node-clock.js";
 import type { RpcServer } from "./server.js";
+import type { ServerConnection } from "./server-connection.js";
 
 /** The client on whose behalf a connection is made. */
 export interface Caller {
@@ -15,12 +16,15 @@ export interface Caller {
   readonly remotePort?: number | undefined;
   /** The calling user, who is treated as if a client certificate had this common name. */
   readonly commonName?: string | undefined;
-  /** What the audit log shows about the client. */
+  /** On whose behalf the calls are made. */
   readonly origin?: CallOrigin | undefined;
 }
 
+/** The client's end of a connection, which knows the server's end. */
+export type InProcessSocket = Socket & { readonly served: ServerConnection };
+
 /** Returns the client's end of a new connection. It emits "connect" in a later event-loop iteration. */
-export function connectInProcess(server: RpcServer, caller: Caller = {}): Socket {
+export function connectInProcess(server: RpcServer, caller: Caller = {}): InProcessSocket {
   const near = new MemorySocket({});
   const far = new MemorySocket(caller);
   near.peer = far;
@@ -29,7 +33,7 @@ export function connectInProcess(server: RpcServer, caller: Caller = {}): Socket
   connection.provedName = caller.commonName;
   connection.origin = caller.origin;
   NODE_CLOCK.setNext(() => near.emit("connect"));
-  return near as unknown as Socket;
+  return Object.assign(near as unknown as Socket, { served: connection });
 }
 
 /** One end of the pair. It implements the part of `Socket` that this module uses. */

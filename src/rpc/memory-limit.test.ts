@@ -1,6 +1,7 @@
 // Tests a server under a memory limit: it rejects requests that it has no memory for, and sheds output.
 
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { SILENT } from "#base";
 import { StatusCode } from "#proto";
 import { until } from "#testing";
 import type { ClientConnection } from "./client-connection.js";
@@ -15,16 +16,21 @@ const REFUSED = { status: { code: StatusCode.Unavailable, unprocessed: true } };
 
 let server: RpcServer;
 let listener: RpcListener;
+let warnings: unknown[];
 let held: ServerCall[];
 let clients: ClientConnection[];
 
 beforeEach(async () => {
-  [held, clients] = [[], []];
-  server = new RpcServer();
-  server.group.requestBytesMax = 250_000;
+  [held, clients, warnings] = [[], [], []];
+  server = new RpcServer({ logger: { ...SILENT, warn: (_text, fields) => void warnings.push(fields) } });
+  server.group.requests.limit = 250_000;
   server.register("t.S", "Echo", "unary", (call, bytes) => call.reply(bytes));
   server.register("t.S", "Ping", "unary", (call, bytes) => call.reply(bytes)).isUrgent = true;
   server.register("t.S", "Hold", "unary", (call) => void held.push(call));
+  server.register("t.S", "LogIn", "unary", (call, bytes) => {
+    call.connectionSlot.account = { client: "user=light" };
+    call.reply(bytes);
+  });
   listener = new RpcListener({ rpc: server });
   await listener.listen({ host: "127.0.0.1", port: 0 });
 });
@@ -33,8 +39,8 @@ afterEach(async () => {
   for (const client of clients) client.close();
   server.close();
   await listener.close();
-  const { assemblyBytes, queuedCallBytes, callBytesInFlight } = server.group;
-  expect([assemblyBytes, queuedCallBytes, callBytesInFlight]).toEqual([0, 0, 0]);
+  const { partial, inFlight, requests } = server.group;
+  expect([partial.bytes, inFlight.bytes, requests.bytes]).toEqual([0, 0, 0]);
 });
 
 async function open(): Promise<ClientConnection> {
@@ -59,16 +65,21 @@ async function hold(client: ClientConnection, count: number): Promise<Promise<st
   return outcomes;
 }
 
-test("rejects large requests and heavy clients while memory is short, and serves the others", async () => {
-  const [heavy, light] = [await open(), await open()];
-  const outcomes = await hold(heavy, 3);
-  await expect(light.unary("/t.S/Echo", LARGE)).rejects.toMatchObject(REFUSED);
+test("rejects and logs the heaviest connection while memory is short, and serves the others", async () => {
+  server.group.requests.limit = 950_000;
+  const [heavy, light, other] = [await open(), await open(), await open()];
+  await other.unary("/t.S/LogIn", SMALL);
+  const outcomes = await hold(heavy, 10);
   await expect(heavy.unary("/t.S/Echo", SMALL)).rejects.toMatchObject(REFUSED);
-  expect(await light.unary("/t.S/Echo", SMALL)).toEqual(SMALL);
+  await expect(light.unary("/t.S/Echo", new Uint8Array(300_000))).rejects.toMatchObject(REFUSED);
+  expect((await light.unary("/t.S/Echo", new Uint8Array(20_000))).length).toBe(20_000);
+  expect((await other.unary("/t.S/Echo", new Uint8Array(300_000))).length).toBe(300_000);
   expect(await heavy.unary("/t.S/Ping", SMALL)).toEqual(SMALL);
+  const warning = { client: "address=127.0.0.1", resource: "request memory" };
+  expect(warnings).toMatchObject([warning, warning]);
   for (const call of held) call.reply(SMALL);
-  expect(await Promise.all(outcomes)).toEqual(["served", "served", "served"]);
-  expect((await light.unary("/t.S/Echo", LARGE)).length).toBe(LARGE.length);
+  expect(await Promise.all(outcomes)).toEqual(outcomes.map(() => "served"));
+  expect((await heavy.unary("/t.S/Echo", LARGE)).length).toBe(LARGE.length);
 });
 
 test("sheds the connection with the most output, and never one without any", async () => {
@@ -85,7 +96,7 @@ test("sheds the connection with the most output, and never one without any", asy
 });
 
 test("sheds a connection for its idle streams only if the streams take much memory", async () => {
-  server.group.requestBytesMax = Number.POSITIVE_INFINITY;
+  server.group.requests.limit = Number.POSITIVE_INFINITY;
   const idle = await open();
   const calls = Array.from({ length: 70 }, () => idle.unary("/t.S/Hold", SMALL));
   const outcomes = Promise.allSettled(calls);

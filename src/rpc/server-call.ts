@@ -499,7 +499,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
 
   /** A stream that has begun could not be retried, so its messages are always received. */
   protected override mayAssemble(bytes: number): boolean {
-    return this.dispatched || this.owner.mayAssemble(bytes);
+    return this.dispatched || this.owner.queue.memory.admits(bytes);
   }
 
   /**
@@ -507,6 +507,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
    * lets the client retry a call that has not begun.
    */
   protected override onCrowded(): void {
+    this.owner.group.overloadLog.rejected(this.owner.account, "request memory");
     if (this.dispatched) return super.onCrowded();
     this.owner.resetStream(this, ErrorCode.RefusedStream);
     this.receiveReset(ErrorCode.RefusedStream, "");

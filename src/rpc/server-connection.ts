@@ -5,6 +5,7 @@
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { Panic } from "#base";
+import { type Account, addressOf, Holding, targetOf } from "#fairness";
 import { BUDGETS, DEFAULTS } from "./budgets.js";
 import type { Attachment, CallOrigin } from "./call-meter.js";
 import { CallQueue } from "./call-queue.js";
@@ -88,6 +89,8 @@ export class ServerConnection extends Http2Connection {
   /** Set for an in-process connection. */
   origin: CallOrigin | undefined = undefined;
   attachment: Attachment | undefined = undefined;
+  private charged: Account | undefined = undefined;
+  private readonly partial: Holding;
   private readonly keepalive: Keepalive;
   private readonly heavyWatch = new StallWatch(BUDGETS.heavyStallMs);
   private readonly queueWatch = new QueueWatch();
@@ -106,7 +109,8 @@ export class ServerConnection extends Http2Connection {
     private readonly http: HttpServer | undefined,
   ) {
     super(socket, server.group);
-    this.queue = new CallQueue(server.group);
+    this.queue = new CallQueue(server.group, this);
+    this.partial = new Holding(server.group.partial, this);
     this.maxReceiveBytes = server.options.maxReceiveBytes;
     this.maxSendBytes = server.options.maxSendBytes;
     this.onPanic = server.options.onPanic;
@@ -233,6 +237,35 @@ export class ServerConnection extends Http2Connection {
     return this.provedName;
   }
 
+  get account(): Account {
+    this.charged ??= {
+      client: targetOf({
+        user: this.commonName ?? "",
+        address: addressOf(this.origin?.remote ?? this.remote),
+      }),
+    };
+    return this.charged;
+  }
+
+  set account(account: Account) {
+    this.charged = account;
+  }
+
+  override countAssembly(bytes: number): boolean {
+    const isWithinShare = this.holdPartial(bytes);
+    return super.countAssembly(bytes) && isWithinShare;
+  }
+
+  /**
+   * Counts bytes of a request that has not arrived completely, or gives them back.
+   * @returns false if the client now holds more than it may
+   */
+  holdPartial(bytes: number): boolean {
+    this.queue.memory.add(bytes);
+    this.partial.add(bytes);
+    return bytes <= 0 || this.partial.admits(0);
+  }
+
   override isIdle(streamId: number): boolean {
     return streamId > this.lastStreamId || (streamId & 1) === 0;
   }
@@ -244,11 +277,10 @@ export class ServerConnection extends Http2Connection {
     const { inbox, queue } = this;
     inbox.onChunkEnd();
     if (queue.urgent.length > 0) this.dispatchUrgent();
-    const waiting = queue.calls.length + inbox.length;
-    if (waiting === 0) return;
+    if (queue.calls.length + inbox.length === 0) return;
     // After a large chunk there is more to read, and resets of these calls may be in it.
     if (this.chunkBytes >= BUDGETS.largeChunkBytes) this.awaitTurn();
-    else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this, waiting);
+    else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this);
     if (queue.calls.length > 0) queue.ownMessages();
   }
 

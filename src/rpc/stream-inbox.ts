@@ -27,7 +27,7 @@ export class StreamInbox {
 
   /** Delivers the message now or queues a copy. The messages of one call stay in order. */
   receive(call: InboxCall, message: Uint8Array): void {
-    if (call.waitingMessages === 0 && this.deliveredInChunk++ < BUDGETS.lightCalls)
+    if (call.waitingMessages === 0 && this.deliveredInChunk++ < BUDGETS.promptMessages)
       return call.handleMessage(message);
     call.waitingMessages++;
     this.waiting.push({ call, message: copyBytes(message) });

@@ -4,7 +4,8 @@
 // rpc/budgets.ts.
 
 import { assert } from "#base";
-import { REQUEST_COST } from "#fairness";
+import { REQUEST_COST, WINDOW_MAX } from "#fairness";
+import { WRITE_KEYS_MAX } from "#mvcc";
 
 /** How many renewals may be queued on one LeaseKeepAlive stream before it is ended. */
 export const KEEPALIVE_QUEUE_MAX = 10_000;
@@ -16,6 +17,11 @@ export const LATE_MESSAGES_MAX = 1000;
  */
 export const READ_COST = REQUEST_COST / 2;
 export const RANGE_COST = 32 * REQUEST_COST;
+/**
+ * The cost of each key that a transaction visits. Transactions that commit together are executed in one
+ * event-loop iteration, so the largest one fills the largest window.
+ */
+export const KEY_COST = Math.floor(WINDOW_MAX / WRITE_KEYS_MAX);
 /** Bytes of a key, and of the end of a range, in the log line of a slow request. */
 export const LOGGED_KEY_BYTES_MAX = 127;
 /** Keys and names in the audit log are truncated to these sizes. */

@@ -1,7 +1,8 @@
 // Computes HashKV for clients, for other members and for the corruption check. Each hash reads all keys, so
 // they are computed one at a time, in slices between other requests.
 
-import { type Clock, Lane } from "#base";
+import { type Clock, WorkQueue } from "#base";
+import { Lane } from "#fairness";
 import type { RevisionHash, Store } from "#mvcc";
 import { ErrStopped, type Outcome } from "#proto";
 import { HASH_SLICE_RECORDS } from "./limits.js";
@@ -16,18 +17,22 @@ export type HashKvOf = (
 ) => Promise<Outcome<RevisionHash>>;
 
 export function hasherOf(store: Store, clock: Clock): HashKvOf {
-  const lane = new Lane(clock, { tasks: 1, budget: HASH_SLICE_RECORDS });
+  const lane = new Lane(clock, HASH_SLICE_RECORDS);
+  const hashes = new WorkQueue();
   return (revision, asker) => {
     const reader = store.hashKv(revision);
-    return new Promise((resolve) => {
-      const step = (records: number): boolean => {
-        if (asker?.cancelled !== true && !reader.step(records)) return true;
-        reader.close();
-        const { error = ErrStopped, result } = reader;
-        resolve(result === undefined ? { ok: false, error } : { ok: true, value: result });
-        return false;
-      };
-      lane.add({ step });
-    });
+    return hashes.run(
+      () =>
+        new Promise((resolve) => {
+          const step = (records: number): boolean => {
+            if (asker?.cancelled !== true && !reader.step(records)) return true;
+            reader.close();
+            const { error = ErrStopped, result } = reader;
+            resolve(result === undefined ? { ok: false, error } : { ok: true, value: result });
+            return false;
+          };
+          lane.add({ step });
+        }),
+    );
   };
 }

@@ -1,8 +1,8 @@
 // Sends past events from the database to lagging watchers, which started at an old revision or whose clients
 // read slowly. Once a watcher reaches the current revision, it is "synced" and gets new events directly.
 //
-// The work is done in slices, so that it does not delay other requests. Streams are served round-robin. A
-// slice starts at the oldest cursor (next revision to send) among the watchers of the next stream, reads a
+// The work is done in slices, so that it does not delay other requests. The caller says which stream is
+// next. A slice starts at the oldest cursor (next revision to send) among that stream's watchers, reads a
 // limited section of the log once, and serves every lagging watcher, on any stream, whose cursor lies in that
 // section. Watchers that replay the same history therefore soon share their reads. A stream whose queue is
 // full is skipped until its client reads, and meanwhile costs only the memory of its cursors.
@@ -89,14 +89,15 @@ export class CatchUp {
   resume(stream: BaseStream): void {
     stream.catchingUp = true;
     this.streams.add(stream);
+    stream.onCatchingUp();
   }
 
   /**
    * Processes one slice. Returns the watchers that have reached `revision`, the hub's revision, and have been
    * removed from catch-up.
    */
-  step(records: number, revision: number): readonly Watcher[] {
-    const stream = this.nextStream();
+  step(records: number, revision: number, chosen: BaseStream | undefined): readonly Watcher[] {
+    const stream = this.nextStream(chosen === undefined ? this.streams : [chosen]);
     if (stream === undefined) return [];
     this.revision = revision;
     this.from = oldestCursor(stream);
@@ -111,8 +112,8 @@ export class CatchUp {
   }
 
   /** Returns the next stream that still has lagging watchers, and moves it to the back of the line. */
-  private nextStream(): BaseStream | undefined {
-    for (const stream of this.streams) {
+  private nextStream(candidates: Iterable<BaseStream>): BaseStream | undefined {
+    for (const stream of candidates) {
       for (const watcher of stream.lagging) this.endIfCompacted(watcher);
       if (!stream.catchingUp) continue;
       this.streams.delete(stream);

@@ -159,11 +159,12 @@ export class WatchHub implements EventSink {
   /**
    * Reads one slice of history for the lagging watchers.
    * @param records the approximate number of revision log records to read
+   * @param stream the stream to read for; by default the one that has waited longest
    * @returns true if there is more work to do right away
    */
-  syncStep(records = CATCH_UP_RECORDS): boolean {
+  syncStep(records = CATCH_UP_RECORDS, stream?: BaseStream): boolean {
     this.flush();
-    for (const watcher of this.catchUp.step(records, this.revision)) this.fanOut.add(watcher);
+    for (const watcher of this.catchUp.step(records, this.revision, stream)) this.fanOut.add(watcher);
     return this.syncPending;
   }
 

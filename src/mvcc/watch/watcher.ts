@@ -183,6 +183,8 @@ export class BaseStream {
   readonly lagging = new Set<Watcher>();
   /** True while catch-up may queue responses on this stream. Maintained by catch-up.ts. */
   catchingUp = false;
+  /** Called when `catchingUp` becomes true. It must not call the hub. */
+  onCatchingUp: () => void = () => {};
   closed = false;
   /** The watchers that requested progress notifications, least recently notified first. */
   readonly progressWatchers = new Set<Watcher>();

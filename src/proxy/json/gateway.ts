@@ -8,7 +8,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
-import { EMPTY_BYTES, Lane, WireReader } from "#base";
+import { EMPTY_BYTES, WireReader } from "#base";
 import { pathOf } from "#client";
 import { StatusCode } from "#proto";
 import {
@@ -16,13 +16,13 @@ import {
   type ClientConnection,
   connectInProcess,
   dial,
-  NODE_CLOCK,
   parseTimeout,
   type RpcServer,
   remoteName,
+  type ServerConnection,
 } from "#rpc";
 import { errorJson, failure, httpStatusOf, statusOf } from "./errors.js";
-import { jsonObjects } from "./json-body.js";
+import { JSON_BYTES_PER_MS, jsonObjects } from "./json-body.js";
 import { readJsonMessage } from "./json-reader.js";
 import { JsonPrinter } from "./json-writer.js";
 import { GATEWAY_ROUTES } from "./routes.js";
@@ -37,11 +37,10 @@ const RESPONSE_BYTES_MAX = 0x7fffffff;
 const JSON_BYTES_PER_BYTE = 4;
 
 /**
- * Large responses are encoded in chunks of this many characters, which take a few milliseconds. One chunk is
- * encoded per event-loop iteration.
+ * Large responses are encoded in chunks of this many characters, which take a few milliseconds. Each chunk
+ * waits for its client's turn.
  */
 const CHUNK_CHARS = 256 * 1024;
-const printing = new Lane(NODE_CLOCK, { tasks: Number.POSITIVE_INFINITY, budget: CHUNK_CHARS });
 /**
  * The maximum unread request body that is drained to keep the connection usable. A client that sends more is
  * disconnected.
@@ -53,8 +52,14 @@ const IGNORED_NAME =
 /** These headers stop a browser from interpreting the response. */
 const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 
+/** The two ends of an in-process connection. */
+interface Link {
+  readonly connection: ClientConnection;
+  readonly served: ServerConnection;
+}
+
 export class JsonGateway {
-  private readonly connections = new WeakMap<Socket, ClientConnection>();
+  private readonly links = new WeakMap<Socket, Link>();
 
   /**
    * @param certificatesNameUsers returns true if client certificates currently identify users. The gateway
@@ -92,36 +97,46 @@ export class JsonGateway {
 
   private async unary(method: DescMethod, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const options = callOptionsOf(request);
-    const message = await this.oneMessage(method.input, request);
-    const connection = await this.connectionOf(request.socket);
+    const { connection, served } = await this.linkOf(request.socket);
+    const message = await this.oneMessage(method.input, request, served);
     const reply = await connection.unary(pathOf(method), message, options);
     response.setHeader("Content-Type", "application/json");
     response.setHeader("Grpc-Metadata-Content-Type", "application/grpc");
-    await send(response, new JsonPrinter(method.output, new WireReader(reply), reply.length));
+    await send(response, new JsonPrinter(method.output, new WireReader(reply), reply.length), served);
   }
 
   private async stream(method: DescMethod, request: IncomingMessage, response: ServerResponse) {
     const options = callOptionsOf(request);
+    const { connection, served } = await this.linkOf(request.socket);
     const messages =
       method.methodKind === "server_streaming"
-        ? [await this.oneMessage(method.input, request)]
-        : this.allMessages(method.input, request);
+        ? [await this.oneMessage(method.input, request, served)]
+        : this.allMessages(method.input, request, served);
     const stream = new GatewayStream(method, response);
-    const connection = await this.connectionOf(request.socket);
     const call = await connection.stream(pathOf(method), stream, options);
     await stream.run(call, messages);
   }
 
   /** Reads the first message of a body and ignores the rest. An empty body is an empty message. */
-  private async oneMessage(input: DescMessage, body: IncomingMessage): Promise<Uint8Array> {
-    for await (const json of jsonObjects(body, this.jsonBytesMax)) return readJsonMessage(input, json);
+  private async oneMessage(
+    input: DescMessage,
+    body: IncomingMessage,
+    served: ServerConnection,
+  ): Promise<Uint8Array> {
+    for await (const json of jsonObjects(body, served, this.jsonBytesMax))
+      return readJsonMessage(input, json);
     return EMPTY_BYTES;
   }
 
   /** Reads the messages of a body until it ends or contains something invalid. */
-  private async *allMessages(input: DescMessage, body: IncomingMessage): AsyncGenerator<Uint8Array> {
+  private async *allMessages(
+    input: DescMessage,
+    body: IncomingMessage,
+    served: ServerConnection,
+  ): AsyncGenerator<Uint8Array> {
     try {
-      for await (const json of jsonObjects(body, this.jsonBytesMax)) yield readJsonMessage(input, json);
+      for await (const json of jsonObjects(body, served, this.jsonBytesMax))
+        yield readJsonMessage(input, json);
     } catch (error) {
       statusOf(error);
     }
@@ -132,26 +147,28 @@ export class JsonGateway {
   }
 
   /** Returns the in-process RPC connection for an HTTP connection, creating it if necessary. */
-  private async connectionOf(socket: Socket): Promise<ClientConnection> {
-    const known = this.connections.get(socket);
-    if (known?.usable === true) return known;
+  private async linkOf(socket: Socket): Promise<Link> {
+    const known = this.links.get(socket);
+    if (known?.connection.usable === true) return known;
     const { remoteAddress, remotePort } = socket;
     // Parsing the certificate is only worth its cost for the audit log.
     const origin = { via: "gateway", commonName: this.onDenied === undefined ? "" : commonNameOf(socket) };
+    const near = connectInProcess(this.rpc, { remoteAddress, remotePort, origin });
     const connection = await dial({
       address: { path: "gateway" },
-      openSocket: () => connectInProcess(this.rpc, { remoteAddress, remotePort, origin }),
+      openSocket: () => near,
       maxReceiveBytes: RESPONSE_BYTES_MAX,
     });
-    this.connections.set(socket, connection);
+    const link = { connection, served: near.served };
+    this.links.set(socket, link);
     if (socket.destroyed) connection.close();
     else socket.once("close", () => connection.close());
-    return connection;
+    return link;
   }
 }
 
 /** Sends a response of any length without blocking other requests. */
-async function send(response: ServerResponse, printer: JsonPrinter): Promise<void> {
+async function send(response: ServerResponse, printer: JsonPrinter, served: ServerConnection): Promise<void> {
   for (;;) {
     const chunk = printer.print(CHUNK_CHARS);
     if (printer.isDone) {
@@ -160,20 +177,10 @@ async function send(response: ServerResponse, printer: JsonPrinter): Promise<voi
       response.end(chunk);
       return;
     }
-    if (response.write(chunk)) await nextTurn();
-    else await drained(response);
+    if (!response.write(chunk)) await drained(response);
+    await served.group.dispatcher.turnFor(served.account, CHUNK_CHARS / JSON_BYTES_PER_MS);
     if (response.destroyed) return;
   }
-}
-
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => {
-    const step = (): boolean => {
-      resolve();
-      return false;
-    };
-    printing.add({ step });
-  });
 }
 
 /** Resolves when the response can accept more data, or when the client has disconnected. */

@@ -1,12 +1,12 @@
 // Splits a request body into a sequence of JSON objects. Reading pauses while the consumer is busy, so a body
-// of any length needs only the memory for one object. All bodies together also have a memory limit.
+// of any length needs only the memory for one object. The bodies count toward the server's memory for requests,
+// and reading them toward its client's share of the event loop.
 
 import type { IncomingMessage } from "node:http";
 import { StatusCode } from "#proto";
+import type { ServerConnection } from "#rpc";
 import { failure } from "./errors.js";
 
-/** The maximum bytes of incomplete messages that are buffered across all clients. */
-const JSON_BYTES_TOTAL = 256 * 1024 * 1024;
 /**
  * The maximum number of braces, brackets, commas and strings in one object. Parsing this many blocks the
  * event loop for a quarter of a second.
@@ -18,15 +18,22 @@ const OPENING: ReadonlySet<number> = new Set(Buffer.from("{["));
 const CLOSING: ReadonlySet<number> = new Set(Buffer.from("}]"));
 const SPACE: ReadonlySet<number> = new Set(Buffer.from(" \t\r\n"));
 
-/** The bytes of incomplete objects that are currently buffered across all bodies. */
-let bytesHeld = 0;
+/** About how many bytes of JSON are read or written in a millisecond. */
+export const JSON_BYTES_PER_MS = 128 * 1024;
+/** About how long it takes to translate a request and its response, apart from their bytes. */
+const REQUEST_MS = 0.1;
 
 /**
  * Yields the JSON objects in a body, in order.
+ * @param served the server's end of the connection that the objects are sent on
  * @param bytesMax the maximum size of one object
  * @throws RpcStatusError if an object is too large, or if the body contains anything else
  */
-export async function* jsonObjects(body: IncomingMessage, bytesMax: number): AsyncGenerator<Uint8Array> {
+export async function* jsonObjects(
+  body: IncomingMessage,
+  served: ServerConnection,
+  bytesMax: number,
+): AsyncGenerator<Uint8Array> {
   let held: Buffer[] = [];
   let length = 0;
   const end = new ObjectEnd();
@@ -38,18 +45,18 @@ export async function* jsonObjects(body: IncomingMessage, bytesMax: number): Asy
         rest = rest.subarray(part.length);
         held.push(part);
         length += part.length;
-        bytesHeld += part.length;
-        checkLength(length, bytesMax);
+        hold(served, part.length, length, bytesMax);
+        await served.group.dispatcher.turnFor(served.account, REQUEST_MS + part.length / JSON_BYTES_PER_MS);
         if (at === undefined) continue;
         yield Buffer.concat(held);
         held = [];
-        bytesHeld -= length;
+        served.holdPartial(-length);
         length = 0;
       }
     }
     if (end.isInside) throw failure(StatusCode.InvalidArgument, "unexpected EOF");
   } finally {
-    bytesHeld -= length;
+    served.holdPartial(-length);
   }
 }
 
@@ -93,9 +100,13 @@ class ObjectEnd {
   }
 }
 
-function checkLength(bytes: number, bytesMax: number): void {
+/** Counts `more` bytes of an object of which `bytes` have now arrived, and throws if it may not be kept. */
+function hold(served: ServerConnection, more: number, bytes: number, bytesMax: number): void {
+  const hasMemory = served.queue.memory.admits(more);
+  const isWithinShare = served.holdPartial(more);
   const tooLong = `grpc: received message larger than max (${bytes} vs. ${bytesMax})`;
   if (bytes > bytesMax) throw failure(StatusCode.ResourceExhausted, tooLong);
-  if (bytesHeld > JSON_BYTES_TOTAL)
-    throw failure(StatusCode.ResourceExhausted, "etcdserver: too many requests");
+  if (hasMemory && isWithinShare) return;
+  served.group.overloadLog.rejected(served.account, "request memory");
+  throw failure(StatusCode.ResourceExhausted, "etcdserver: too many requests");
 }

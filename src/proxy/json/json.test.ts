@@ -4,12 +4,17 @@
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import { type DescMessage, fromBinary, toJson } from "@bufbuild/protobuf";
-import { expect, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
 import { EMPTY_BYTES, errorText, utf8, WireReader } from "#base";
 import { clientspb, rpcpb } from "#proto";
+import { connectInProcess, RpcServer } from "#rpc";
 import { jsonObjects } from "./json-body.js";
 import { readJsonMessage } from "./json-reader.js";
 import { JsonPrinter, messageToJson } from "./json-writer.js";
+
+const server = new RpcServer();
+const { served } = connectInProcess(server);
+afterAll(() => server.close());
 
 /** What the objects of a body say, which comes in pieces of so many bytes; or why it is rejected. */
 async function read<D extends DescMessage>(schema: D, text: string | Buffer, size = 1000): Promise<unknown> {
@@ -19,10 +24,12 @@ async function read<D extends DescMessage>(schema: D, text: string | Buffer, siz
   );
   const messages: unknown[] = [];
   try {
-    for await (const json of jsonObjects(Readable.from(pieces) as IncomingMessage, 10_000_000))
+    for await (const json of jsonObjects(Readable.from(pieces) as IncomingMessage, served, 10_000_000))
       messages.push(fromBinary(schema, readJsonMessage(schema, json)));
   } catch (error) {
     return errorText(error);
+  } finally {
+    expect(server.group.requests.bytes).toBe(0);
   }
   return messages;
 }

@@ -4,7 +4,7 @@
 // while there is none.
 
 import { copyBytes, errorText, Panic } from "#base";
-import type { RateLimiter } from "#fairness";
+import { QUANTUM, type RateLimiter } from "#fairness";
 import {
   ErrNoLeader,
   ErrNotSupportedForLearner,
@@ -18,7 +18,7 @@ import type { CallObserver } from "#rpc";
 import type { Alarms } from "#state";
 import type { AuditRule } from "../audit/rules.js";
 import type { Clients } from "../clients/clients.js";
-import type { MeteredMethod } from "../clients/session.js";
+import { accountOf, type MeteredMethod } from "../clients/session.js";
 import type { Throttling } from "../clients/throttling.js";
 import { LATE_MESSAGES_MAX } from "../limits.js";
 import type { Authorizer } from "./authorizer.js";
@@ -121,8 +121,20 @@ export class Admission {
     message: Uint8Array,
   ): CallObserver {
     const late = new LateCall(call, () => this.run(method, handler, call, message));
-    if (!this.throttling.delay(limiter, call, message.length, () => late.onReady()))
-      late.onFailed(ErrRequestTooManyRequests);
+    this.throttling.delay(limiter, {
+      account: accountOf(call),
+      // The connections of a throttled client take turns after every call.
+      cost: QUANTUM,
+      bytes: message.length,
+      get isAbandoned() {
+        return call.cancelled;
+      },
+      start: () => late.onReady(),
+      drop: () => {
+        if (!call.cancelled) this.throttling.rejected++;
+        late.onFailed(ErrRequestTooManyRequests);
+      },
+    });
     return late;
   }
 

@@ -4,14 +4,22 @@
 
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
 import type { Credentials } from "#auth";
-import { Secret } from "#base";
+import { EMPTY_BYTES, Secret } from "#base";
 import type { Environment } from "#config";
-import { type EntryOutcome, ErrAuthFailed, ErrNotCapable, type LogOperation, Operation, rpcpb } from "#proto";
+import {
+  type EntryOutcome,
+  ErrAuthFailed,
+  ErrNotCapable,
+  type LogOperation,
+  Operation,
+  type RpcError,
+  rpcpb,
+} from "#proto";
 import { OutcomeCallbacks } from "#replica";
 import type { State } from "#state";
-import { type PasswordHasher, significantPart } from "../auth/password-hash.js";
+import { type Claimant, type PasswordHasher, significantPart } from "../auth/password-hash.js";
+import { accountOf } from "../clients/session.js";
 import { decodeMessage, failWith, type UnaryCall, type Unauthorized } from "./call.js";
-import { bindToCall } from "./client-metadata.js";
 import { type Responder, WriteReply } from "./responder.js";
 
 /** The credentials of an Authenticate request. */
@@ -69,7 +77,7 @@ export class AuthService {
     const password = new Secret(request.password);
     request.password = "";
     if (!hasPassword) return this.responder.propose(call, operation, request);
-    this.after(call, this.passwords.hash(password, call), (hashed) => {
+    this.after(call, this.passwords.hash(password, this.claimantOf(call)), (hashed) => {
       if (typeof hashed !== "string") return failWith(call, hashed);
       request.hashedPassword = hashed;
       this.responder.propose(call, operation, request);
@@ -85,7 +93,7 @@ export class AuthService {
   private readonly logIn = (call: UnaryCall, login: Login): void => {
     const credentials = this.state.auth.credentials(login.name);
     if (!("passwordHash" in credentials)) return failWith(call, credentials);
-    const verified = this.passwords.verify(login.password, credentials.passwordHash, call);
+    const verified = this.passwords.verify(login.password, credentials.passwordHash, this.claimantOf(call));
     this.after(call, verified, (isRight) => {
       if (isRight === true) return this.proposeLogin(call, login, credentials);
       if (isRight === false)
@@ -104,8 +112,12 @@ export class AuthService {
       else this.logIn(call, login);
     };
     const waiter = new OutcomeCallbacks(onApplied, (error) => reply.onFailed(error));
-    bindToCall(waiter, call);
-    this.responder.replica.propose(Operation.Authenticate, entry, waiter);
+    this.responder.scheduler.propose(call, Operation.Authenticate, entry, waiter, EMPTY_BYTES);
+  }
+
+  private claimantOf(call: Unauthorized<UnaryCall>): Claimant {
+    const rejection = (): RpcError => this.responder.scheduler.rejection(call, "password hashing");
+    return { account: accountOf(call), call, rejection };
   }
 
   private after<T>(call: Unauthorized<UnaryCall>, work: Promise<T>, then: (result: T) => void): void {

@@ -111,13 +111,19 @@ export class Authorizer {
   }
 
   /** Proposes a request together with its user, who is authorized when the entry is applied. */
-  propose(call: Unauthorized<unknown>, operation: LogOperation, body: Uint8Array, waiter: Waiter): void {
+  propose(
+    call: Unauthorized<unknown>,
+    operation: LogOperation,
+    body: Uint8Array,
+    waiter: Waiter,
+    workCost = 0,
+  ): void {
     const identity = this.identify(call);
     if (identity === undefined) return waiter.onFailed(ErrInvalidAuthToken);
     const { auth } = this;
     const denial = auth.enabled && this.mayBeUnchecked() && earlyDenial(auth, identity, operation, body);
     if (denial) waiter.onFailed(denial);
-    else this.scheduler.propose(call, operation, body, waiter, identity.caller);
+    else this.scheduler.propose(call, operation, body, waiter, identity.caller, workCost);
   }
 
   private judge(caller: Caller, check: (user: Identity) => RpcError | undefined): RpcError | undefined {

@@ -20,7 +20,6 @@ import {
   type Store,
   txnCost,
   txnPartsMax,
-  WRITE_KEYS_MAX,
 } from "#mvcc";
 import {
   canonicalDeleteRange,
@@ -41,23 +40,21 @@ import {
   Operation,
   PutHead,
   type RangeRequest,
-  type RpcError,
   rpcpb,
   StatusCode,
   type TxnRequest,
   withRangeGuards,
 } from "#proto";
-import { OutcomeCallbacks, ReadCallbacks } from "#replica";
+import { OutcomeCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
-import { RANGE_COST, READ_COST, WHOLE_REPLY_BYTES } from "../limits.js";
+import { KEY_COST, RANGE_COST, READ_COST, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
 import { replyToRange } from "./range/message-reply.js";
 import { Ranges } from "./range/ranges.js";
 import { StreamReply } from "./range/stream-reply.js";
-import { PendingRead, type Responder, WriteReply } from "./responder.js";
-import { WriteBudget } from "./write-budget.js";
+import { type Responder, WriteReply } from "./responder.js";
 
 /** Stored in a call's `context` to mark a read-only transaction for the metrics. */
 export const READONLY_TXN = "ReadonlyTxn";
@@ -69,7 +66,6 @@ const putHead = new PutHead();
 
 export class KvService {
   private readonly ranges: Ranges;
-  private readonly budget: WriteBudget;
 
   constructor(
     private readonly store: Store,
@@ -80,7 +76,6 @@ export class KvService {
   ) {
     const wholeBytes = lowered(WHOLE_REPLY_BYTES, environment.bounds?.memory?.wholeResponseBytes);
     this.ranges = new Ranges(store, responder, environment.clock, wholeBytes);
-    this.budget = new WriteBudget(environment.clock, WRITE_KEYS_MAX);
   }
 
   readonly range = (call: Unauthorized<UnaryCall>, message: Uint8Array): void => {
@@ -159,7 +154,7 @@ export class KvService {
     call.context = READONLY_TXN;
     if (isTxnSerializable(request) || this.responder.replica.readableNow) return this.serveTxn(call, request);
     const kept = decodeTxnRequest(copyBytes(message));
-    if (kept !== undefined) this.readTxn(call, kept);
+    if (kept !== undefined) this.responder.read(call, kept, this.serveTxn, READ_COST + this.measuredCost);
   }
 
   private proposeTxn(call: Unauthorized<UnaryCall>, message: Uint8Array, request: TxnRequest): void {
@@ -169,54 +164,19 @@ export class KvService {
     else this.propose(call, Operation.Txn, canonicalTxn(message, request));
   }
 
-  /** Proposes a write whose cost has just been measured, as soon as the write budget allows it. */
+  /** Proposes a write that has just been measured. */
   private propose(
     call: Unauthorized<UnaryCall>,
     operation: LogOperation,
     message: Uint8Array,
     reply = new WriteReply(call, this.responder),
   ): void {
-    const { budget } = this;
-    const { authorizer } = this.responder;
-    const cost = this.store.writeCost;
-    if (cost === 0) return authorizer.propose(call, operation, message, reply);
-    const kept = budget.hasRoom(cost) ? message : copyBytes(message);
-    const onApplied = (outcome: EntryOutcome): void => {
-      reply.onApplied(outcome);
-      budget.end(cost);
-    };
-    const onFailed = (error: RpcError): void => {
-      reply.onFailed(error);
-      budget.end(cost);
-    };
-    budget.add(cost, () => {
-      if (call.cancelled) budget.end(cost);
-      else authorizer.propose(call, operation, kept, new OutcomeCallbacks(onApplied, onFailed));
-    });
+    this.responder.authorizer.propose(call, operation, message, reply, this.measuredCost);
   }
 
-  /**
-   * Like `propose`, for a read-only transaction that waits for leadership to be confirmed. It needs the
-   * budget because all waiting reads are served in one event-loop iteration.
-   */
-  private readTxn(call: Unauthorized<UnaryCall>, request: TxnRequest): void {
-    const cost = this.store.writeCost;
-    const read = new PendingRead(call, request, this.serveTxn);
-    const onReady = (now: number): void => {
-      read.onReady(now);
-      this.budget.end(cost);
-    };
-    const onFailed = (error: RpcError): void => {
-      read.onFailed(error);
-      this.budget.end(cost);
-    };
-    this.budget.add(cost, () =>
-      this.responder.scheduler.read(
-        call,
-        new ReadCallbacks(onReady, onFailed, true, read.requiresLeader),
-        READ_COST,
-      ),
-    );
+  /** The cost of executing the request that `rejectIfTooLarge` has measured last. */
+  private get measuredCost(): number {
+    return this.store.writeCost * KEY_COST;
   }
 
   /** A transaction that only reads needs no log entry. */

@@ -2,9 +2,10 @@
 // transfer and downgrade. Work that covers the whole store runs in slices or on other threads, so that it
 // does not block other requests.
 
-import { errorText, Lane, Panic, withDeadline } from "#base";
+import { errorText, Panic, withDeadline } from "#base";
 import { downgradeTarget, parseVersion, versionText } from "#cluster";
 import { type Environment, featureEnabled } from "#config";
+import { Lane } from "#fairness";
 import {
   ErrDiskBehind,
   ErrNotCapable,
@@ -55,10 +56,7 @@ export class MaintenanceService {
     private readonly health: HealthService,
     private readonly environment: Environment,
   ) {
-    this.sending = new Lane(environment.clock, {
-      tasks: Number.POSITIVE_INFINITY,
-      budget: SNAPSHOT_TURN_BLOBS,
-    });
+    this.sending = new Lane(environment.clock, SNAPSHOT_TURN_BLOBS);
   }
 
   status(call: UnaryCall, message: Uint8Array): void {

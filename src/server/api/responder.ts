@@ -101,7 +101,7 @@ export class Responder {
 }
 
 /** A call that waits for a linearizable read, and is then served from local state. */
-export class PendingRead<Call extends Unauthorized<unknown>, Request> extends ReadWaiter {
+class PendingRead<Call extends Unauthorized<unknown>, Request> extends ReadWaiter {
   /** @param serve responds to the call; one function per method, so that no call allocates a closure */
   constructor(
     private readonly call: Call,

@@ -4,7 +4,8 @@
 import { createHash } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { type Clock, EMPTY_BYTES, Lane } from "#base";
+import { type Clock, EMPTY_BYTES } from "#base";
+import { Lane } from "#fairness";
 import { rpcpb } from "#proto";
 import { type CallObserver, NODE_CLOCK } from "#rpc";
 import { MemoryDisk } from "#storage";
@@ -53,7 +54,7 @@ class Reader implements StreamCall {
 }
 
 test("readers that take one snapshot after the other get all of them", async () => {
-  const lane = new Lane(NODE_CLOCK, { tasks: 4, budget: 2 });
+  const lane = new Lane(NODE_CLOCK, 2);
   const readers = [Number.POSITIVE_INFINITY, 1, 3, 3].map((room) => new Reader(room, lane));
   let runs = 0;
   const open = async () => {
@@ -89,7 +90,7 @@ test("slow readers do not hold up other clients' snapshots", async () => {
     setTimer: (ms, callback) => NODE_CLOCK.setTimer(Math.min(ms, 50), callback),
   };
   const { server } = await Life.begin(new MemoryDisk(), { clock });
-  const lane = new Lane(clock, { tasks: 1, budget: 1 });
+  const lane = new Lane(clock, 1);
   const begin = (room: number): Reader => {
     const reader = new Reader(room, lane);
     sessions.push(server.services.maintenance.snapshot(reader, EMPTY_BYTES));

@@ -4,7 +4,8 @@
 // because some applications open several streams and then read one after the other.
 
 import { createHash } from "node:crypto";
-import { type Clock, type Lane, sleep, type Task, WireWriter, withDeadline } from "#base";
+import { type Clock, sleep, WireWriter, withDeadline } from "#base";
+import type { Lane, Task } from "#fairness";
 import type { DatabaseSnapshot, StatusCode } from "#proto";
 import type { CallObserver } from "#rpc";
 import { SNAPSHOT_BLOB_BYTES, SNAPSHOT_PAUSE_MS, SNAPSHOT_STALL_TIMEOUT_MS } from "../limits.js";

@@ -2,11 +2,13 @@
 // decides which events a client gets. A session only moves the encoded responses to the transport, for as
 // long as it accepts them. A client that does not read therefore fills only its own queue in the hub.
 //
-// Sessions with output are served round robin, and only for a bounded amount of work per event-loop
-// iteration. So one write with a hundred thousand watchers does not hold up other requests.
+// Sessions with output are served in fair shares, and only for a bounded amount of work per event-loop
+// iteration. So one write with a hundred thousand watchers does not hold up other requests. The same goes for
+// sessions whose watchers catch up from history.
 
 import { ANONYMOUS, type Identity } from "#auth";
-import { type Clock, exponentialBounds, Histogram, Lane, Ring, type Task, WireWriter } from "#base";
+import { type Clock, exponentialBounds, Histogram, WireWriter } from "#base";
+import { type Account, FairQueue, Lane, QUANTUM, type Task } from "#fairness";
 import { CATCH_UP_RECORDS, SMALLEST_KEY, type WatchHub, type WatchSpec, WatchStream } from "#mvcc";
 import {
   ErrInvalidAuthToken,
@@ -17,6 +19,7 @@ import {
 } from "#proto";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
+import { accountOf } from "../clients/session.js";
 import {
   WATCH_BYTES_PER_COST,
   WATCH_CONTROL_QUEUE_MAX,
@@ -37,7 +40,7 @@ export class WatchService {
   /** The auth revision at which the watchers' permissions were last checked. */
   private checkedEpoch = 0;
   /** Sessions with output that was not pumped yet. */
-  private readonly ready = new Ring<WatchSession>();
+  private readonly ready = new FairQueue<WatchSession>();
   /** What is left of WATCH_TURN_COST in this event-loop iteration. */
   private budget = WATCH_TURN_COST;
   private readonly sessions = new Set<WatchSession>();
@@ -51,14 +54,8 @@ export class WatchService {
     this.budget = WATCH_TURN_COST;
     this.pump();
   };
-  private readonly history: Lane;
-  private readonly catchUp: Task = {
-    step: (records) => {
-      this.hub.syncStep(records);
-      this.pump();
-      return this.hub.syncPending;
-    },
-  };
+  /** Lagging watchers catch up from history, one slice per event-loop iteration. */
+  readonly history: Lane;
 
   constructor(
     private readonly hub: WatchHub,
@@ -66,7 +63,7 @@ export class WatchService {
     private readonly leaderGuard: LeaderGuard,
     private readonly clock: Clock,
   ) {
-    this.history = new Lane(clock, { tasks: 1, budget: CATCH_UP_RECORDS });
+    this.history = new Lane(clock, CATCH_UP_RECORDS);
     hub.beforeDelivery = () => this.checkAgain();
   }
 
@@ -95,7 +92,7 @@ export class WatchService {
 
   /** Queues a session that has output and whose transport may accept it. */
   onReady(session: WatchSession): void {
-    if (!session.isReady) this.ready.push(session);
+    if (!session.isReady) this.ready.push(session.account, session);
     session.isReady = true;
     this.schedulePump();
   }
@@ -111,16 +108,15 @@ export class WatchService {
     if (this.sessions.size + this.ready.length === 0) return;
     this.hub.flush();
     if (this.ready.length > 0) this.serveReady();
-    // A stream that was drained can accept events from history again.
-    this.scheduleSync();
   }
 
   private serveReady(): void {
     const { clock, ready } = this;
     for (let beganMs = clock.now(); this.budget > 0 && ready.length > 0; ) {
-      const session = ready.shift()!;
+      const session = ready.shift();
       session.isReady = false;
       const cost = session.pump(WATCH_QUANTUM);
+      ready.charge(session.account, ((WATCH_STREAM_COST + cost) / WATCH_QUANTUM) * QUANTUM);
       if (cost >= WATCH_QUANTUM) this.onReady(session);
       this.budget -= WATCH_STREAM_COST + cost;
       const nowMs = clock.now();
@@ -142,11 +138,6 @@ export class WatchService {
     this.checkedEpoch = epoch;
     for (const session of this.sessions) session.checkAgain();
   }
-
-  /** Schedules lagging watchers to catch up from history, one slice per event-loop iteration. */
-  scheduleSync(): void {
-    if (this.hub.syncPending) this.history.add(this.catchUp);
-  }
 }
 
 /** Formats an error as Go's gRPC does, because etcd's clients match on that string. */
@@ -154,7 +145,8 @@ function reasonOf({ code, message }: RpcError): string {
   return `rpc error: code = ${STATUS_NAMES[code]} desc = ${message}`;
 }
 
-class WatchSession implements CallObserver {
+class WatchSession implements CallObserver, Task {
+  readonly account: Account;
   readonly stream: WatchStream;
   /** Whether the session is in the service's queue. */
   isReady = false;
@@ -164,11 +156,23 @@ class WatchSession implements CallObserver {
 
   constructor(
     readonly call: SharingCall,
-    hub: WatchHub,
+    private readonly hub: WatchHub,
     nowMs: number,
     private readonly service: WatchService,
   ) {
     this.stream = new WatchStream(hub, () => service.onReady(this), nowMs);
+    this.stream.onCatchingUp = () => service.history.add(this);
+    this.account = accountOf(call);
+  }
+
+  get isDone(): boolean {
+    return !this.stream.catchingUp;
+  }
+
+  step(records: number): boolean {
+    this.hub.syncStep(records, this.stream);
+    this.service.pump();
+    return !this.isDone;
   }
 
   onMessage(message: Uint8Array): void {
@@ -223,7 +227,6 @@ class WatchSession implements CallObserver {
       return;
     }
     this.stream.create(spec);
-    this.service.scheduleSync();
   }
 
   private rejection(key: Uint8Array, rangeEnd: Uint8Array): RpcError | undefined {

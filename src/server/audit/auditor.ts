@@ -2,12 +2,12 @@
 // are encoded once per connection and token, because this is on the hot path of every request.
 
 import type { EtcdConfig } from "#config";
+import { LOCAL } from "#fairness";
 import { txnPartsMax } from "#mvcc";
 import type { MethodRule } from "../api/admission.js";
 import type { Authorizer } from "../api/authorizer.js";
 import type { Caller } from "../api/call.js";
 import { metadataOf } from "../api/client-metadata.js";
-import { LOCAL } from "../clients/session.js";
 import type { AuditLog } from "./audit-log.js";
 import { type AuditContext, AuditedCall, type AuditedCaller, auditOf } from "./audited-call.js";
 import { LineWriter } from "./line-writer.js";

@@ -70,3 +70,22 @@ test("concurrent logins with an already verified password do not wait for each o
 test("only bcrypt costs from 4 to 31 are valid", () => {
   expect([3, 4, 10, 31, 32].map(isBcryptCost)).toEqual([false, true, true, true, false]);
 });
+
+test("a flood of passwords neither delays nor displaces those of another client", async () => {
+  const flooded = new PasswordHasher(4, 1);
+  const served: string[] = [];
+  const ask = async (client: string): Promise<void> => {
+    const claimant = {
+      account: { client },
+      call: { cancelled: false },
+      rejection: () => ErrRequestTooManyRequests,
+    };
+    if (typeof (await flooded.hash(new Secret("x"), claimant)) === "string") served.push(client);
+  };
+  await Promise.all([
+    ...Array.from({ length: 2 * PASSWORDS_WAITING_MAX }, () => ask("greedy")),
+    ask("light"),
+  ]);
+  expect(served).toHaveLength(PASSWORDS_WAITING_MAX + 1);
+  expect(served.slice(0, 4)).toContain("light");
+});

@@ -1,7 +1,7 @@
 // Hashes and verifies passwords with bcrypt, which deliberately takes tens of milliseconds. It runs in
 // libuv's thread pool, which WAL writes need as well. So only one or two passwords are processed at a time,
 // the others wait, and those beyond the queue's limit are rejected. A flood of logins therefore delays only
-// logins, and mostly those of the client that causes it (fair-turns.ts).
+// logins, and mostly those of the client that causes it.
 //
 // Successful verifications are cached. Many clients share one user, and all of them log in again after a
 // cluster restart. Running bcrypt for each would take longer than their leases last.
@@ -10,8 +10,8 @@ import { createHmac, randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import { availableParallelism } from "node:os";
 import type { Secret } from "#base";
+import { type Account, Gate, OWN_ACCOUNT, QUANTUM } from "#fairness";
 import { ErrNoBcrypt, ErrPasswordTooLong, ErrRequestTooManyRequests, type RpcError } from "#proto";
-import { type Claimant, FairTurns } from "./fair-turns.js";
 
 export const BCRYPT_COST_DEFAULT = 10;
 const BCRYPT_COST_MIN = 4;
@@ -41,7 +41,19 @@ export function significantPart(password: string): string {
   return password.length <= end ? password : Buffer.from(password.slice(0, end)).toString();
 }
 
-const NO_CLIENT: Claimant = { cancelled: false };
+/** Who asks for a password to be processed. */
+export interface Claimant {
+  readonly account: Account;
+  readonly call: { readonly cancelled: boolean };
+  /** Called if the request is dropped from the queue. It returns the error to fail it with. */
+  rejection(): RpcError;
+}
+
+const NO_CLIENT: Claimant = {
+  account: OWN_ACCOUNT,
+  call: { cancelled: false },
+  rejection: () => ErrRequestTooManyRequests,
+};
 
 type Bcrypt = typeof import("@node-rs/bcrypt");
 
@@ -57,7 +69,7 @@ function loadBcrypt(): Bcrypt | undefined {
 }
 
 export class PasswordHasher {
-  private readonly turns: FairTurns;
+  private readonly threads: Gate;
   /** The HMACs of the pairs of hash and password that have been verified. */
   private readonly known = new Set<string>();
   /**
@@ -72,7 +84,10 @@ export class PasswordHasher {
     private readonly cost: number,
     atOnce = availableParallelism() > 4 ? 2 : 1,
   ) {
-    this.turns = new FairTurns(atOnce, PASSWORDS_WAITING_MAX);
+    this.threads = new Gate(atOnce * QUANTUM, 0, {
+      length: PASSWORDS_WAITING_MAX,
+      bytes: Number.POSITIVE_INFINITY,
+    });
   }
 
   /** Returns the `hashedPassword` for a log entry, which is the bcrypt string in base64, or an error. */
@@ -116,7 +131,29 @@ export class PasswordHasher {
     this.bcrypt ??= loadBcrypt();
     const { bcrypt } = this;
     if (bcrypt === undefined) return ErrNoBcrypt;
-    return (await this.turns.run(claimant, () => work(bcrypt))) ?? ErrRequestTooManyRequests;
+    if (!this.threads.tryEnter(claimant.account, QUANTUM) && !(await this.waitForThread(claimant)))
+      return claimant.rejection();
+    try {
+      return await work(bcrypt);
+    } finally {
+      this.threads.leave(QUANTUM);
+    }
+  }
+
+  /** Resolves with false if the request is dropped from the queue. */
+  private waitForThread({ account, call }: Claimant): Promise<boolean> {
+    return new Promise((resolve) =>
+      this.threads.enqueue({
+        account,
+        cost: QUANTUM,
+        bytes: 0,
+        get isAbandoned() {
+          return call.cancelled;
+        },
+        start: () => resolve(true),
+        drop: () => resolve(false),
+      }),
+    );
   }
 
   /** A well-formed hash of no known password. */

@@ -1,14 +1,15 @@
 // Attributes each call to a client, for fair scheduling, throttling and usage accounting. A client is
 // identified by its user, or else by its certificate's common name, or else by its address. Only verified
-// names count, so nobody can use up another client's share. This runs once per call.
+// names count, so nobody can use up another client's share. This runs once per call, and the call's connection
+// is charged to the same client from then on.
 
 import { type Clock, EMPTY_BYTES } from "#base";
-import { prefixLength, targetOf, UsageTable } from "#fairness";
+import { addressOf, OWN_ACCOUNT, prefixLength, UsageTable } from "#fairness";
 import type { Attachment, ConnectionSlot } from "#rpc";
 import type { Authorizer } from "../api/authorizer.js";
 import type { Caller } from "../api/call.js";
 import { metadataOf } from "../api/client-metadata.js";
-import { LOCAL, type MeteredMethod, Principal, Session } from "./session.js";
+import { type MeteredMethod, Session } from "./session.js";
 import { subjectOf } from "./subject.js";
 
 /** The sessions of one connection, by user. */
@@ -19,19 +20,15 @@ class Sessions implements Attachment {
   lastToken: string | undefined = undefined;
   lastEpoch = 0;
 
-  constructor(private readonly close: (session: Session) => void) {}
-
   onClosed(): void {
-    for (const session of this.byUser.values()) this.close(session);
+    for (const session of this.byUser.values()) session.usage.connections--;
   }
 }
 
 export class Clients {
   readonly usage: UsageTable;
-  /** The principals that have an open connection. */
-  private readonly principals = new Map<string, Principal>();
   /** Stands in for the connection of calls that have none. */
-  private readonly noConnection: ConnectionSlot = { attachment: undefined };
+  private readonly noConnection: ConnectionSlot = { attachment: undefined, account: OWN_ACCOUNT };
 
   constructor(
     private readonly authorizer: Pick<Authorizer, "epoch" | "identify">,
@@ -54,15 +51,17 @@ export class Clients {
 
   private sessionOf(call: Caller): Session {
     const slot = call.connectionSlot ?? this.noConnection;
-    slot.attachment ??= new Sessions(this.close);
+    slot.attachment ??= new Sessions();
     const sessions = slot.attachment as Sessions;
     const { epoch } = this.authorizer;
     const { token } = metadataOf(call);
     if (sessions.last !== undefined && sessions.lastToken === token && sessions.lastEpoch === epoch)
       return sessions.last;
     const user = this.authorizer.identify(call)?.user || (call.commonName ?? "");
-    const session = sessions.byUser.get(user) ?? this.open(user, addressOf(call));
+    const session =
+      sessions.byUser.get(user) ?? this.open(user, addressOf(call.origin?.remote ?? call.remote));
     sessions.byUser.set(user, session);
+    slot.account = session;
     sessions.last = session;
     sessions.lastToken = token;
     sessions.lastEpoch = epoch;
@@ -70,22 +69,8 @@ export class Clients {
   }
 
   private open(user: string, address: string): Session {
-    const name = targetOf({ user, address });
-    const principal = this.principals.get(name) ?? new Principal(name);
-    this.principals.set(name, principal);
-    principal.sessions++;
     const usage = this.usage.client(user, address);
     usage.connections++;
-    return new Session(user, address, principal, usage, this.usage, this.clock);
+    return new Session(user, address, usage, this.usage, this.clock);
   }
-
-  private readonly close = ({ principal, usage }: Session): void => {
-    usage.connections--;
-    if (--principal.sessions === 0) this.principals.delete(principal.name);
-  };
-}
-
-/** The host of `host:port`, without the brackets of IPv6. */
-function addressOf({ remote }: Caller): string {
-  return /^\[?(.*?)\]?:\d+$/.exec(remote ?? "")?.[1] ?? LOCAL;
 }

@@ -6,7 +6,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { BytePages, type Clock, copyInto, EMPTY_BYTES, isAlone } from "#base";
 import type { Environment } from "#config";
-import { costOf, type Flow, type Gate, type Work } from "#fairness";
+import { type Account, costOf, type PipelineGate, type Work } from "#fairness";
 import type { Lessor } from "#lease";
 import {
   type EntryOutcome,
@@ -20,8 +20,8 @@ import {
 import { createGate, ReadWaiter, type Replica, Waiter } from "#replica";
 import type { Unauthorized } from "../api/call.js";
 import { bindToCall } from "../api/client-metadata.js";
-import { auditOf } from "../audit/audited-call.js";
-import { sessionOf } from "./session.js";
+import { type AuditedCall, auditOf } from "../audit/audited-call.js";
+import { accountOf, sessionOf } from "./session.js";
 
 type Call = Unauthorized<unknown>;
 
@@ -29,8 +29,8 @@ type Call = Unauthorized<unknown>;
 const pages = new BytePages();
 
 export class Scheduler {
-  readonly writes: Gate;
-  readonly reads: Gate;
+  readonly writes: PipelineGate;
+  readonly reads: PipelineGate;
   readonly clock: Clock;
   /**
    * When the last read was served. Reads are served back to back, so this is when the work on the next one
@@ -48,35 +48,42 @@ export class Scheduler {
     this.clock = environment.clock;
   }
 
-  /** Calls `Replica.propose` when it is the client's turn. */
-  propose(call: Call, operation: LogOperation, body: Uint8Array, waiter: Waiter, caller: Uint8Array): void {
-    const flow = sessionOf(call)?.writes;
+  /**
+   * Calls `Replica.propose` when it is the client's turn.
+   * @param workCost the cost of applying the write, beyond what its size suggests
+   */
+  propose(
+    call: Call,
+    operation: LogOperation,
+    body: Uint8Array,
+    waiter: Waiter,
+    caller: Uint8Array,
+    workCost = 0,
+  ): void {
     bindToCall(waiter, call);
     this.reads.company.noteBystander();
-    if (flow === undefined || isMaintenance(operation))
-      return this.replica.propose(operation, body, waiter, caller);
-    const write = new Write(this, call, operation, body, waiter, caller);
-    if (this.writes.tryEnter(flow, write.cost)) return write.start();
+    if (isMaintenance(operation)) return this.replica.propose(operation, body, waiter, caller);
+    const write = new Write(this, call, operation, body, waiter, caller, costOf(body.length) + workCost);
+    if (this.writes.tryEnter(write.account, write.cost)) return write.start();
     write.keepBody();
-    this.enqueue(this.writes, flow, write, waiter);
+    this.writes.enqueue(write);
   }
 
   /** Calls `Replica.read` when it is the client's turn. */
   read(call: Call, waiter: ReadWaiter, cost: number): void {
-    const flow = sessionOf(call)?.reads;
     this.writes.company.noteBystander();
-    if (flow === undefined || this.replica.readableNow) return this.replica.read(waiter);
+    if (this.replica.readableNow) return this.replica.read(waiter);
     const read = new Read(this, call, waiter, cost);
-    if (this.reads.tryEnter(flow, cost)) read.start();
-    else this.enqueue(this.reads, flow, read, waiter);
+    if (this.reads.tryEnter(read.account, cost)) read.start();
+    else this.reads.enqueue(read);
   }
 
   onTick(nowMs: number): void {
     this.reads.tick(nowMs);
     if (this.replica.hasLeader) return;
     // The replica knows which requests wait for a leader, and for how long.
-    this.writes.open(nowMs);
-    this.reads.open(nowMs);
+    this.writes.open();
+    this.reads.open();
   }
 
   /** Records which client a new lease belongs to. */
@@ -88,8 +95,11 @@ export class Scheduler {
     usage.leases++;
   }
 
-  private enqueue(gate: Gate, flow: Flow, work: Work, waiter: Pick<Waiter, "onFailed">): void {
-    if (!gate.enqueue(flow, work, this.clock.now())) waiter.onFailed(ErrRequestTooManyRequests);
+  /** Returns the error for a call that is dropped from the backlog of a resource, and logs an overload. */
+  rejection(call: Call, resource: string): RpcError {
+    if (call.cancelled) return ErrCanceled;
+    this.replica.writeGate.overloadLog.rejected(accountOf(call), resource);
+    return ErrRequestTooManyRequests;
   }
 }
 
@@ -98,7 +108,7 @@ function isMaintenance(operation: LogOperation): boolean {
 }
 
 class Write extends Waiter implements Work {
-  readonly cost: number;
+  readonly bytes: number;
   private enteredMs = 0;
 
   constructor(
@@ -108,14 +118,24 @@ class Write extends Waiter implements Work {
     private body: Uint8Array,
     private readonly waiter: Waiter,
     private readonly caller: Uint8Array,
+    readonly cost: number,
   ) {
     super();
-    this.cost = costOf(body.length);
+    this.bytes = body.length;
     this.requiresLeader = waiter.requiresLeader;
+  }
+
+  get account(): Account {
+    return accountOf(this.call);
   }
 
   get isAbandoned(): boolean {
     return this.call.cancelled;
+  }
+
+  /** A login may be proposed more than once, so the status of its call is audited instead of its entry. */
+  private get audit(): AuditedCall | undefined {
+    return this.operation === Operation.Authenticate ? undefined : auditOf(this.call);
   }
 
   /**
@@ -133,33 +153,34 @@ class Write extends Waiter implements Work {
     const { body, scheduler } = this;
     this.body = EMPTY_BYTES;
     this.enteredMs = scheduler.clock.now();
-    auditOf(this.call)?.onProposed();
+    this.audit?.onProposed();
     scheduler.replica.propose(this.operation, body, this, this.caller);
   }
 
   drop(): void {
-    this.waiter.onFailed(ErrCanceled);
+    this.waiter.onFailed(this.scheduler.rejection(this.call, "log"));
   }
 
   onApplied(outcome: EntryOutcome): void {
     const { call, scheduler } = this;
     if (this.operation === Operation.LeaseGrant && outcome.error === undefined)
       scheduler.onGranted(call, outcome);
-    auditOf(call)?.onExecuted(outcome.error, outcome.beganMs);
+    this.audit?.onExecuted(outcome.error, outcome.beganMs);
     this.waiter.onApplied(outcome);
     const nowMs = scheduler.clock.now();
     call.meter?.onWorked(nowMs - outcome.beganMs);
-    scheduler.writes.leave(this.cost, this.enteredMs, nowMs);
+    scheduler.writes.succeed(this.cost, this.enteredMs, nowMs);
   }
 
   onFailed(error: RpcError): void {
-    auditOf(this.call)?.onFailed(error);
+    this.audit?.onFailed(error);
     this.waiter.onFailed(error);
-    this.scheduler.writes.abort(this.cost, this.scheduler.clock.now());
+    this.scheduler.writes.leave(this.cost);
   }
 }
 
 class Read extends ReadWaiter implements Work {
+  readonly bytes = 0;
   private enteredMs = 0;
 
   constructor(
@@ -172,6 +193,10 @@ class Read extends ReadWaiter implements Work {
     this.requiresLeader = waiter.requiresLeader;
   }
 
+  get account(): Account {
+    return accountOf(this.call);
+  }
+
   get isAbandoned(): boolean {
     return this.call.cancelled;
   }
@@ -182,7 +207,7 @@ class Read extends ReadWaiter implements Work {
   }
 
   drop(): void {
-    this.waiter.onFailed(ErrCanceled);
+    this.waiter.onFailed(this.scheduler.rejection(this.call, "linearizable reads"));
   }
 
   /** @param confirmedMs the same for all reads of one ReadIndex */
@@ -193,11 +218,11 @@ class Read extends ReadWaiter implements Work {
     const nowMs = scheduler.clock.now();
     scheduler.readEndedMs = nowMs;
     this.call.meter?.onWorked(nowMs - beganMs);
-    scheduler.reads.leave(this.cost, this.enteredMs, nowMs);
+    scheduler.reads.succeed(this.cost, this.enteredMs, nowMs);
   }
 
   onFailed(error: RpcError): void {
     this.waiter.onFailed(error);
-    this.scheduler.reads.abort(this.cost, this.scheduler.clock.now());
+    this.scheduler.reads.leave(this.cost);
   }
 }

@@ -3,13 +3,19 @@
 // has one session. A proxy's connection has one for each user whose token it forwards.
 
 import { latin1Text } from "#base";
-import { type ClientUsage, Flow, Party, type RateLimiter, type UsageRow, type UsageTable } from "#fairness";
+import {
+  type Account,
+  type ClientUsage,
+  OWN_ACCOUNT,
+  type RateLimiter,
+  targetOf,
+  type UsageRow,
+  type UsageTable,
+} from "#fairness";
 import type { CallMeter } from "#rpc";
 import type { Caller } from "../api/call.js";
 import type { SubjectKind } from "./subject.js";
 
-/** The address of clients inside the process and behind a Unix socket. */
-export const LOCAL = "local";
 /** Meters that a session keeps, so that most calls find their row without building a string. */
 const METERS_KEPT = 8;
 
@@ -26,18 +32,9 @@ export interface MeteredMethod {
   readonly subject: SubjectKind;
 }
 
-/** The unit that gets a fair share: a user, or the address of clients without a user. */
-export class Principal {
-  readonly writes = new Party();
-  readonly reads = new Party();
-  sessions = 0;
-
-  constructor(readonly name: string) {}
-}
-
-export class Session {
-  readonly writes: Flow;
-  readonly reads: Flow;
+export class Session implements Account {
+  /** Who gets a fair share: the user, or the address of a client without one. */
+  readonly client: string;
   /** The limit that applies, as of `limitsVersion`. Both belong to throttling.ts. */
   limiter: RateLimiter | undefined = undefined;
   limitsVersion = 0;
@@ -47,13 +44,11 @@ export class Session {
   constructor(
     readonly user: string,
     readonly address: string,
-    readonly principal: Principal,
     readonly usage: ClientUsage,
     readonly table: UsageTable,
     readonly clock: { now(): number },
   ) {
-    this.writes = new Flow(principal.writes);
-    this.reads = new Flow(principal.reads);
+    this.client = targetOf({ user, address });
   }
 
   /** The meter for calls of this method whose key prefix is `bytes[start, start + length)`. */
@@ -110,6 +105,11 @@ export class Meter implements CallMeter {
 /** The session of a call that has passed Admission. */
 export function sessionOf({ meter }: Caller): Session | undefined {
   return meter instanceof Meter ? meter.session : undefined;
+}
+
+/** Whom the work for a call is charged to. */
+export function accountOf(call: Caller): Account {
+  return sessionOf(call) ?? OWN_ACCOUNT;
 }
 
 function isText(text: string, bytes: Uint8Array, start: number, length: number): boolean {

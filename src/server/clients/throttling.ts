@@ -5,10 +5,10 @@
 
 import type { Clock, Logger, Timer } from "#base";
 import type { Environment } from "#config";
-import { ANY_CLIENT, type ClientLimit, parseLimit, RateLimiter, targetOf } from "#fairness";
+import { ANY_CLIENT, type ClientLimit, LOCAL, parseLimit, RateLimiter, targetOf, type Work } from "#fairness";
 import type { Throttles } from "#state";
 import { LIMITER_IDLE_MS } from "../limits.js";
-import { LOCAL, type Session } from "./session.js";
+import type { Session } from "./session.js";
 
 export interface LimitInForce extends ClientLimit {
   /** Milliseconds since 1970; 0 for a permanent limit. */
@@ -64,34 +64,18 @@ export class Throttling {
     return limiter === undefined || limiter.tryStart(bytes, this.clock.now()) ? undefined : limiter;
   }
 
-  /**
-   * Calls `start` when the limit allows it, unless the call is cancelled by then.
-   * @returns false if the queue is full
-   */
-  delay(
-    limiter: RateLimiter,
-    call: { readonly cancelled: boolean },
-    bytes: number,
-    start: () => void,
-  ): boolean {
-    const isQueued = limiter.enqueue({
-      bytes,
-      get isAbandoned() {
-        return call.cancelled;
-      },
-      start,
-    });
-    if (isQueued) this.delayed++;
-    else this.rejected++;
+  /** Starts the call when the limit allows it, unless it is cancelled by then or the backlog is full. */
+  delay(limiter: RateLimiter, call: Work): void {
+    this.delayed++;
+    limiter.backlog.offer(call);
     if (!this.timers.has(limiter)) this.schedule(limiter);
-    return isQueued;
   }
 
   onTick(): void {
     this.refresh();
     const idleSinceMs = this.clock.now() - LIMITER_IDLE_MS;
     for (const [client, limiter] of this.limiters) {
-      if (limiter.waiting > 0 || limiter.readyMs > idleSinceMs) continue;
+      if (limiter.backlog.length > 0 || limiter.readyMs > idleSinceMs) continue;
       this.limiters.delete(client);
       this.version++;
     }
@@ -108,7 +92,7 @@ export class Throttling {
     if (this.inForce.size === 0) return undefined;
     const byUser = user === "" ? [] : [targetOf({ user, address: "" })];
     const clients = [...byUser, targetOf({ user: "", address })];
-    // The Lock and Election services call from the local address on behalf of all their clients.
+    // An application that embeds the member is not limited by a wildcard for addresses.
     const byWildcard = address === LOCAL ? byUser : clients;
     const client =
       clients.find((one) => this.inForce.has(one)) ?? byWildcard.find((one) => this.limitOf(one));
@@ -161,7 +145,7 @@ export class Throttling {
     const { clock, timers } = this;
     clock.clearTimer(timers.get(limiter));
     timers.delete(limiter);
-    if (limiter.waiting === 0) return;
+    if (limiter.backlog.length === 0) return;
     const release = (): void => {
       limiter.release(clock.now());
       this.schedule(limiter);

@@ -1,7 +1,7 @@
 // The metrics of fair scheduling and throttling. None of them names a client: /metrics needs no login, and
 // the number of series must not depend on the number of clients. `etcdctl top --clients` has the names.
 
-import type { Gate } from "#fairness";
+import type { PipelineGate } from "#fairness";
 import type { Services } from "../api/services.js";
 import type { MetricRows, Sample } from "./registry.js";
 
@@ -10,7 +10,7 @@ const READ = { type: "read" };
 
 export function clientMetrics({ clients, scheduler, throttling }: Services): MetricRows {
   const { usage } = clients;
-  const byType = (read: (gate: Gate) => number) => (): Sample[] => [
+  const byType = (read: (gate: PipelineGate) => number) => (): Sample[] => [
     { labels: READ, value: read(scheduler.reads) },
     { labels: WRITE, value: read(scheduler.writes) },
   ];
@@ -20,7 +20,7 @@ export function clientMetrics({ clients, scheduler, throttling }: Services): Met
       ["etcd_server_clients", "Clients (a user at an address) with a connection, a lease or recent calls.", () => usage.clients.size],
       ["etcd_server_busiest_client_load_ratio", "The heaviest client's part of the load of the last seconds.", () => usage.busiest.share],
       ["etcd_server_busiest_client_cpu_ratio", "The part of the main thread's time that the heaviest client took.", () => usage.busiest.cpuMs / 1000],
-      ["etcd_server_fair_queue_requests", "Requests that wait for their client's turn.", byType((gate) => gate.waiting)],
+      ["etcd_server_fair_queue_requests", "Requests that wait for their client's turn.", byType((gate) => gate.backlog.length)],
       ["etcd_server_fair_window_bytes", "The limit on the cost of the requests in flight.", byType((gate) => Math.round(gate.window.size))],
       ["etcd_server_client_limits", "Throttles and permanent limits in force.", () => throttling.limits.length],
     ],

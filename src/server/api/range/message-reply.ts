@@ -3,6 +3,7 @@
 // it, and ChunkedReply then sends it in chunks.
 
 import { assert, type Timer, WireWriter } from "#base";
+import { QUANTUM, type Work } from "#fairness";
 import type { RangeReader } from "#mvcc";
 import type { RangeRequest } from "#proto";
 import {
@@ -28,11 +29,14 @@ const MEDIUM_BYTES = 1024 * 1024;
 export function replyToRange(ranges: Ranges, call: UnaryCall, request: RangeRequest): void {
   const reply = new MessageReply(ranges, call, request);
   if (!reply.advance(RANGE_SLICE_KEYS)) return;
-  if (!ranges.building.hasRoomFor(reply)) reply.giveUp();
-  ranges.building.add(reply);
+  if (ranges.gate.tryEnter(reply.account, reply.cost)) return reply.start();
+  reply.giveUp();
+  ranges.gate.enqueue(reply);
 }
 
-class MessageReply extends RangeReply {
+class MessageReply extends RangeReply implements Work {
+  readonly cost = QUANTUM;
+  readonly bytes = 0;
   private reader: RangeReader | undefined = undefined;
   private out = NO_BUFFER;
   private headerBytes = 0;
@@ -46,6 +50,23 @@ class MessageReply extends RangeReply {
     request: RangeRequest,
   ) {
     super(ranges, call, request, RANGE_SLICE_BYTES);
+  }
+
+  get isAbandoned(): boolean {
+    return this.call.cancelled;
+  }
+
+  start(): void {
+    this.ranges.building.add(this);
+  }
+
+  /** Only a cancelled range is dropped, and it holds nothing while it waits. */
+  drop(): void {}
+
+  override step(keysMax: number): boolean {
+    if (super.step(keysMax)) return true;
+    this.ranges.gate.leave(this.cost);
+    return false;
   }
 
   protected open(): RangeReader {

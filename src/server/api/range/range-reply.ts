@@ -7,10 +7,12 @@
 //
 // The whole response reflects a single revision.
 
-import { type Task, WireWriter } from "#base";
+import { WireWriter } from "#base";
+import type { Account, Task } from "#fairness";
 import type { RangeSource } from "#mvcc";
 import type { RangeRequest } from "#proto";
 import type { CallObserver } from "#rpc";
+import { accountOf } from "../../clients/session.js";
 import { RANGE_CHUNK_BYTES } from "../../limits.js";
 import { failWith, type Unauthorized } from "../call.js";
 import type { Ranges } from "./ranges.js";
@@ -33,8 +35,8 @@ export abstract class RangeReply implements Task, CallObserver {
     this.epoch = ranges.responder.authorizer.epoch;
   }
 
-  get owner(): object | undefined {
-    return this.client.connectionSlot;
+  get account(): Account {
+    return accountOf(this.client);
   }
 
   /** Opens the reader. It must write into the buffer that `write` consumes. */

@@ -1,16 +1,21 @@
 // The queues and buffers that all range responses share, which bound the memory that long ranges use. At most
-// RANGES_AT_ONCE responses are built at a time, and as many again for connections that have no other. The
-// rest wait and hold only their request. Responses that are being sent take turns with one shared slice,
+// RANGES_AT_ONCE responses are built at a time, and as many again for light clients. The rest
+// wait and hold only their request. Responses that are being sent take turns with one shared slice,
 // however many clients read slowly.
 
-import { type Clock, Lane, Pool, WireWriter } from "#base";
+import { type Clock, Pool, WireWriter } from "#base";
+import { Gate, Lane, QUANTUM } from "#fairness";
 import type { Store } from "#mvcc";
 import { RANGE_SLICE_KEYS, RANGES_AT_ONCE, REPLY_BUFFERS_MAX, WHOLE_REPLY_BYTES } from "../../limits.js";
 import type { Responder } from "../responder.js";
 
+/** The transport bounds the calls in flight, so no range has to be rejected. */
+const UNBOUNDED = { length: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
+
 export class Ranges {
   readonly buffers: ReplyBuffers;
-  /** Responses that are being built or measured. */
+  /** Responses that are being built or measured. Each costs one quantum at the gate. */
+  readonly gate = new Gate(RANGES_AT_ONCE * QUANTUM, RANGES_AT_ONCE * QUANTUM, UNBOUNDED);
   readonly building: Lane;
   /** Responses whose clients can accept more. Each connection has at most `callsInFlight` of them. */
   readonly sending: Lane;
@@ -23,8 +28,8 @@ export class Ranges {
     readonly wholeBytes: number,
   ) {
     this.buffers = new ReplyBuffers(clock);
-    this.building = new Lane(clock, { tasks: RANGES_AT_ONCE, budget: RANGE_SLICE_KEYS });
-    this.sending = new Lane(clock, { tasks: Number.POSITIVE_INFINITY, budget: RANGE_SLICE_KEYS });
+    this.building = new Lane(clock, RANGE_SLICE_KEYS);
+    this.sending = new Lane(clock, RANGE_SLICE_KEYS);
   }
 }
 

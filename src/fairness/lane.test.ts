@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ManualClock } from "#testing";
-import { Lane, type Task } from "./turns.js";
+import { Lane, type Task } from "./lane.js";
 
 /** The turns of the event loop come when a test says so. */
 class TurnClock extends ManualClock {
@@ -40,32 +40,32 @@ function turns(): string[] {
   return each;
 }
 
-test("active tasks take one step per turn in rotation, and the others wait for a free slot", () => {
-  const lane = new Lane(clock, { tasks: 2, budget: 100 });
-  lane.add(task("a", 3));
-  expect(lane.hasRoomFor(task("new", 1))).toBe(true);
-  lane.add(task("b", 1));
-  expect(lane.hasRoomFor(task("new", 1))).toBe(false);
-  lane.add(task("c", 2));
-  lane.add(task("d", 1));
-  expect(turns()).toEqual(["a:100", "b:100", "a:100", "c:100", "a:100", "c:100", "d:100"]);
-  expect(lane.hasRoomFor(task("new", 1))).toBe(true);
+test("each turn runs one step, and the tasks of one connection alternate", () => {
+  const lane = new Lane(clock, 100);
+  for (const one of [task("a", 3), task("b", 1), task("c", 2)]) lane.add(one);
+  expect(turns()).toEqual(["a:100", "b:100", "c:100", "a:100", "c:100", "a:100"]);
 });
 
 test("a task that is added again keeps its position, and is queued again once it has finished", () => {
-  const lane = new Lane(clock, { tasks: 1, budget: 1 });
+  const lane = new Lane(clock, 1);
   const first = task("first", 2);
   const second = task("second", 1);
   for (const one of [first, second, first, second]) lane.add(one);
-  expect(turns()).toEqual(["first:1", "first:1", "second:1"]);
+  expect(turns()).toEqual(["first:1", "second:1", "first:1"]);
   lane.add(second);
   expect(turns()).toEqual(["second:1"]);
 });
 
-test("an owner's only task neither waits for another owner's backlog nor gives that backlog an extra slot", () => {
-  const lane = new Lane(clock, { tasks: 1, budget: 1 });
-  const [greedy, light] = [{}, {}];
-  for (const name of ["a", "b"]) lane.add({ ...task(name, 3), owner: greedy });
-  lane.add({ ...task("light", 1), owner: light });
-  expect(turns()).toEqual(["a:1", "light:1", "a:1", "a:1", "b:1", "b:1", "b:1"]);
+test("a client gets half of the steps beside another that has a hundred connections", () => {
+  const lane = new Lane(clock, 1);
+  for (let i = 0; i < 100; i++) lane.add({ ...task("greedy", 3), account: { client: "greedy" } });
+  lane.add({ ...task("light", 5), account: { client: "light" } });
+  expect(turns().lastIndexOf("light:1")).toBeLessThan(10);
+});
+
+test("tasks that others have completed use up no turn", () => {
+  const lane = new Lane(clock, 1);
+  for (let i = 0; i < 3; i++) lane.add({ ...task("done", 1), isDone: true });
+  lane.add(task("open", 1));
+  expect(turns()).toEqual(["open:1"]);
 });

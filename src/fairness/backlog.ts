@@ -1,0 +1,76 @@
+// A fair queue of requests with a limit on their number and size. When it is full, the heaviest client loses
+// the newest request of its heaviest connection, whoever has sent the request that did not fit.
+
+import type { Account } from "./account.js";
+import { FairQueue, type Flow } from "./fair-queue.js";
+import { costOf } from "./limits.js";
+import type { Share } from "./shares.js";
+
+export interface Work {
+  readonly account: Account;
+  /** What the account is charged when the work starts. */
+  readonly cost: number;
+  /** The size of the request that is kept while the work waits. */
+  readonly bytes: number;
+  /** True if no client waits for the result any more. Such work is dropped without being charged. */
+  readonly isAbandoned: boolean;
+  start(): void;
+  /** Called instead of `start`, if the work is abandoned or the backlog is full. */
+  drop(): void;
+}
+
+export interface BacklogLimits {
+  readonly length: number;
+  readonly bytes: number;
+}
+
+export class Backlog extends FairQueue<Work> {
+  private bytes = 0;
+
+  constructor(private readonly limits: BacklogLimits) {
+    super();
+  }
+
+  /** Queues the work. If the backlog is full, this or other work is dropped within the call. */
+  offer(work: Work): void {
+    const { limits } = this;
+    // One request of any size fits into a backlog that is not full.
+    const isOverfull = (): boolean => this.length > limits.length || this.bytes - work.bytes >= limits.bytes;
+    this.push(work.account, work);
+    if (isOverfull()) this.dropAbandoned();
+    for (let dropped: Work | undefined; dropped !== work && isOverfull(); ) {
+      dropped = this.take(heaviest(heaviest(this.parties.heap).flows.heap), "pop");
+      dropped.drop();
+    }
+  }
+
+  /** Removes and charges the next work that is not abandoned. */
+  next(): Work | undefined {
+    while (this.length > 0) {
+      const work = this.shift();
+      if (!work.isAbandoned) {
+        this.charge(work.account, work.cost);
+        return work;
+      }
+      work.drop();
+    }
+    return undefined;
+  }
+
+  protected override count(flow: Flow<Work>, { bytes }: Work, by: 1 | -1): void {
+    this.length += by;
+    this.bytes += by * bytes;
+    flow.waitingBytes += by * costOf(bytes);
+    flow.party.waitingBytes += by * costOf(bytes);
+  }
+
+  /** Deadlines expire at the front of each connection's queue. */
+  private dropAbandoned(): void {
+    for (const flow of this.parties.heap.flatMap(({ flows }) => flows.heap))
+      while (flow.waiting.peek()?.isAbandoned === true) this.take(flow, "shift").drop();
+  }
+}
+
+function heaviest<T extends Share>(shares: readonly T[]): T {
+  return shares.reduce((most, one) => (one.waitingBytes > most.waitingBytes ? one : most));
+}

@@ -1,0 +1,80 @@
+// The gate in front of a FIFO pipeline, such as the Raft log. Nothing overtakes a request that is in there,
+// so the limit follows a measured window (window.ts), which keeps the pipeline as short as throughput allows.
+
+import type { Account } from "./account.js";
+import { Company } from "./company.js";
+import { Gate } from "./gate.js";
+import { PIPELINE_BACKLOG, WINDOW_MAX, WINDOW_MIN, WINDOW_RESERVE_MIN } from "./limits.js";
+import type { AdaptiveWindow } from "./window.js";
+
+export class PipelineGate extends Gate {
+  readonly company = new Company();
+  /** Whether the backlog has moved since the last tick, and the last tick at which it had or was empty. */
+  private hasMoved = false;
+  private progressMs = 0;
+  private isPaused = false;
+
+  /** @param stallMs if the backlog does not move for this long, the gate opens: see `open` */
+  constructor(
+    readonly window: AdaptiveWindow,
+    private readonly stallMs: number,
+  ) {
+    super(0, 0, PIPELINE_BACKLOG);
+    this.followWindow();
+  }
+
+  override tryEnter(account: Account, cost: number): boolean {
+    this.company.note(account, cost, this.inFlight >= WINDOW_MIN);
+    this.hasMoved ||= this.backlog.length === 0;
+    return super.tryEnter(account, cost);
+  }
+
+  /** Like `leave`, for work that has succeeded. The latency of failed work says nothing about the pipeline. */
+  succeed(cost: number, enteredMs: number, nowMs: number): void {
+    this.window.observe(cost, nowMs - enteredMs, this.inFlight, nowMs);
+    this.followWindow();
+    this.leave(cost);
+  }
+
+  /**
+   * While paused, only light clients enter. For a bottleneck behind the pipeline, which its latency does not
+   * show.
+   */
+  setPaused(isPaused: boolean): void {
+    this.isPaused = isPaused;
+    this.followWindow();
+    this.release(this.limit);
+  }
+
+  /**
+   * Lets the backlog enter, up to the largest window, because the pipeline has stalled, as during an
+   * election. Requests then get their usual timeouts and errors at the usual time.
+   */
+  open(): void {
+    this.release(WINDOW_MAX);
+  }
+
+  /** To be called a few times per second. */
+  tick(nowMs: number): void {
+    this.company.tick(nowMs, this.inFlight >= WINDOW_MIN || this.backlog.length > 0);
+    this.window.advance(nowMs);
+    this.window.isAlone = this.company.isAlone;
+    this.followWindow();
+    this.release(this.limit);
+    if (!this.hasMoved && nowMs - this.progressMs >= this.stallMs) this.open();
+    if (this.hasMoved || this.backlog.length === 0) this.progressMs = nowMs;
+    this.hasMoved = false;
+  }
+
+  protected override release(limit: number): boolean {
+    const hasStarted = super.release(limit);
+    this.hasMoved ||= hasStarted;
+    return hasStarted;
+  }
+
+  private followWindow(): void {
+    const { limit, size } = this.window;
+    this.limit = this.isPaused ? 0 : limit;
+    this.reserve = Math.max(size, WINDOW_RESERVE_MIN);
+  }
+}

@@ -1,0 +1,71 @@
+// Shares a budget that is held instead of served, such as the memory of requests. Below the limit, everybody
+// may take more. Above it, the heaviest are turned away first, and a reserve is left to the others: to a
+// client that holds no more than an equal share, and to a connection that holds far less than an equal part
+// of its client's share.
+
+import { type Account, ClientTable } from "./account.js";
+import { CONNECTION_RESERVE, HOLDING_MIN, LIGHT_RATIO, STOCK_RESERVE } from "./limits.js";
+
+/** What one client holds, and on how many connections. */
+class Holder {
+  bytes = 0;
+  connections = 0;
+
+  get isIdle(): boolean {
+    return this.connections === 0;
+  }
+}
+
+export class Stock {
+  bytes = 0;
+  /** How many clients hold something. */
+  clients = 0;
+  readonly holders = new ClientTable(() => new Holder());
+
+  constructor(public limit: number) {}
+}
+
+/** What one connection holds of a stock. */
+export class Holding {
+  bytes = 0;
+  /** Whom the bytes are counted for, while there are any. */
+  private account: Account | undefined = undefined;
+  private holder: Holder | undefined = undefined;
+
+  /** @param owner its account may change, as when a client logs in. What it holds then moves along. */
+  constructor(
+    private readonly stock: Stock,
+    private readonly owner: { readonly account: Account },
+  ) {}
+
+  /** Whether the connection may take this much more. */
+  admits(more: number): boolean {
+    const { bytes, clients, holders, limit } = this.stock;
+    if (bytes <= limit || this.bytes + more <= HOLDING_MIN) return true;
+    const holder = holders.rowOf(this.owner.account.client);
+    const share = limit / (clients + Number(holder.isIdle));
+    if (holder.bytes + more <= share) return bytes <= limit * (1 + STOCK_RESERVE);
+    const part = share / (holder.connections + Number(this.bytes === 0));
+    const isLight = (this.bytes + more) * LIGHT_RATIO <= part;
+    return isLight && bytes <= limit * (1 + CONNECTION_RESERVE * STOCK_RESERVE);
+  }
+
+  /** @param bytes negative to give bytes back */
+  add(bytes: number): void {
+    const { account } = this.owner;
+    if (this.bytes > 0) this.count(-1);
+    if (this.bytes === 0 || account !== this.account) this.holder = this.stock.holders.rowOf(account.client);
+    this.account = account;
+    this.bytes += bytes;
+    if (this.bytes > 0) this.count(1);
+  }
+
+  private count(by: 1 | -1): void {
+    const { bytes, stock } = this;
+    const holder = this.holder!;
+    stock.clients += Math.sign(holder.connections + by) - Math.sign(holder.connections);
+    stock.bytes += by * bytes;
+    holder.bytes += by * bytes;
+    holder.connections += by;
+  }
+}
