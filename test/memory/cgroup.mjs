@@ -10,15 +10,15 @@ const V1 = { limit: "memory.limit_in_bytes", events: "memory.oom_control", anony
 const V2 = { limit: "memory.max", events: "memory.events", anonymous: "anon" };
 
 export class MemoryCgroup {
-  /** @param {number} limitBytes */
-  constructor(limitBytes) {
+  /** @param {number} limitBytes @param {string} name distinguishes the cgroups that exist at the same time */
+  constructor(limitBytes, name = "test") {
     const own = readFileSync("/proc/self/cgroup", "utf8");
     const v1 = own.match(/^\d+:memory:(.*)$/m);
     this.files = v1 === null ? V2 : V1;
     // In v2, a cgroup that contains processes cannot have children with limits, so the new one is a sibling.
     const parent =
       v1 === null ? join(ROOT, dirname(own.match(/^0::(.*)$/m)[1])) : join(ROOT, "memory", v1[1]);
-    this.path = join(parent, `etcd-ts-test-${process.pid}`);
+    this.path = join(parent, `etcd-ts-${name}-${process.pid}`);
     mkdirSync(this.path);
     if (!existsSync(join(this.path, this.files.limit))) {
       rmdirSync(this.path);

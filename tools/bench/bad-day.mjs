@@ -1,16 +1,16 @@
 // The benchmark's bad-day section measures what a well-behaved application (bystander.mjs) sees while a disk
 // is slow or hung, or while another client is greedy. Every scenario gets new clusters of three members, each
-// member on its own file system.
+// member on its own file system. floods.mjs has further scenarios, with a client that sends bursts.
 
 import { execFile } from "node:child_process";
-import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { BYSTANDER_KEY, Bystander } from "./bystander.mjs";
+import { FLOODS, fill, LIST, measureFloods, putOf, script } from "./floods.mjs";
 import { bodyFile } from "./load.mjs";
 import { Members } from "./members.mjs";
-import { numberField, PUT, prefixEnd, putRequest, RANGE, rangeRequest } from "./messages.mjs";
+import { numberField, PUT, RANGE } from "./messages.mjs";
 import { StallingDisk } from "./stalling-disk.mjs";
 import { atMost, NONE } from "./targets.mjs";
 
@@ -25,11 +25,8 @@ const P99_FACTOR_MAX = 6;
 const KEPT_PERCENT = { text: ">= 80 %", met: ({ ours }) => ours >= 80 };
 const NO_MORE = { text: "no more", relative: true, met: ({ ours, other }) => ours <= other };
 
-const PREFIX = Buffer.from("big/");
-const LIST = rangeRequest(PREFIX, { end: prefixEnd(PREFIX) });
 /** The key that was changed last: limit 1, in descending order of modification revision. */
 const SORTED_LIST = Buffer.concat([LIST, numberField(3, 1), numberField(5, 2), numberField(6, 3)]);
-const putOf = (bytes) => putRequest(Buffer.from("greedy"), randomBytes(bytes));
 
 export const SCENARIOS = {
   calm: { fault: () => sleep(SECONDS * 1000) },
@@ -43,18 +40,26 @@ export const SCENARIOS = {
   "greedy-sorts": { keys: [200_000, 100], greedy: flooding(RANGE, SORTED_LIST, 20, 5) },
   "greedy-writes": { greedy: flooding(PUT, putOf(100_000), 50, 10) },
   "greedy-small-writes": { greedy: flooding(PUT, putOf(256), 200, 100) },
-  "greedy-watchers": { greedy: floodWatchers },
+  "greedy-watchers": { greedy: script("watcher-flood.mjs", BYSTANDER_KEY) },
+  ...FLOODS,
 };
 
 /** @param {import("./endpoints.mjs").Pair} pair the two servers, each of which gets its own clusters */
-export async function measureBadDay(pair, report, { scenarios }, directory, ports) {
+export async function measureBadDay(pair, report, sizes, directory, ports) {
+  const floods = sizes.scenarios.filter((name) => name in FLOODS);
+  const others = sizes.scenarios.filter((name) => !(name in FLOODS));
+  if (others.length > 0) await compare(pair, report, others, directory, ports);
+  if (floods.length > 0) await measureFloods(pair.ours, report, floods, sizes, directory, ports);
+}
+
+async function compare(pair, report, scenarios, directory, ports) {
   report.begin("Bad day: an application's writes and reads beside a slow disk or a greedy client");
   let calm;
   for (const name of new Set(["calm", ...scenarios])) {
     const results = await pair.each((program) =>
       measure(SCENARIOS[name], program, join(directory, name), ports),
     );
-    calm ??= results[0].writes;
+    calm ??= results[0].calls.writes;
     addRows(report, name, results, calm);
   }
 }
@@ -70,15 +75,17 @@ function addRows(report, name, results, calm) {
     const hasTarget = name !== "calm" && !isOutage;
     const target = (ms) => (hasTarget ? atMost(ms, "ms") : undefined);
     const more = { isShown: calls === "writes" && !isOutage };
-    row(`${calls}, p50`, "ms", (result) => result[calls].p50, target(P50_FACTOR_MAX * calm.p50), more);
-    row(`${calls}, p99`, "ms", (result) => result[calls].p99, target(P99_FACTOR_MAX * calm.p99), more);
+    row(`${calls}, p50`, "ms", (result) => result.calls[calls].p50, target(P50_FACTOR_MAX * calm.p50), more);
+    row(`${calls}, p99`, "ms", (result) => result.calls[calls].p99, target(P99_FACTOR_MAX * calm.p99), more);
   }
-  const showsLosses = { isShown: results.some(({ writes, leasesLost }) => writes.failed + leasesLost > 0) };
-  row("failed", "writes", ({ writes }) => writes.failed, isOutage ? NO_MORE : NONE, showsLosses);
+  const showsLosses = {
+    isShown: results.some(({ calls, leasesLost }) => calls.writes.failed + leasesLost > 0),
+  };
+  row("failed", "writes", ({ calls }) => calls.writes.failed, isOutage ? NO_MORE : NONE, showsLosses);
   row(
     "failed",
     "reads and renewals",
-    ({ reads, renewals }) => reads.failed + renewals.failed,
+    ({ calls }) => calls.reads.failed + calls.renewals.failed,
     NONE,
     showsLosses,
   );
@@ -141,17 +148,6 @@ async function hang(disks, seconds) {
   await sleep((SECONDS - seconds) * 1000);
 }
 
-async function fill(member, count, valueBytes) {
-  const client = await member.dial();
-  const value = randomBytes(valueBytes);
-  let next = 0;
-  const writer = async () => {
-    while (next < count) await client.unary(PUT, putRequest(Buffer.from(`${PREFIX}${next++}`), value));
-  };
-  await Promise.all(Array.from({ length: valueBytes > 1000 ? 16 : 500 }, writer));
-  client.close();
-}
-
 /** Returns a greedy client, which resolves to its successful requests per second. */
 function flooding(method, message, connections, streams) {
   return async (member, seconds, directory) => {
@@ -180,16 +176,4 @@ async function responseBytes(member, method, message, attempts = 10) {
   } finally {
     client.close();
   }
-}
-
-async function floodWatchers({ host, port }, seconds) {
-  const program = join(import.meta.dirname, "watcher-flood.mjs");
-  const { stdout } = await run(process.execPath, [
-    program,
-    host,
-    String(port),
-    BYSTANDER_KEY,
-    String(seconds),
-  ]);
-  return Number(stdout);
 }

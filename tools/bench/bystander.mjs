@@ -8,7 +8,7 @@ import { Client } from "../../dist/client/index.js";
 import { percentile } from "./report.mjs";
 
 export const BYSTANDER_KEY = "app";
-const CALL = { timeoutMs: 5000 };
+export const CALL = { timeoutMs: 5000 };
 const PATIENT = { timeoutMs: 60_000 };
 const CALL_EVERY_MS = 100;
 const RENEW_EVERY_MS = 1600;
@@ -17,9 +17,9 @@ const LEASE_TTL_SECONDS = 5;
 const WARM_UP_CALLS = 200;
 
 export class Bystander {
-  /** @param {string[]} endpoints */
-  constructor(endpoints) {
-    this.clients = endpoints.map((endpoint) => new Client({ endpoints: [endpoint] }));
+  /** @param {string[]} endpoints @param {object} [tls] */
+  constructor(endpoints, tls) {
+    this.clients = endpoints.map((endpoint) => new Client({ endpoints: [endpoint], tls }));
     this.isOver = false;
   }
 
@@ -30,32 +30,39 @@ export class Bystander {
 
   /** Runs the application while `fault` runs, and returns what it saw. */
   async during(fault) {
-    const { clients } = this;
-    const [first] = clients;
     const termBefore = await this.term();
+    this.isOver = false;
+    const leases = [];
     const renewals = [];
-    for (const { lease } of clients) {
+    for (const { lease } of this.clients) {
       for (let i = 0; i < LEASES_PER_MEMBER; i++) {
         const { id } = await lease.grant(LEASE_TTL_SECONDS);
+        leases.push(id);
         renewals.push(this.paced(RENEW_EVERY_MS, () => lease.keepAliveOnce(id, CALL)));
       }
     }
-    const writes = clients.map(({ kv }) => this.paced(CALL_EVERY_MS, () => kv.put(BYSTANDER_KEY, "x", CALL)));
-    const reads = clients.map(({ kv }) => this.paced(CALL_EVERY_MS, () => kv.get(BYSTANDER_KEY, CALL)));
+    const running = { renewals, ...this.startCalls() };
     try {
       await fault();
-      const { leases } = await first.lease.leases(PATIENT);
+      const left = await Promise.all(leases.map((id) => this.clients[0].lease.timeToLive(id, PATIENT)));
       this.isOver = true;
-      return {
-        leasesLost: renewals.length - leases.length,
-        renewals: summary(await Promise.all(renewals)),
-        writes: summary(await Promise.all(writes)),
-        reads: summary(await Promise.all(reads)),
-        elections: (await this.term()) - termBefore,
-      };
+      const calls = {};
+      for (const [kind, latencies] of Object.entries(running))
+        calls[kind] = summary(await Promise.all(latencies));
+      const leasesLost = left.filter(({ ttl }) => ttl < 0).length;
+      return { calls, leasesLost, elections: (await this.term()) - termBefore };
     } finally {
       this.isOver = true;
     }
+  }
+
+  /** Starts each kind of call at each member. */
+  startCalls() {
+    const { clients } = this;
+    return {
+      writes: clients.map(({ kv }) => this.paced(CALL_EVERY_MS, () => kv.put(BYSTANDER_KEY, "x", CALL))),
+      reads: clients.map(({ kv }) => this.paced(CALL_EVERY_MS, () => kv.get(BYSTANDER_KEY, CALL))),
+    };
   }
 
   close() {
@@ -66,17 +73,20 @@ export class Bystander {
     return Number((await this.clients[0].maintenance.status(PATIENT)).raftTerm);
   }
 
-  /** Returns the latency of each call in ms, and Infinity for one that failed. */
+  /**
+   * Returns the latency of each call in ms, and Infinity for one that failed.
+   * @param call returns the promise of one call, or those of a burst
+   */
   async paced(everyMs, call) {
     const calls = [];
     for (; !this.isOver; await sleep(everyMs)) {
       const began = performance.now();
-      calls.push(
-        call().then(
+      const latencyOf = (one) =>
+        one.then(
           () => performance.now() - began,
           () => Number.POSITIVE_INFINITY,
-        ),
-      );
+        );
+      calls.push(...[call()].flat().map(latencyOf));
     }
     return Promise.all(calls);
   }

@@ -18,6 +18,7 @@ import { measureCluster } from "./cluster.mjs";
 import { measureCold } from "./cold.mjs";
 import { calmDisk } from "./disk.mjs";
 import { Endpoint, Pair, Ports } from "./endpoints.mjs";
+import { FLOODS } from "./floods.mjs";
 import { measureKubernetes } from "./kubernetes.mjs";
 import { measureLarge } from "./large.mjs";
 import { measureLists } from "./lists.mjs";
@@ -37,9 +38,10 @@ const USAGE = `usage: npm run bench -- [options]
   --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
                         catch-up,cold,archive,kubernetes,restore,undo,large,bad-day; clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
-  --scenarios LIST      of the bad-day section (default: all); calm always runs
+  --scenarios LIST      of the bad-day section (default: all); "floods" stands for all floods
+  --flood-seconds N     how long each of those floods lasts (default 15)
   --quick               small sizes: to see that it works, not to learn figures
-  --rounds N            rounds of each load (default 5)
+  --rounds N            rounds of each load (default 5), and of each flood (default 1)
   --scale-keys N        keys of the scale, restarts and restore sections; undo has 1.6 times as many (default 1000000)
   --revisions N         revisions added before the compaction (default half of the keys)
   --objects N           objects of 15 KB in the large section (default 1000000)
@@ -118,6 +120,7 @@ function options() {
       revisions: string,
       objects: string,
       scenarios: string,
+      "flood-seconds": string,
       name: string,
       json: string,
       markdown: string,
@@ -134,7 +137,8 @@ function options() {
   const names = values.only?.split(",") ?? Object.keys(SECTIONS).filter((name) => !ON_REQUEST.includes(name));
   for (const name of names) if (!(name in SECTIONS)) throw new Error(`no section "${name}"\n\n${USAGE}`);
   const sections = [...new Set(names.flatMap((name) => (name === "clients" ? [name, "queue"] : [name])))];
-  const scenarios = values.scenarios?.split(",") ?? Object.keys(SCENARIOS);
+  const named = values.scenarios?.split(",") ?? Object.keys(SCENARIOS);
+  const scenarios = named.flatMap((name) => (name === "floods" ? Object.keys(FLOODS) : [name]));
   for (const name of scenarios)
     if (!(name in SCENARIOS))
       throw new Error(`no scenario "${name}"; there are ${Object.keys(SCENARIOS).join(", ")}`);
@@ -152,6 +156,8 @@ function options() {
       rounds: count(values.rounds, values.quick ? 2 : 5),
       keys,
       scenarios,
+      floodRounds: count(values.rounds, 1),
+      floodSeconds: count(values["flood-seconds"], values.quick ? 3 : 15),
       revisions: count(values.revisions, keys / 2),
       objects: count(values.objects, values.quick ? 10_000 : 1_000_000),
     },

@@ -26,6 +26,11 @@ export class Members {
      * @type {{cert: string, key: string} | undefined} PEM files
      */
     this.certificate = undefined;
+    /**
+     * If set, it may change each member's flags and command before the member starts.
+     * @type {((member: Endpoint) => Promise<void>) | undefined}
+     */
+    this.adjust = undefined;
   }
 
   /**
@@ -56,6 +61,7 @@ export class Members {
         `--quota-backend-bytes=${QUOTA_BYTES}`,
       ];
       if (this.certificate !== undefined) await endpoint.addTls(this.certificate, ports, true);
+      await this.adjust?.(endpoint);
       this.all.push(endpoint);
     }
     await Promise.all(this.all.map((endpoint) => endpoint.start()));

@@ -5,10 +5,15 @@
 export const PUT = "/etcdserverpb.KV/Put";
 export const RANGE = "/etcdserverpb.KV/Range";
 export const RANGE_STREAM = "/etcdserverpb.KV/RangeStream";
+export const TXN = "/etcdserverpb.KV/Txn";
 export const COMPACT = "/etcdserverpb.KV/Compact";
 export const WATCH = "/etcdserverpb.Watch/Watch";
 export const LEASE_GRANT = "/etcdserverpb.Lease/LeaseGrant";
 export const LEASE_KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
+export const LEASE_LEASES = "/etcdserverpb.Lease/LeaseLeases";
+export const LOCK = "/v3lockpb.Lock/Lock";
+export const UNLOCK = "/v3lockpb.Lock/Unlock";
+export const AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
 export const STATUS = "/etcdserverpb.Maintenance/Status";
 export const DEFRAGMENT = "/etcdserverpb.Maintenance/Defragment";
 export const SNAPSHOT = "/etcdserverpb.Maintenance/Snapshot";
