@@ -47,10 +47,14 @@ export type ProxyMethod = { readonly service: string; readonly name: string } & 
   | { readonly kind: "bidi"; readonly handler: (call: ProxyStreamCall) => CallObserver }
 );
 
-/** Runs `work` with a client that has the permissions of the caller of `call`. */
+/**
+ * Runs `work` with a client that has the permissions of the caller of `call`.
+ * @param lease given if the call competes for a lock or a leadership with this lease
+ */
 export type WithClient = <T>(
   call: Pick<ProxyCall, "commonName" | "connectionSlot" | "origin" | "remote">,
   work: (client: Client) => Promise<T>,
+  lease?: bigint,
 ) => Promise<T>;
 
 /** The metadata that affects the cluster's response: the caller's token, and whether a leader is required. */
@@ -138,9 +142,11 @@ export function unaryMethod<I extends DescMessage, O extends DescMessage>(
   const handler = (call: ProxyCall, message: Uint8Array): void => {
     const request = decode(input, message);
     const metadata = forwarded(call.metadata);
-    answer(call, async (signal) =>
-      messageBytes(output, await withClient(call, (client) => work(request, { client, metadata, signal }))),
-    );
+    const { lease } = request as { lease?: bigint };
+    answer(call, async (signal) => {
+      const run = (client: Client) => work(request, { client, metadata, signal });
+      return messageBytes(output, await withClient(call, run, lease));
+    });
   };
   return { service: parent.typeName, name, kind: "unary", handler };
 }

@@ -1,9 +1,9 @@
 // Tests that a member's own services call its API with the permissions of their caller.
 
 import { create, toBinary } from "@bufbuild/protobuf";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { lockpb, StatusCode } from "#proto";
-import { Metadata, RpcServer } from "#rpc";
+import { BACKGROUND_CLOCK, Metadata, RpcServer } from "#rpc";
 import type { ProxyCall } from "./call.js";
 import { lockMethods } from "./concurrency.js";
 import { InProcessClients } from "./in-process.js";
@@ -15,6 +15,7 @@ server.register("etcdserverpb.KV", "DeleteRange", "unary", (call) => {
 });
 
 afterEach(() => {
+  vi.restoreAllMocks();
   clients.close();
   server.close();
 });
@@ -47,4 +48,40 @@ test("the calls of one connection share a client, and other connections have the
   const [first, second] = [{}, {}];
   for (const connectionSlot of [first, second, first]) await unlockAs({ connectionSlot });
   expect(server.group.members.size).toBe(2);
+});
+
+test("a lock that is retried on a new connection shares the client of the call that still waits", async () => {
+  const clientOf = (remote: string, lease: bigint, commonName = "alice") =>
+    clients.withClient({ connectionSlot: {}, remote, commonName }, async (client) => client, lease);
+  const [first, retry, ...others] = await Promise.all([
+    clientOf("10.0.0.1:1", 7n),
+    clientOf("10.0.0.1:2", 7n),
+    clientOf("10.0.0.1:3", 8n),
+    clientOf("10.0.0.2:1", 7n),
+    clientOf("10.0.0.1:4", 7n, "bob"),
+  ]);
+  expect(retry === first).toBe(true);
+  expect(new Set([first, ...others, await clientOf("10.0.0.1:5", 7n)]).size).toBe(5);
+});
+
+test("the client of a cancelled lock stays open while the deletion of its key may be delayed", async () => {
+  const timers = vi.spyOn(BACKGROUND_CLOCK, "setTimer");
+  const runTimers = (withinMs: number): void => {
+    for (const [ms, run] of [...timers.mock.calls]) if (ms <= withinMs) run();
+  };
+  const closed = vi.fn();
+  const cancelled = clients.withClient(
+    { connectionSlot: {} },
+    (client) => {
+      vi.spyOn(client, "close").mockImplementation(closed);
+      return Promise.reject(new Error("cancelled"));
+    },
+    7n,
+  );
+  await expect(cancelled).rejects.toThrow("cancelled");
+  runTimers(10_000);
+  expect(closed).not.toHaveBeenCalled();
+  runTimers(60_000);
+  runTimers(10_000);
+  expect(closed).toHaveBeenCalled();
 });

@@ -8,6 +8,11 @@ import type { WithClient } from "./call.js";
 
 /** How long a client is kept after its caller's last call, for the next one. */
 const IDLE_MS = 1000;
+/**
+ * How long it is kept after a failed Lock or Campaign. It may still be deleting the call's key, behind a
+ * throttle or during an election, and that key would block the others for as long as its lease lives.
+ */
+const CLEANUP_MS = 30_000;
 
 /**
  * Returns a connector that always connects to `server`, ignoring the endpoint.
@@ -18,8 +23,10 @@ export function inProcessConnector(server: RpcServer, commonName?: string, origi
   return rpcConnector(() => connectInProcess(server, { commonName, origin }));
 }
 
+/** A client that makes calls for one connection. */
 interface Deputy {
   readonly client: Client;
+  readonly connection: object;
   calls: number;
   idleTimer: Timer | undefined;
 }
@@ -31,6 +38,11 @@ interface Deputy {
  */
 export class InProcessClients {
   private readonly deputies = new Map<object, Deputy>();
+  /**
+   * The calls that compete with a lease, by caller and lease. They have the same key, and only calls of one
+   * client know not to delete it under each other. So a retry on a new connection joins the earlier call.
+   */
+  private readonly contenders = new Map<string, { readonly deputy: Deputy; calls: number }>();
 
   /** @param via the service, as the audit log names it */
   constructor(
@@ -38,32 +50,49 @@ export class InProcessClients {
     private readonly via: string,
   ) {}
 
-  readonly withClient: WithClient = async (call, work) => {
-    const connection = call.connectionSlot ?? call;
-    const deputy = this.deputies.get(connection) ?? this.create(call);
-    this.deputies.set(connection, deputy);
+  readonly withClient: WithClient = async (call, work, lease) => {
+    const host = call.remote?.replace(/:\d+$/, "");
+    const name = lease ? JSON.stringify([`${lease}`, host, call.commonName, call.origin]) : "";
+    const contender = this.contenders.get(name) ?? { deputy: this.deputyOf(call), calls: 0 };
+    const { deputy } = contender;
+    if (lease) this.contenders.set(name, contender);
     BACKGROUND_CLOCK.clearTimer(deputy.idleTimer);
     deputy.calls++;
-    try {
-      return await work(deputy.client);
-    } finally {
+    contender.calls++;
+    const release = (): void => {
+      if (--contender.calls === 0) this.contenders.delete(name);
       if (--deputy.calls === 0)
-        deputy.idleTimer = BACKGROUND_CLOCK.setTimer(IDLE_MS, () => this.dismiss(connection));
+        deputy.idleTimer = BACKGROUND_CLOCK.setTimer(IDLE_MS, () => this.dismiss(deputy));
+    };
+    try {
+      const result = await work(deputy.client);
+      release();
+      return result;
+    } catch (error) {
+      if (lease === undefined) release();
+      else BACKGROUND_CLOCK.setTimer(CLEANUP_MS, release);
+      throw error;
     }
   };
 
   close(): void {
-    for (const connection of this.deputies.keys()) this.dismiss(connection);
+    for (const deputy of this.deputies.values()) this.dismiss(deputy);
   }
 
-  private dismiss(connection: object): void {
-    this.deputies.get(connection)?.client.close();
+  private dismiss({ client, connection }: Deputy): void {
+    client.close();
     this.deputies.delete(connection);
   }
 
-  private create({ commonName, origin, remote }: Parameters<WithClient>[0]): Deputy {
+  private deputyOf(call: Parameters<WithClient>[0]): Deputy {
+    const { commonName, origin, remote, connectionSlot: connection = call } = call;
+    const known = this.deputies.get(connection);
+    if (known !== undefined) return known;
     const own = { via: this.via, remote, commonName: origin?.commonName ?? commonName };
     const connector = inProcessConnector(this.server, commonName, own);
-    return { client: new Client({ endpoints: ["in-process:1"], connector }), calls: 0, idleTimer: undefined };
+    const client = new Client({ endpoints: ["in-process:1"], connector });
+    const deputy = { client, connection, calls: 0, idleTimer: undefined };
+    this.deputies.set(connection, deputy);
+    return deputy;
   }
 }
