@@ -125,8 +125,15 @@ export class LeaseService {
     const keys = () => ids.flatMap((id) => this.leases.lookup(id)?.keys() ?? []);
     const call = this.responder.authorizer.authorizeKeys(asked, keys);
     if (call === undefined) return;
-    const leases = ids.map((ID) => ({ ID }));
-    this.responder.answer(call, messageBytes(rpcpb.LeaseLeasesResponseSchema, { leases }));
+    // Other clients wait meanwhile, and the generated encoder takes many times as long.
+    const out = this.responder.begin();
+    for (const id of ids) {
+      out.field(0x12, 0);
+      const start = out.length;
+      out.bigintField(0x08, id);
+      out.buf[start - 1] = out.length - start;
+    }
+    call.reply(out.view());
   }
 
   keepAlive(asked: Unauthorized<StreamCall>): CallObserver {
