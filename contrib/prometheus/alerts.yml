@@ -4,18 +4,28 @@ groups:
   - name: etcd
     rules:
       - alert: EtcdNoQuorum
-        expr: (sum by (job) (up{job="etcd"}) <= count by (job) (up{job="etcd"}) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+        expr: (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: 'the cluster has lost quorum, because these members do not respond: {{ range $i, $one := query `up{job="etcd"} == 0` }}{{ if $i }}, {{ end }}{{ $one.Labels.instance }}{{ end }}'
+          summary: 'the cluster has lost quorum, because these members do not respond: {{ range $i, $one := query `(up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id) label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"}))` }}{{ if $i }}, {{ end }}{{ $one.Labels.instance }}{{ end }}'
           risk: all writes and linearizable reads fail
           remedy: 'restart the members that are down. Only if they are permanently lost, recover from {{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | label "instance" }}{{ end }}, which has the highest Raft index ({{ with query `topk(1, last_over_time(etcd_server_proposals_committed_total{job="etcd"}[1d]))` }}{{ . | first | value | printf "%.0f" }}{{ end }}): copy its data directory, then start it once with --force-new-cluster'
           guide: docs/backup-and-recovery.md#lost-quorum
+      - alert: EtcdNoTargets
+        expr: absent(up{job="etcd"})
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Prometheus has no target for any member
+          risk: the cluster may be down, and no other alert can fire
+          remedy: in Kubernetes, check whether the pods are Pending. Otherwise check the scrape job and its name
+          guide: docs/monitoring.md#metrics-and-alerts
       - alert: EtcdNoLeader
         expr: |-
-          max by (job) (etcd_server_has_leader{job="etcd"}) == 0 unless on (job) (sum by (job) (up{job="etcd"}) <= count by (job) (up{job="etcd"}) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+          max by (job) (etcd_server_has_leader{job="etcd"}) == 0 unless on (job) (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
           unless on (job) (count by (job) (count by (job, instance) (etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time())) >= count by (job) (up{job="etcd"}) / 2)
         for: 1m
         labels:
@@ -28,11 +38,14 @@ groups:
       - alert: EtcdMemberDown
         expr: |-
           (((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
-          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, instance) (up{job="etcd"} == 0)) or on (job, instance) ((up{job="etcd"} == 0) unless on (job) (max by (job, Remote) (etcd_network_known_peers{job="etcd"})
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, instance) (up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"}))) or on (job, instance) ((up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"})) unless on (job) (max by (job, Remote) (etcd_network_known_peers{job="etcd"})
           unless on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1) unless on (job, Remote) label_replace((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")), "Remote", "$1", "server_id", "(.*)"))))
           unless on (job, instance) (label_replace(((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
-          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, instance) (up{job="etcd"} == 0)), "Remote", "$1", "server_id", "(.*)") and on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1)) unless on (job) (sum by (job) (up{job="etcd"}) <= count by (job) (up{job="etcd"}) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, instance) (up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"}))), "Remote", "$1", "server_id", "(.*)") and on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1)) unless on (job) (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
           unless on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, server_id) label_replace(count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
           and on (job, instance) (etcd_server_has_leader{job="etcd"} == 1)) > 1 or (count by (job, Remote) (etcd_network_peer_certificate_mismatch{job="etcd"} == 1
@@ -50,7 +63,8 @@ groups:
       - alert: EtcdMemberUnreachable
         expr: |-
           (label_replace(((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
-          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, instance) (up{job="etcd"} == 0)), "Remote", "$1", "server_id", "(.*)") and on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1)) unless on (job, instance) (last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) < time())
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) and on (job, instance) (up{job="etcd"} == 0 or on (job, instance) ((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
+          label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")) unless on (job, instance) up{job="etcd"} unless on (job, server_id) etcd_server_id{job="etcd"}))), "Remote", "$1", "server_id", "(.*)") and on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1)) unless on (job, instance) (last_over_time(etcd_certificate_expiry_timestamp_seconds{job="etcd"}[1d]) < time())
         for: 3m
         labels:
           severity: warning
@@ -452,7 +466,7 @@ groups:
           guide: docs/migrating-from-etcd.md#downgrading-to-the-go-etcd
       - alert: EtcdEvenSize
         expr: |-
-          (count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"})) - sum by (job) (etcd_server_is_learner{job="etcd"})) and on (job) (count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"})) - sum by (job) (etcd_server_is_learner{job="etcd"})) % 2 == 0 unless on (job) (sum by (job) (up{job="etcd"}) <= count by (job) (up{job="etcd"}) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
+          (count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"})) - sum by (job) (etcd_server_is_learner{job="etcd"})) and on (job) (count by (job) (count by (job, Remote) (etcd_network_known_peers{job="etcd"})) - sum by (job) (etcd_server_is_learner{job="etcd"})) % 2 == 0 unless on (job) (sum by (job) (up{job="etcd"}) <= max by (job) (count by (job) (up{job="etcd"}) or count by (job, instance) (etcd_network_known_peers{job="etcd"})) / 2 unless on (job) (max by (job) (etcd_server_has_leader{job="etcd"}) == 1))
           unless on (job) (etcd_server_is_learner{job="etcd"} == 1) unless on (job) (max by (job, Remote) (etcd_network_known_peers{job="etcd"})
           unless on (job, Remote) (max by (job, Remote) (etcd_network_active_peers{job="etcd"}) == 1) unless on (job, Remote) label_replace((last_over_time(etcd_server_id{job="etcd"}[1d]) and on (job, server_id)
           label_replace(etcd_network_known_peers{job="etcd"}, "server_id", "$1", "Remote", "(.*)")), "Remote", "$1", "server_id", "(.*)"))

@@ -11,10 +11,8 @@ export function copyGuide(root, directory) {
 
 /** Copies files and directories, with the modes that they have in git, whatever the checkout's umask was. */
 export function copyFromCheckout(root, paths, directory) {
-  // The chart has relative symlinks to the alerts and the dashboard, which must not become absolute.
-  const options = { recursive: true, verbatimSymlinks: true };
   for (const path of paths) {
-    cpSync(join(root, path), join(directory, path), options);
+    cpSync(join(root, path), join(directory, path), { recursive: true });
     resetModes(join(directory, path));
   }
 }

@@ -8,14 +8,15 @@ import { ALERTS } from "./alerts.js";
 import { CAUSES } from "./causes.js";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-const RULES = resolve(ROOT, "contrib/prometheus/alerts.yml");
+/** The chart has a copy, because Helm reads nothing outside of its directory. */
+const RULES = ["contrib/prometheus/alerts.yml", "contrib/helm/etcd/files/alerts.yml"];
 const HEAD = `# Alerts on one etcd cluster, scraped as the job "etcd". This file is generated from src/diagnosis.
 # \`etcdctl doctor\` and the console report the same faults under the same names; "guide" links to the manual.
 `;
 
-test("the rule file matches the table of alerts", async () => {
+test.each(RULES)("%s matches the table of alerts", async (file) => {
   const rules = { groups: [{ name: "etcd", rules: ALERTS }] };
-  await expect(HEAD + stringify(rules, { lineWidth: 0 })).toMatchFileSnapshot(RULES);
+  await expect(HEAD + stringify(rules, { lineWidth: 0 })).toMatchFileSnapshot(resolve(ROOT, file));
 });
 
 test("only faults that no metric reveals have no alert", () => {

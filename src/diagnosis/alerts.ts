@@ -60,7 +60,11 @@ const LAST_INDEX = `topk(1, last_over_time(etcd_server_proposals_committed_total
 /** The last known id of each instance, even one that is down, as long as that id is still a member. */
 const IDS = `(last_over_time(etcd_server_id${ETCD}[1d]) and on (job, server_id)
   label_replace(etcd_network_known_peers${ETCD}, "server_id", "$1", "Remote", "(.*)"))`;
-const DOWN = `(up${ETCD} == 0)`;
+/** Members without a target, such as a pod that is Pending. Their `up` is absent instead of 0. */
+const WITHOUT_TARGET = `(${IDS} unless on (job, instance) up${ETCD} unless on (job, server_id) etcd_server_id${ETCD})`;
+const DOWN = `(up${ETCD} == 0 or on (job, instance) ${WITHOUT_TARGET})`;
+/** The number of members, or of targets if that is higher or no member responds. */
+const SIZE = `max by (job) (count by (job) (up${ETCD}) or count by (job, instance) (etcd_network_known_peers${ETCD}))`;
 /** Metrics of peer connections identify the far end by the label Remote. */
 const asRemote = (series: string): string => `label_replace(${series}, "Remote", "$1", "server_id", "(.*)")`;
 const CONNECTED = `(max by (job, Remote) (etcd_network_active_peers${ETCD}) == 1)`;
@@ -68,7 +72,7 @@ const HAS_LEADER = `(max by (job) (etcd_server_has_leader${ETCD}) == 1)`;
 const EXPIRY = `last_over_time(etcd_certificate_expiry_timestamp_seconds${ETCD}[1d])`;
 /** The number of members whose peer certificate or peer CA has expired. */
 const REJECTED_BY_PEERS = `count by (job) (count by (job, instance) (etcd_certificate_expiry_timestamp_seconds{job="etcd", side="peer"} < time()))`;
-const NO_QUORUM = `(sum by (job) (up${ETCD}) <= count by (job) (up${ETCD}) / 2 unless on (job) ${HAS_LEADER})`;
+const NO_QUORUM = `(sum by (job) (up${ETCD}) <= ${SIZE} / 2 unless on (job) ${HAS_LEADER})`;
 const UNREACHABLE = `(${asRemote(`(${IDS} and on (job, instance) ${DOWN})`)} and on (job, Remote) ${CONNECTED})`;
 const WITH_LEADER = asRemote(
   `(etcd_server_id${ETCD} and on (job, instance) (etcd_server_has_leader${ETCD} == 1))`,
@@ -140,10 +144,11 @@ const certificateExpires = (fromDays: number, toDays: number, severity: Severity
 
 export const ALERTS: readonly Alert[] = [
   alert("EtcdNoQuorum", "", "1m", NO_QUORUM, {
-    down: list(`\`up${ETCD} == 0\``, "instance"),
+    down: list(`\`${DOWN.replace(/\n\s+/g, " ")}\``, "instance"),
     survivor: first(LAST_INDEX, 'label "instance"'),
     index: first(LAST_INDEX, 'value | printf "%.0f"'),
   }),
+  alert("EtcdNoTargets", "", "5m", `absent(up${ETCD})`, {}),
   alert(
     "EtcdNoLeader",
     "",

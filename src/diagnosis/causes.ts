@@ -64,6 +64,7 @@ const SECTION = {
   hungDisk: "docs/cluster-operations.md#slow-fsync-and-hung-disks",
   leaks: "docs/troubleshooting.md#leaking-leases-or-watchers",
   lostQuorum: "docs/backup-and-recovery.md#lost-quorum",
+  monitoring: "docs/monitoring.md#metrics-and-alerts",
   newMember: "docs/cluster-operations.md#adding-a-member",
   noSpace: "docs/troubleshooting.md#database-space-exceeded",
   partitions: "docs/troubleshooting.md#network-partitions",
@@ -104,6 +105,11 @@ export const CAUSES = {
           : `restart the members that are down. Only if they are permanently lost, recover from ${survivor}, which has the highest Raft index (${index}): copy its data directory, then start it once with --force-new-cluster`,
     }),
   ),
+  EtcdNoTargets: cause("quorum", "critical", SECTION.monitoring, () => ({
+    cause: "Prometheus has no target for any member",
+    risk: "the cluster may be down, and no other alert can fire",
+    remedy: "in Kubernetes, check whether the pods are Pending. Otherwise check the scrape job and its name",
+  })),
   EtcdNoLeader: cause<"detail">("leader", "critical", SECTION.partitions, ({ detail }) => ({
     cause: `the members are running, but cannot elect a leader${detail}`,
     risk: "all writes and linearizable reads fail",

@@ -286,8 +286,9 @@ test("without a member list, a member that was removed is not reported", () => {
   expect(names(cluster(...unlistedMembers(answers.toSpliced(2, 1))))).toEqual([]);
 });
 
-test("every fault is covered, except the rates that only Prometheus sees", () => {
+test("every fault is covered, except those that only Prometheus sees", () => {
   const rates: readonly CauseName[] = [
+    "EtcdNoTargets",
     "EtcdLeaderChanges",
     "EtcdProposalsFail",
     "EtcdCallsFail",

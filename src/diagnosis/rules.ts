@@ -16,8 +16,13 @@ import { PERFORMANCE_RULES } from "./rules/performance.js";
 import type { Rules } from "./rules/rule.js";
 import { STORAGE_RULES } from "./rules/storage.js";
 
-/** These faults are rates over many minutes. Only Prometheus has that history, so they have no rule. */
-type AlertOnly = "EtcdLeaderChanges" | "EtcdProposalsFail" | "EtcdCallsFail" | "EtcdAuditLinesDropped";
+/** These faults are rates over many minutes, or concern Prometheus itself, so they have no rule. */
+type AlertOnly =
+  | "EtcdNoTargets"
+  | "EtcdLeaderChanges"
+  | "EtcdProposalsFail"
+  | "EtcdCallsFail"
+  | "EtcdAuditLinesDropped";
 
 export type RuleName = Exclude<CauseName, AlertOnly>;
 

@@ -80,9 +80,11 @@ export class AutoJoin {
     this.serve("metrics", (request, response) => {
       const [path, query] = (request.url ?? "").split("?");
       const { wait } = joiner;
-      // A StatefulSet gives its old pods the new list only after the new pods are ready.
+      // A StatefulSet gives its old pods the new list only after the new pods are ready. A Service then sends
+      // clients here, which must try another member instead of waiting.
       const isExcused =
-        wait?.cause === "not listed" && new URLSearchParams(query).getAll("exclude").includes("listed");
+        wait?.needsOnlyRestarts === true && new URLSearchParams(query).getAll("exclude").includes("listed");
+      if (isExcused) this.listeners.rejectClients();
       if (path === "/livez" || (path === "/readyz" && isExcused))
         return answer(response, 200, "text/plain; charset=utf-8", "ok\n");
       refuse(response, 503, `auto-join: ${wait === undefined ? "starting" : waitText(wait).reason}`);

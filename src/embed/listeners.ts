@@ -123,6 +123,12 @@ export class Listeners {
     }
   }
 
+  /** Closes each client connection instead of queueing it, until `serve` is called. */
+  rejectClients(): void {
+    for (const { audience, bound } of this.rows)
+      if (audience === "clients" || audience === "http clients") bound.serve((socket) => socket.destroy());
+  }
+
   /**
    * Closes the client and peer ports. The metrics ports stay open, so that monitoring can see the failure.
    */

@@ -16,11 +16,13 @@ const RULES = resolve(import.meta.dirname, "../../contrib/prometheus/alerts.yml"
 type Series = Readonly<Record<string, string | number>>;
 
 const DAY = 86_400;
-const NAMES = ["a", "b", "c"];
+/** The instance d has the ID of c. */
+const NAMES = ["a", "b", "c", "d"];
 
-/** The samples of a member. @param id from 1 on */
-function seriesOf(id: number, changes: Series): Series {
-  const instance = `instance="${NAMES[id - 1]}"`;
+/** The samples of a member. @param n from 1 on */
+function seriesOf(n: number, changes: Series): Series {
+  const instance = `instance="${NAMES[n - 1]}"`;
+  const id = Math.min(n, 3);
   const all: Record<string, string | number> = {
     up: 1,
     [`etcd_server_id{server_id="${id}"}`]: 1,
@@ -53,7 +55,7 @@ function seriesOf(id: number, changes: Series): Series {
     ...changes,
   };
   const last = (name: string, value: string | number): string | number => {
-    if (changes === GONE && name !== "up") return `${value}x20 stale _`;
+    if (changes === PENDING || (changes === GONE && name !== "up")) return `${value}x20 stale _`;
     if (!("restart" in changes) || String(value).includes(" ")) return value;
     return `${value}x${changes["restart"]} stale ${value}`;
   };
@@ -66,6 +68,8 @@ function seriesOf(id: number, changes: Series): Series {
 
 /** A member that ends after 20 minutes, and all of its series with it. */
 const GONE: Series = { up: "1x20 0" };
+/** A member whose target disappears after 20 minutes, like a pod that cannot be scheduled. */
+const PENDING: Series = {};
 /** A member that is started again, two minutes after the one before. */
 const restarted = (id: number): Series => {
   const restart = 20 + 2 * id;
@@ -101,6 +105,7 @@ const backups = (newest: string | number, failures: number): Series => ({
 /** What the members a, b and c have in place of the healthy series. */
 const FAULTS: Readonly<Partial<Record<CauseName, readonly [Series, Series, Series]>>> = {
   EtcdNoQuorum: [{ ...LEADERLESS, ...missing(2, 3) }, GONE, GONE],
+  EtcdNoTargets: [PENDING, PENDING, PENDING],
   EtcdNoLeader: [LEADERLESS, LEADERLESS, LEADERLESS],
   EtcdMemberDown: [missing(3), missing(3), GONE],
   EtcdMemberUnreachable: [{}, {}, GONE],
@@ -233,6 +238,15 @@ test.runIf(have("prometheus"))("no alert fires during a rolling restart", () => 
   const [a, b, c] = [1, 2, 3].map(restarted);
   const silent = testOf("the last one is silent from then on", [a, b, GONE], ["EtcdMemberUnreachable"], ever);
   expect(evaluate("1m", [testOf("restarts", [a, b, c], [], ever), silent])).toBe("");
+});
+
+test.runIf(have("prometheus"))("a member without a target counts as down", () => {
+  const tests = [
+    testOf("one", [missing(3), missing(3), PENDING], ["EtcdMemberDown"]),
+    testOf("two", [{ ...LEADERLESS, ...missing(2, 3) }, PENDING, PENDING], ["EtcdNoQuorum"]),
+    testOf("at another address", [{}, {}, PENDING, {}], []),
+  ];
+  expect(evaluate("5m", tests)).toBe("");
 });
 
 /** What promtool finds wrong with a member's metrics. */

@@ -123,7 +123,9 @@ export class Alerts {
       const { result } = await alerts.get<{ result: { value: [number, string] }[] }>(
         `query?query=${encodeURIComponent('count(etcd_server_id{job="etcd"})')}`,
       );
-      return Number(result[0]?.value[1]) === cluster.endpoints.length;
+      // This alert is pending until the rules have been evaluated after the first scrape.
+      const hasNoTargets = JSON.stringify(await alerts.get("alerts")).includes("EtcdNoTargets");
+      return Number(result[0]?.value[1]) === cluster.endpoints.length && !hasNoTargets;
     });
     return alerts;
   }

@@ -1,8 +1,10 @@
 // `etcd --auto-join` with real processes, mTLS and RBAC. No test calls `member add`, `remove` or `promote`.
 
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
@@ -89,6 +91,11 @@ class Machines {
     return probing.then(async (response) => `${response.status} ${await response.text()}`, String);
   }
 
+  /** Resolves once the member has closed a new connection to its client port. */
+  async closesClientConnection(n: number): Promise<void> {
+    await once(connect(Number(new URL(this.urls[n].client).port), "127.0.0.1").resume(), "close");
+  }
+
   /** Returns the status with which the peer port responds to a request for the report, or "rejected". */
   reportStatus(n: number, hasCertificate: boolean): Promise<number | string | undefined> {
     const options = { ...(hasCertificate ? this.tls : { ca: this.tls.ca }), agent: false };
@@ -166,9 +173,15 @@ test("members bootstrap, replace a lost and an old disk, and go from three to fi
   expect(processes[0].lines.filter(({ level }) => level === "fatal")).toEqual([]);
 
   // A valid peer certificate and its own list do not make a newcomer a member.
-  for (const n of [3, 4]) machines.start(n, FIVE);
+  machines.start(3, FIVE);
+  // The growth cannot finish without m4, so a Service must not send clients to m3.
+  await expect
+    .poll(() => machines.probe(3, "/readyz?exclude=listed"))
+    .toMatch(/^503 .*does not list this one yet/);
+  machines.start(4, FIVE);
   for (const n of [3, 4])
     await expect.poll(() => machines.probe(n, "/readyz?exclude=listed")).toBe("200 ok\n");
+  await machines.closesClientConnection(3);
   await machines.restart(2, FIVE);
   await expect
     .poll(() => machines.probe(3, "/readyz"))

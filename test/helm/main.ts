@@ -10,22 +10,35 @@ import { helmBin, kubernetesBin, referenceBin } from "../support/programs.js";
 import { startControlPlane } from "./control-plane.js";
 import { startDns } from "./dns.js";
 import { createNetwork } from "./network.js";
-import type { Cluster } from "./release.js";
-import { adoption, GO_IMAGE, IMAGE, lifecycle, NEXT_IMAGE, recovery, retirement } from "./scenarios.js";
+import { outages, repairs, rollouts } from "./outages.js";
+import { rejections } from "./rejections.js";
+import { type Cluster, GO_IMAGE, IMAGE, NEXT_IMAGE } from "./release.js";
+import { adoption, lifecycle, recovery, released, retirement } from "./scenarios.js";
 import { startKubelet } from "./scheduled-pods.js";
 import { startProvisioner } from "./volumes.js";
 
-const SCENARIOS = { lifecycle, retirement, recovery, adoption };
+const SCENARIOS = {
+  rejections,
+  rollouts,
+  outages,
+  repairs,
+  lifecycle,
+  retirement,
+  recovery,
+  adoption,
+  released,
+};
 
 interface Options {
   readonly directory: string;
   readonly root: string;
   readonly archive: string;
   readonly previousChart: string;
+  readonly isShort: boolean;
   readonly scenarios: readonly (keyof typeof SCENARIOS)[];
 }
 
-const { directory, root, archive, previousChart, scenarios }: Options = JSON.parse(process.argv[2]);
+const { directory, root, archive, previousChart, isShort, scenarios }: Options = JSON.parse(process.argv[2]);
 const goEtcd = findProgram(referenceBin(), "etcd", "scripts/reference-etcd");
 const programs = [
   findProgram(kubernetesBin(), "kubectl", "scripts/kubernetes"),
@@ -45,14 +58,16 @@ createNetwork(directory);
 const { api, kubeconfig } = await startControlPlane(directory, path);
 await startDns(api);
 await startProvisioner(api, join(directory, "volumes"));
-const events: PodEvent[] = [];
-await startKubelet(api, join(directory, "pods"), {
+const events = new Map<string, PodEvent[]>();
+const brokenPods = new Set<string>();
+await startKubelet(api, join(directory, "pods"), brokenPods, {
   images,
   logDirectory: join(directory, "logs"),
-  report: (event) => events.push(event),
+  report: (namespace, event) => events.get(namespace)?.push(event),
 });
 
-const cluster: Cluster = { api, kubeconfig, directory, root, path, events, previousChart };
-for (const name of scenarios) await SCENARIOS[name](cluster);
+const cluster: Cluster = { api, kubeconfig, directory, root, path, events, brokenPods, previousChart };
+if (isShort) await Promise.all([outages(cluster), rollouts(cluster), rejections(cluster)]);
+else for (const name of scenarios) await SCENARIOS[name](cluster);
 // This is PID 1 of the namespace, so the kernel now kills the pods and the control plane.
 process.exit(0);

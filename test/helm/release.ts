@@ -3,18 +3,39 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { copyFileSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
-import { join } from "node:path";
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import type { Api } from "../kubernetes/api.js";
 import { eventually } from "../kubernetes/eventually.js";
 import { scriptsOf } from "../kubernetes/guide.js";
+import type { PodStatus } from "../kubernetes/kubelet/pod.js";
 import type { PodEvent } from "../kubernetes/kubelet/pod-worker.js";
 import type { Variables } from "../kubernetes/machine.js";
 import { lostWrites } from "../kubernetes/writers.js";
+import type { ScheduledPod } from "./scheduled-pods.js";
 import { KEY_PREFIX, Writer } from "./writer.js";
 
+export const IMAGE = "registry.example/etcd-ts/etcd:1";
+export const NEXT_IMAGE = "registry.example/etcd-ts/etcd:2";
+/** The image in previous-chart/values.yaml. */
+export const GO_IMAGE = "registry.example/go/etcd:1";
+/** Prints the UIDs of the members' pods, which change if one is restarted. */
+export const POD_IDS =
+  "kubectl get pods -l app.kubernetes.io/component=etcd -o jsonpath='{.items[*].metadata.uid}'";
+export const UPGRADE = "helm upgrade etcd contrib/helm/etcd --reuse-values";
+
 const COMMAND_TIMEOUT_MS = 400_000;
+/** The kubelet stand-in has no API, so `kubectl exec POD -- COMMAND` enters the member's process instead. */
+const KUBECTL_EXEC = String.raw`kubectl() {
+  [ "$1" = exec ] || { command kubectl "$@"; return; }
+  local file variables
+  file=$(grep -lsz "^ETCDCTL_ENDPOINTS=.*//$2\.[^.]*\.$NAMESPACE\." /proc/[0-9]*/environ || true)
+  mapfile -d '' variables <"$file"
+  shift 3
+  env -i "${"$"}{variables[@]}" "$(which nsenter)" -t "$(cut -d/ -f3 <<<"$file")" -n -m -p -r -w -S 1001 -G 1001 "$@"
+}
+`;
 
 export interface Cluster {
   readonly api: Api;
@@ -24,10 +45,14 @@ export interface Cluster {
   readonly root: string;
   /** The PATH of commands. */
   readonly path: string;
-  /** What the kubelet stand-in has reported. */
-  readonly events: PodEvent[];
+  /** What the kubelet stand-in has reported, by namespace. */
+  readonly events: Map<string, PodEvent[]>;
+  /** A pod that is created while this has its "NAMESPACE/NAME" stays Pending. */
+  readonly brokenPods: Set<string>;
   readonly previousChart: string;
 }
+
+export type MemberPod = ScheduledPod & { readonly status: Partial<PodStatus> };
 
 export interface Member {
   readonly id: string;
@@ -37,6 +62,7 @@ export interface Member {
 
 export class Release {
   readonly writer = new Writer();
+  readonly events: PodEvent[] = [];
   private readonly home: string;
   private scheme = "https";
   private etcdctlFlags = "";
@@ -52,6 +78,7 @@ export class Release {
 
   /** The API server rejects every pod in the namespace that is not restricted. */
   async createNamespace(): Promise<void> {
+    this.cluster.events.set(this.namespace, this.events);
     mkdirSync(this.home);
     symlinkSync(join(this.cluster.root, "contrib"), join(this.home, "contrib"));
     copyFileSync(this.cluster.kubeconfig, join(this.home, "kubeconfig"));
@@ -63,9 +90,62 @@ export class Release {
 
   /** Runs a Bash script, and resolves to its standard output. Any failing command fails it. */
   async run(script: string, variables: Variables = {}): Promise<string> {
-    const env = { ...variables, HOME: this.home, KUBECONFIG: "kubeconfig", PATH: this.cluster.path };
+    const env = {
+      ...variables,
+      NAMESPACE: this.namespace,
+      HOME: this.home,
+      KUBECONFIG: "kubeconfig",
+      PATH: this.cluster.path,
+    };
     const options = { cwd: this.home, env, timeout: COMMAND_TIMEOUT_MS, maxBuffer: 1 << 28 };
-    return (await promisify(execFile)("bash", ["--norc", "-euo", "pipefail", "-c", script], options)).stdout;
+    return (
+      await promisify(execFile)("bash", ["--norc", "-euo", "pipefail", "-c", KUBECTL_EXEC + script], options)
+    ).stdout;
+  }
+
+  /** Asserts that a script fails, and that its standard error matches. */
+  async rejects(script: string, reason: RegExp, variables: Variables = {}): Promise<void> {
+    await assert.rejects(this.run(script, variables), { stderr: reason }, script);
+  }
+
+  /** Installs the chart as the release etcd, and starts writing. */
+  async install(values: string, chart = "contrib/helm/etcd"): Promise<void> {
+    await this.run(`helm install etcd ${chart} --set image=${IMAGE},${values} --wait`);
+    await this.run(this.steps("Install", 2)[1]);
+    this.connectWithCertificate();
+  }
+
+  async uninstall(name = "etcd"): Promise<void> {
+    await this.writer.stop();
+    await this.run(`helm uninstall ${name}`);
+    await eventually("the pods to stop", async () => assert.deepEqual(await this.pods(), []));
+  }
+
+  async pods(): Promise<MemberPod[]> {
+    const { items } = await this.get<{ items: MemberPod[] }>("pods");
+    return items.filter(({ spec }) => spec.subdomain !== undefined);
+  }
+
+  /** Counts the volumes whose claims have been deleted, and which still have a member's database. */
+  async retainedMembers(): Promise<number> {
+    const paths = await this.run(
+      `kubectl get pv -o jsonpath='{.items[?(@.status.phase=="Released")].spec.hostPath.path}'`,
+    );
+    const own = paths.split(" ").filter((path) => basename(path).startsWith(`${this.namespace}-`));
+    return own.filter((path) => existsSync(join(path, "data/member/snap/db"))).length;
+  }
+
+  /** Resolves once exactly these pods are ready. */
+  async untilReady(...names: string[]): Promise<void> {
+    await eventually(`only ${names} to be ready`, async () => {
+      const ready = (await this.pods()).filter(({ status }) =>
+        status.conditions?.some(({ type, status }) => type === "Ready" && status === "True"),
+      );
+      assert.deepEqual(
+        ready.map(({ metadata }) => metadata.name),
+        names,
+      );
+    });
   }
 
   /** The scripts under a heading of the guide. */
@@ -77,8 +157,11 @@ export class Release {
     return this.cluster.api.call("GET", `/api/v1/namespaces/${this.namespace}/${path}`);
   }
 
+  /** The logs of all pods whose names begin with `pod`. */
   logOf(pod: string): string {
-    return readFileSync(join(this.cluster.directory, "logs", this.namespace, `${pod}.log`), "utf8");
+    const directory = join(this.cluster.directory, "logs", this.namespace);
+    const files = readdirSync(directory).filter((file) => file.startsWith(pod));
+    return files.map((file) => readFileSync(join(directory, file), "utf8")).join("");
   }
 
   hostOf(member: string): string {
@@ -116,7 +199,7 @@ export class Release {
 
   /**
    * Runs one step, and then checks that the cluster has exactly `size` voters, which have every acknowledged write.
-   * @param mayFail the pods whose containers are expected to exit by themselves
+   * @param mayFail the beginnings of the names of pods whose containers are expected to exit by themselves
    */
   async stage(
     what: string,
@@ -134,11 +217,13 @@ export class Release {
     await this.writer.untilProgress();
     const seconds = ((performance.now() - startMs) / 1000).toFixed(0).padStart(3);
     const count = await this.checkWrites(names);
-    const faults = this.cluster.events
+    const faults = this.events
       .splice(0)
       .filter(
         ({ pod, reason, detail }) =>
-          reason !== "Started" && !mayFail.includes(pod) && (reason === "Crashed" || detail !== "0"),
+          reason !== "Started" &&
+          !mayFail.some((name) => pod.startsWith(name)) &&
+          (reason === "Crashed" || detail !== "0"),
       );
     assert.deepEqual(faults, [], "a container has crashed, failed a probe, or had to be killed");
     console.log(`ok ${seconds} s  ${what}: ${count} writes kept, ${this.writer.takeSummary()}`);

@@ -4,16 +4,11 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { eventually } from "../kubernetes/eventually.js";
 import { lostWrites } from "../kubernetes/writers.js";
-import { type Cluster, Release } from "./release.js";
-import type { ScheduledPod } from "./scheduled-pods.js";
-
-export const IMAGE = "registry.example/etcd-ts/etcd:1";
-export const NEXT_IMAGE = "registry.example/etcd-ts/etcd:2";
-/** The image in previous-chart/values.yaml. */
-export const GO_IMAGE = "registry.example/go/etcd:1";
+import { type Cluster, IMAGE, NEXT_IMAGE, POD_IDS, Release, UPGRADE } from "./release.js";
 
 const PODS = ["etcd-0", "etcd-1", "etcd-2"];
-const UPGRADE = "helm upgrade etcd contrib/helm/etcd --reuse-values";
+const SECRETS = "kubectl get secret etcd-server etcd-peer etcd-root -o jsonpath='{.items[*].data}'";
+const LAST_RELEASE = "97b6ed83";
 
 /** The default values, from the install to the uninstall. */
 export async function lifecycle(cluster: Cluster): Promise<void> {
@@ -30,26 +25,36 @@ export async function lifecycle(cluster: Cluster): Promise<void> {
   await release.stage("rolling upgrade, with a renewed certificate", 3, async () => {
     await release.run("kubectl delete secret etcd-server");
     await release.run(release.steps("Upgrade", 1)[0], { IMAGE: NEXT_IMAGE });
-    for (const { spec } of await podsOf(release)) assert.equal(spec.containers[0].image, NEXT_IMAGE);
+    for (const { spec } of await release.pods()) assert.equal(spec.containers[0].image, NEXT_IMAGE);
   });
   for (const pod of PODS)
     await release.stage(`the volume of ${pod} is deleted`, 3, () => loseVolume(release, pod));
 
+  await release.stage("a node is drained", 3, async () => {
+    const [{ spec }] = await release.pods();
+    await release.run(`kubectl drain ${spec.nodeName}; kubectl uncordon ${spec.nodeName}`);
+    await release.untilReady(...PODS);
+  });
+  await release.stage("the volumes grow", 3, async () => {
+    const pods = await release.run(POD_IDS);
+    await release.run(release.steps("Growing the volumes", 1)[0], { SIZE: "16Gi" });
+    const sizes = "kubectl get pvc,sts -o jsonpath='{..resources.requests.storage}'";
+    assert.equal(await release.run(sizes), "16Gi 16Gi 16Gi 16Gi");
+    assert.equal(await release.run(POD_IDS), pods, "a member was restarted");
+    assert.match(release.logOf("etcd-check"), /3 of 3 members are ready/);
+  });
+
   const [resize] = release.steps("Resize", 3);
   await release.stage("3 to 5", 5, () => release.run(resize, { REPLICAS: "5" }));
   await release.stage("5 to 3", 3, () => release.run(resize, { REPLICAS: "3" }));
-  await uninstall(release, "etcd");
+  await release.uninstall();
 }
 
 /** Shrinking with retiringPods, and growing again on the volumes of the removed members. */
 export async function retirement(cluster: Cluster): Promise<void> {
   const release = new Release(cluster, "retirement", "etcd");
   await release.createNamespace();
-  await release.stage("install five", 5, async () => {
-    await release.run(`helm install etcd contrib/helm/etcd --set image=${IMAGE},replicas=5 --wait`);
-    await release.run(release.steps("Install", 2)[1]);
-    release.connectWithCertificate();
-  });
+  await release.stage("install five", 5, () => release.install("replicas=5"));
   const [resize, retire, deletePods] = release.steps("Resize", 3);
   for (const size of [3, 1]) {
     const shrink = async (): Promise<void> => {
@@ -60,7 +65,7 @@ export async function retirement(cluster: Cluster): Promise<void> {
       await release.run(waits.join("\n"), variables);
       assert.equal((await release.members()).length, size);
       await release.run(deletePods);
-      await eventually("the pods to stop", async () => assert.equal((await podsOf(release)).length, size));
+      await eventually("the pods to stop", async () => assert.equal((await release.pods()).length, size));
     };
     await release.stage(`${size + 2} to ${size} with retiring pods`, size, shrink, [
       `etcd-${size}`,
@@ -68,11 +73,11 @@ export async function retirement(cluster: Cluster): Promise<void> {
     ]);
   }
   await release.stage("1 to 3 on the former volumes", 3, () => release.run(resize, { REPLICAS: "3" }));
-  await uninstall(release, "etcd");
+  await release.uninstall();
 }
 
 async function checkSafeDefaults(release: Release): Promise<void> {
-  const nodes = (await podsOf(release)).map(({ spec }) => spec.nodeName);
+  const nodes = (await release.pods()).map(({ spec }) => spec.nodeName);
   assert.equal(new Set(nodes).size, 3, "two members share a node");
   await eventually("the disruption budget", async () =>
     assert.equal(await release.run("kubectl get pdb etcd -o jsonpath={.status.disruptionsAllowed}"), "1"),
@@ -127,6 +132,7 @@ export async function recovery(cluster: Cluster): Promise<void> {
 
   const [remove, restore] = release.steps("Restore", 2);
   await release.run(remove);
+  await eventually("three retained volumes", async () => assert.equal(await release.retainedMembers(), 3));
   await release.run(`${install} --set backup.interval=10s`);
   const command = /etcdutl snapshot restore \/backup --history (\S+) --at-revision (\d+)/;
   const [, history, revision] = await eventually(
@@ -134,7 +140,7 @@ export async function recovery(cluster: Cluster): Promise<void> {
     () => command.exec(release.logOf("etcd-0")) ?? assert.fail(),
   );
   await release.run(remove);
-  cluster.events.length = 0;
+  release.events.length = 0;
   await release.stage("restore, with certificates from Secrets", 3, async () => {
     const values = {
       image: IMAGE,
@@ -151,7 +157,7 @@ export async function recovery(cluster: Cluster): Promise<void> {
     assert.deepEqual(lostWrites(release.writer.acknowledged, restored), [], "the archive lacks writes");
     release.connectWithCertificate();
   });
-  await uninstall(release, "etcd");
+  await release.uninstall();
 }
 
 /** A release that is laid out like one of Bitnami's chart, and runs the Go etcd, is upgraded to our chart. */
@@ -181,21 +187,27 @@ export async function adoption(cluster: Cluster): Promise<void> {
 
   await release.stage("adoption", 3, async () => {
     await release.run(upgrade, variables);
-    for (const { spec } of await podsOf(release)) assert.equal(spec.containers[0].image, IMAGE);
+    for (const { spec } of await release.pods()) assert.equal(spec.containers[0].image, IMAGE);
     assert.deepEqual(await release.members(), members, "a member was replaced instead of keeping its volume");
     const anonymous = `etcdctl --endpoints ${release.urlOfService()} --command-timeout 30s put k v`;
     await assert.rejects(release.run(anonymous), /user name is empty/);
   });
-  await uninstall(release, "store");
+  await release.uninstall("store");
 }
 
-async function podsOf(release: Release): Promise<ScheduledPod[]> {
-  const path = "pods?labelSelector=app.kubernetes.io/component%3Detcd";
-  return (await release.get<{ items: ScheduledPod[] }>(path)).items;
-}
-
-async function uninstall(release: Release, name: string): Promise<void> {
-  await release.writer.stop();
-  await release.run(`helm uninstall ${name}`);
-  await eventually("the pods to stop", async () => assert.deepEqual(await podsOf(release), []));
+/** A release of the last published chart is upgraded with its own values, and rolled back. */
+export async function released(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "released", "etcd");
+  await release.createNamespace();
+  await release.run(`mkdir old; git -C ${cluster.root} archive ${LAST_RELEASE} contrib | tar -x -C old`);
+  await release.stage("the last release's chart", 3, () =>
+    release.install("replicas=3", "old/contrib/helm/etcd"),
+  );
+  const [members, secrets] = [await release.members(), await release.run(SECRETS)];
+  await release.stage("upgrade to this chart", 3, () => release.run(`${UPGRADE} --wait`));
+  await release.stage("rollback to the last release's chart", 3, () =>
+    release.run("helm rollback etcd 1 --wait"),
+  );
+  assert.deepEqual([await release.members(), await release.run(SECRETS)], [members, secrets]);
+  await release.uninstall();
 }

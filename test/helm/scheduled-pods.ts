@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { type Api, ApiError } from "../kubernetes/api.js";
 import type { Pod, PodStatus, Sandbox } from "../kubernetes/kubelet/pod.js";
-import { type NodeServices, PodWorker } from "../kubernetes/kubelet/pod-worker.js";
+import { type NodeServices, type PodEvent, PodWorker } from "../kubernetes/kubelet/pod-worker.js";
 import { connectPod, type PodNetwork, resolvConf } from "./network.js";
 import { prepareVolume, shareWith } from "./volumes.js";
 
@@ -18,7 +18,13 @@ export type ScheduledPod = Pod & {
   readonly metadata: { readonly uid: string; readonly deletionTimestamp?: string };
 };
 
-export async function startKubelet(api: Api, directory: string, node: NodeServices): Promise<void> {
+/** @param brokenPods a pod that is created while this has its "NAMESPACE/NAME" stays Pending */
+export async function startKubelet(
+  api: Api,
+  directory: string,
+  brokenPods: ReadonlySet<string>,
+  node: Omit<NodeServices, "report"> & { report(namespace: string, event: PodEvent): void },
+): Promise<void> {
   const pods = await api.follow<ScheduledPod>("/api/v1/pods");
   const started = new Set<string>();
   setInterval(() => {
@@ -26,7 +32,10 @@ export async function startKubelet(api: Api, directory: string, node: NodeServic
       if (pod.spec.nodeName === undefined || started.has(uid)) continue;
       started.add(uid);
       const isDeleted = (): boolean => !pods.has(uid) || "deletionTimestamp" in pods.get(uid)!.metadata;
-      const services = { ...node, logDirectory: join(node.logDirectory, pod.metadata.namespace) };
+      const { namespace, name } = pod.metadata;
+      const images = brokenPods.has(`${namespace}/${name}`) ? {} : node.images;
+      const report = (event: PodEvent): void => node.report(namespace, event);
+      const services = { images, report, logDirectory: join(node.logDirectory, namespace) };
       void runPod(api, pod, isDeleted, join(directory, uid), services);
     }
   }, PERIOD_MS);

@@ -7,23 +7,33 @@ import type { Api } from "../kubernetes/api.js";
 import { type Pod, unsupported, type Volume } from "../kubernetes/kubelet/pod.js";
 
 const PERIOD_MS = 100;
+const STORAGE_CLASS = "standard";
 
 interface Claim {
   readonly metadata: { readonly uid: string; readonly name: string; readonly namespace: string };
   readonly spec: {
     readonly accessModes: readonly string[];
     readonly resources: { readonly requests: object };
+    readonly storageClassName?: string;
     readonly volumeName?: string;
   };
 }
 
-/** Creates a PersistentVolume for each claim. The real controller then binds the two. */
+/**
+ * Creates a PersistentVolume for each claim of the default class. The real controller binds the two, and deletes the
+ * directory after the claim.
+ */
 export async function startProvisioner(api: Api, directory: string): Promise<void> {
+  await api.call("POST", "/apis/storage.k8s.io/v1/storageclasses", {
+    metadata: { name: STORAGE_CLASS, annotations: { "storageclass.kubernetes.io/is-default-class": "true" } },
+    provisioner: "example.com/directories",
+    allowVolumeExpansion: true,
+  });
   const claims = await api.follow<Claim>("/api/v1/persistentvolumeclaims");
   const provisioned = new Set<string>();
   setInterval(() => {
     for (const [uid, { metadata, spec }] of claims) {
-      if (provisioned.has(uid)) continue;
+      if (provisioned.has(uid) || spec.storageClassName !== STORAGE_CLASS) continue;
       provisioned.add(uid);
       const path = join(directory, `${metadata.namespace}-${metadata.name}-${uid}`);
       // Like a new ext4 file system, it belongs to root and is not empty.
@@ -35,6 +45,8 @@ export async function startProvisioner(api: Api, directory: string): Promise<voi
           capacity: spec.resources.requests,
           claimRef: { namespace: metadata.namespace, name: metadata.name, uid },
           hostPath: { path },
+          storageClassName: STORAGE_CLASS,
+          persistentVolumeReclaimPolicy: "Delete",
         },
       });
     }

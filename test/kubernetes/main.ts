@@ -80,6 +80,7 @@ await stage(`takeover by ${ours.tag}`, async () => {
   await checks.hasClusterVersion(ours);
 });
 await stage(`upgrade to ${oursNext.tag}`, () => procedures.takeOver(oursNext));
+if (!isShort) await stage("a skipped upgrade fails", () => procedures.takeOverWithLowerTag(ours, oursNext));
 if (!isShort) await stage("restore", () => procedures.restore(oursNext));
 await stage(`back to etcd ${goVersion}`, async () => {
   await checks.hasClusterVersion(ours);

@@ -34,10 +34,19 @@ export class Procedures {
     await saveSnapshot(nodes[0]);
     await this.setImage(image);
     for (const node of nodes) {
-      await replace(node);
+      await replace(node, variablesOf(image));
       await this.checks.runs(node, image);
       assert.match(readFileSync(node.path("/etc/kubernetes/manifests/etcd.yaml"), "utf8"), /memory: 256Mi/);
     }
+  }
+
+  /** kubeadm skips a lower tag and reports success, which the guide's last command must not do. */
+  async takeOverWithLowerTag(lower: ImageName, running: ImageName): Promise<void> {
+    const [, , replace] = this.guide.steps("Take over", 3);
+    await this.setImage(lower);
+    await assert.rejects(replace(this.nodes[0], variablesOf(lower)), /condition met/);
+    await this.checks.runs(this.nodes[0], running);
+    await this.setImage(running);
   }
 
   async goBackInTurn(image: ImageName, nodes = this.nodes): Promise<void> {

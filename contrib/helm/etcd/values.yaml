@@ -10,11 +10,38 @@ replicas: 3
 # Pods that are kept after `replicas` has been lowered, so that the cluster shrinks without losing quorum.
 retiringPods: 0
 
-# Kubernetes does not allow changing these in an existing release.
+# After quorum is lost for good: the name of the pod whose data the cluster continues with. All other pods are stopped.
+survivor: ""
+
+# RollingUpdate restarts the pods from the last to the first. With OnDelete, you delete each pod to update it.
+updateStrategy: RollingUpdate
+# Before `helm rollback` and each sync of Argo CD, a Job checks that the change keeps the cluster's quorum.
+rolloutCheck: true
+
+# The guide explains how to grow the volumes of an existing release. The class cannot change.
 storage:
   size: 8Gi
   # Empty means the default StorageClass.
   className: ""
+
+# The Service for clients.
+service:
+  type: ClusterIP
+  port: 2379
+  # For NodePort and LoadBalancer. With 0, Kubernetes chooses it.
+  nodePort: 0
+  annotations: {}
+  # Further fields of its spec, such as loadBalancerSourceRanges or externalTrafficPolicy.
+  extraSpec: {}
+
+# Only members reach the peer port.
+networkPolicy:
+  enabled: true
+  # Who else than the chart's pods reaches the client and the metrics port, as the `from` of a rule. Empty means everyone.
+  clientsFrom: []
+  metricsFrom: []
+  # If there are rules, members reach only these destinations and each other. Allow DNS and the backup location.
+  egress: []
 
 # Each `source` is one of:
 #   generated     Helm creates a CA and certificates, once. This does not work with `helm template`.
@@ -91,9 +118,18 @@ spread: required
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+affinity: {}
+podLabels: {}
 podAnnotations: {}
+serviceAccount:
+  # For example, the cloud role that may write to the backup bucket.
+  annotations: {}
+# Further volumes of the members' pods, and where to mount them.
+extraVolumes: []
+extraVolumeMounts: []
 
-# On OpenShift, which assigns them, set these three to null.
+# Leaves out the three IDs below, because OpenShift assigns them.
+openShift: false
 podSecurityContext:
   runAsUser: 1001
   runAsGroup: 1001
@@ -101,4 +137,7 @@ podSecurityContext:
 
 # Replaces the name of the objects, which is RELEASE-etcd, or RELEASE if that contains "etcd".
 fullnameOverride: ""
+# Replaces the labels that select the members' pods. Two copies of this chart in one release need different ones.
+# They cannot change after the install.
+selectorLabels: {}
 clusterDomain: cluster.local

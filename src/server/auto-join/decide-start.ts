@@ -54,6 +54,8 @@ export interface Wait {
   readonly cause: WaitCause;
   /** The members that the cause concerns, with details. */
   readonly members: readonly string[];
+  /** True if the member is not listed yet, and every member on its own list responds. */
+  readonly needsOnlyRestarts?: boolean;
 }
 
 export type StartDecision =
@@ -184,10 +186,8 @@ function waitForCluster({ own, responses }: StartFacts, running: readonly Runnin
     const isMember = led.members.some((member) => isAt(own, member));
     if (isMember || (entry !== undefined && isListedByQuorum(entry, voters, running))) return wait("leader");
     const hasEntry = ({ list }: RunningReport): boolean => list.some((listed) => isAt(own, listed));
-    return wait(
-      "not listed",
-      running.filter((report) => !hasEntry(report)).map(({ name }) => name),
-    );
+    const names = running.filter((report) => !hasEntry(report)).map(({ name }) => name);
+    return { ...wait("not listed", names), needsOnlyRestarts: [...responses.values()].every(isReport) };
   }
   const hasData = (response: Response): boolean => response.state !== "unreachable" && !isUnclaimed(response);
   if ([own, ...responses.values()].some(hasData))

@@ -1,6 +1,9 @@
 {{/*
 Names, labels and URLs. A StatefulSet cannot change its selector or its Service, and a member cannot change its peer
 URL, so these equal those of a release of Bitnami's chart, which can therefore be upgraded to this one.
+
+`helm upgrade --reuse-values` renders the chart with the values of its previous version, so every template must
+tolerate the absence of a value that was added after 0.1.0.
 */}}
 
 {{- define "etcd-ts.name" -}}
@@ -13,10 +16,31 @@ app.kubernetes.io/name: etcd
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
-{{/* Selects the members' pods, and not those of the Job. */}}
+{{/* Selects the members' pods, and not those of the Jobs. */}}
 {{- define "etcd-ts.selector" -}}
+{{- with .Values.selectorLabels -}}
+{{ toYaml . }}
+{{- else -}}
 {{ include "etcd-ts.labels" . }}
 app.kubernetes.io/component: etcd
+{{- end -}}
+{{- end -}}
+
+{{/* The labels that the pods of all Jobs have. Other selectorLabels may consist of the name and the instance alone. */}}
+{{- define "etcd-ts.jobLabels" -}}
+app.kubernetes.io/name: {{ empty .Values.selectorLabels | ternary "etcd" "etcd-job" }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{/* Selects the headless Service, also if the release has two copies of this chart. */}}
+{{- define "etcd-ts.headlessLabels" -}}
+{{ include "etcd-ts.labels" . }}
+app.kubernetes.io/component: headless
+etcd-ts/cluster: {{ include "etcd-ts.name" . | quote }}
+{{- end -}}
+
+{{- define "etcd-ts.servicePort" -}}
+{{ (.Values.service).port | default 2379 | int }}
 {{- end -}}
 
 {{- define "etcd-ts.serviceHost" -}}
@@ -77,4 +101,15 @@ peer:
   - secret: {{ $name }}-peer
     commonName: {{ $name }}-peer
     dnsNames: [{{ $members | quote }}]
+{{- end -}}
+
+{{/*
+Takes the tls.crt of a Secret and a list of DNS names, and prints those that the certificate lacks. Helm cannot parse
+certificates, but DER has each name as plain text, after a byte with its length if that is below 128.
+*/}}
+{{- define "etcd-ts.missingNames" -}}
+{{- $der := regexReplaceAll "-----[A-Z ]+-----|\\s" (first . | b64dec) "" | b64dec -}}
+{{- range last . -}}
+{{- if not (contains (lt (len .) 128 | ternary (printf "%c%s" (len .) .) .) $der) }}{{ . }} {{ end -}}
+{{- end -}}
 {{- end -}}

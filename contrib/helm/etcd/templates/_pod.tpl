@@ -1,12 +1,15 @@
-{{/* What the members' pods and the Job's pod have in common. It satisfies the Pod Security Standard "restricted". */}}
+{{/* What the members' pods and the Jobs' pods have in common. It satisfies the Pod Security Standard "restricted". */}}
 
 {{- define "etcd-ts.pod" -}}
-serviceAccountName: {{ include "etcd-ts.name" . }}
 automountServiceAccountToken: false
 {{- /* A Service named etcd would add variables such as ETCD_PORT, which the member reads as settings. */}}
 enableServiceLinks: false
 {{- $fixed := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") "fsGroupChangePolicy" "OnRootMismatch" }}
-securityContext: {{ merge (deepCopy (.Values.podSecurityContext | default dict)) $fixed | toJson }}
+{{- $given := deepCopy (.Values.podSecurityContext | default dict) }}
+{{- if .Values.openShift }}
+  {{- $given = omit $given "runAsUser" "runAsGroup" "fsGroup" }}
+{{- end }}
+securityContext: {{ merge $given $fixed | toJson }}
 {{- with .Values.imagePullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -18,6 +21,13 @@ imagePullSecrets:
 {{ $field }}: {{ toJson $value }}
 {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/* Takes the chart's context and the Job's component. */}}
+{{- define "etcd-ts.jobPodLabels" -}}
+{{- $chart := first . -}}
+{{- $own := set (include "etcd-ts.jobLabels" $chart | fromYaml) "app.kubernetes.io/component" (last .) -}}
+{{ merge $own ($chart.Values.podLabels | default dict) | toYaml }}
 {{- end -}}
 
 {{- define "etcd-ts.container" -}}
@@ -62,7 +72,9 @@ envFrom:
 {{- end }}
 volumeMounts:
   - {name: data, mountPath: /var/lib/etcd}
-  - {name: tmp, mountPath: /tmp}
+  {{- range .Values.extraVolumeMounts }}
+  - {{ toJson . }}
+  {{- end }}
   {{- if .Values.backup.claimName }}
   - {name: backup, mountPath: /backup}
   {{- end }}

@@ -11,10 +11,9 @@ metadata:
 spec:
   template:
     metadata:
-      labels:
-        {{- include "etcd-ts.labels" . | nindent 8 }}
-        app.kubernetes.io/component: auth
+      labels: {{- include "etcd-ts.jobPodLabels" (list . "auth") | nindent 8 }}
     spec:
+      serviceAccountName: {{ include "etcd-ts.name" . }}
       {{- include "etcd-ts.pod" . | nindent 6 }}
       restartPolicy: Never
       containers:
@@ -27,7 +26,7 @@ spec:
             - --command-timeout=2m
           env:
             - name: ETCDCTL_ENDPOINTS
-              value: {{ include "etcd-ts.scheme" .Values.tls.client }}://{{ include "etcd-ts.serviceHost" . }}:2379
+              value: {{ include "etcd-ts.scheme" .Values.tls.client }}://{{ include "etcd-ts.serviceHost" . }}:{{ include "etcd-ts.servicePort" . }}
             {{- include "etcd-ts.etcdctlTls" . | nindent 12 }}
           volumeMounts:
             - {name: password, mountPath: /etc/etcd/password, readOnly: true}

@@ -32,44 +32,56 @@
     {{- fail "backup.restore needs backup.claimName or backup.url" }}
   {{- end }}
 {{- end }}
+{{- with .Values.survivor }}
+  {{- $pods := add $replicas $.Values.retiringPods }}
+  {{- if or (not (regexMatch (printf "^%s-[0-9]+$" $name) .)) (ge (splitList "-" . | last | atoi) $pods) }}
+    {{- fail (printf "survivor must be the name of a pod, from %s-0 to %s-%d" $name $name (sub $pods 1)) }}
+  {{- end }}
+  {{- if or $.Values.backup.restore (eq (toString $.Values.updateStrategy) "OnDelete") }}
+    {{- fail "survivor needs updateStrategy=RollingUpdate, and cannot be combined with backup.restore" }}
+  {{- end }}
+{{- end }}
+{{- with .Values.service }}
+  {{- if and .nodePort (eq (.type | default "ClusterIP") "ClusterIP") }}
+    {{- fail "service.nodePort needs service.type=NodePort or LoadBalancer" }}
+  {{- end }}
+{{- end }}
+{{- with .Values.networkPolicy }}
+  {{- if and (eq (toString .enabled) "false") (or .clientsFrom .metricsFrom .egress) }}
+    {{- fail "networkPolicy has rules, which networkPolicy.enabled=false would ignore" }}
+  {{- end }}
+{{- end }}
 
-{{- /* The rest compares with the running StatefulSet, which `helm template` cannot see. */}}
+{{- /* All charts of a release share the map .Release, so each copy of this one finds there what the others select. */}}
+{{- $selector := include "etcd-ts.selector" . | fromYaml }}
+{{- range .Release.etcdClusters }}
+  {{- $isOverlapping := or (deepEqual (merge (deepCopy .selector) $selector) $selector) (deepEqual (merge (deepCopy $selector) .selector) .selector) }}
+  {{- if or (eq .name $name) $isOverlapping }}
+    {{- fail (printf "%s and %s would share their Services. Give each copy of the etcd chart its own fullnameOverride and selectorLabels, such as {etcd-cluster: NAME}" .chart $.Chart.Name) }}
+  {{- end }}
+{{- end }}
+{{- $_ := set .Release "etcdClusters" (append (.Release.etcdClusters | default list) (dict "chart" .Chart.Name "name" $name "selector" $selector)) }}
+
+{{- /* The rest compares with the objects in the cluster, which `helm template` cannot see. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-  {{- $container := first .spec.template.spec.containers }}
   {{- $env := dict }}
+  {{- $container := first .spec.template.spec.containers }}
   {{- range $container.env }}
     {{- $_ := set $env .name (.value | default "") }}
   {{- end }}
-  {{- $members := int .spec.replicas }}
-  {{- with $env.ETCD_INITIAL_CLUSTER }}
-    {{- $members = len (splitList "," .) }}
-    {{- $old := splitList "," . | first }}
-    {{- $new := include "etcd-ts.initialCluster" $ | splitList "," | first }}
-    {{- if ne $old $new }}
-      {{- fail (printf "the peer URLs would change from %s to %s, which splits the cluster. Keep tls.peer.source and clusterDomain as they were" $old $new) }}
-    {{- end }}
+  {{- $members := $env.ETCD_INITIAL_CLUSTER | default "" | splitList "," | compact | len | default (int .spec.replicas) }}
+  {{- $running := dict "chart" $ "set" . "container" $container "env" $env "members" $members }}
+  {{- include "etcd-ts.checkIdentity" $running }}
+  {{- if not (has "--auto-join" ($container.args | default list)) }}
+    {{- include "etcd-ts.checkAdoption" $running }}
   {{- end }}
-  {{- if le (mul 2 (add $replicas $.Values.retiringPods)) $members }}
-    {{- fail (printf "stopping %d of %d members at once would lose quorum for good. First upgrade with retiringPods=%d, then with retiringPods=0" (sub $members $replicas) $members (sub $members $replicas)) }}
-  {{- end }}
-  {{- /* A retiring member stays ready until it has been removed. */}}
-  {{- $isRolledOut := and (eq (int .status.observedGeneration) (int .metadata.generation)) (eq (int .status.updatedReplicas) (int .spec.replicas)) }}
-  {{- $hasRetired := and $isRolledOut (le (int .status.readyReplicas) $members) }}
-  {{- if and (le (mul 2 (add $replicas $.Values.retiringPods)) (int .spec.replicas)) (not $hasRetired) }}
-    {{- fail "the retiring pods are still members, and stopping them would lose quorum for good. Wait until `etcdctl member list` no longer shows them" }}
-  {{- end }}
-  {{- if and $.Values.backup.restore (not .spec.template.spec.initContainers) }}
-    {{- fail "backup.restore is for a new release with empty volumes. Uninstall this one and delete its volumes first" }}
-  {{- end }}
-  {{- if hasKey $env "ETCD_ON_K8S" }}
-    {{- if dig "lifecycle" "preStop" "" $container }}
-      {{- fail "Bitnami's pods have a preStop hook, which removes each member when it stops. First upgrade that release with removeMemberOnContainerTermination=false" }}
-    {{- end }}
-    {{- if or (ne $replicas $members) $.Values.retiringPods }}
-      {{- fail (printf "adopt Bitnami's release with replicas=%d, and resize it afterwards" $members) }}
-    {{- end }}
-    {{- if ne (hasPrefix "jwt" ($env.ETCD_AUTH_TOKEN | default "")) (not (empty $.Values.auth.jwtKey.secretName)) }}
-      {{- fail "all members must issue the same kind of token. Set auth.jwtKey.secretName if, and only if, Bitnami's release uses JWTs" }}
+  {{- include "etcd-ts.checkQuorum" $running }}
+{{- else }}
+  {{- if .Release.IsUpgrade }}
+    {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+      {{- if deepEqual .spec.selector.matchLabels $selector }}
+        {{- fail (printf "the StatefulSet %s would be replaced by %s, which has empty volumes. Set fullnameOverride=%s" .metadata.name $name .metadata.name) }}
+      {{- end }}
     {{- end }}
   {{- end }}
 {{- end }}

@@ -11,9 +11,7 @@ metadata:
   labels: {{ toJson $labels }}
 spec:
   selector:
-    matchLabels:
-      {{- include "etcd-ts.labels" . | nindent 6 }}
-      app.kubernetes.io/component: headless
+    matchLabels: {{- include "etcd-ts.headlessLabels" . | nindent 6 }}
   endpoints:
     - port: metrics
       relabelings:

@@ -5,9 +5,15 @@ metadata:
   name: {{ $name }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
 spec:
+  # Without quorum no pod is ready, and none can be evicted. One of them may have the last copy of the data.
   maxUnavailable: 1
   selector:
     matchLabels: {{- include "etcd-ts.selector" . | nindent 6 }}
+{{- $policy := .Values.networkPolicy | default dict }}
+{{- if ne (toString $policy.enabled) "false" }}
+{{- $members := dict "podSelector" (dict "matchLabels" (include "etcd-ts.selector" . | fromYaml)) }}
+{{- $jobs := dict "podSelector" (dict "matchLabels" (include "etcd-ts.jobLabels" . | fromYaml)) }}
+{{- $_ := set $jobs.podSelector "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "auth" "check"))) }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -15,12 +21,18 @@ metadata:
   name: {{ $name }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
 spec:
-  podSelector:
-    matchLabels: {{- include "etcd-ts.selector" . | nindent 6 }}
-  policyTypes: [Ingress]
+  podSelector: {{ toJson $members.podSelector }}
+  policyTypes: [Ingress{{ if $policy.egress }}, Egress{{ end }}]
   ingress:
-    - ports: [{port: 2379}, {port: 2381}]
+    {{- range $port, $from := dict "2379" $policy.clientsFrom "2381" $policy.metricsFrom }}
+    - ports: [{port: {{ $port }}}]
+      {{- with $from }}
+      from: {{ concat . (list $members $jobs) | toJson }}
+      {{- end }}
+    {{- end }}
     - ports: [{port: 2380}]
-      from:
-        - podSelector:
-            matchLabels: {{- include "etcd-ts.selector" . | nindent 14 }}
+      from: [{{ toJson $members }}]
+  {{- with $policy.egress }}
+  egress: {{ append . (dict "to" (list $members)) | toJson }}
+  {{- end }}
+{{- end }}

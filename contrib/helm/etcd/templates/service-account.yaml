@@ -4,4 +4,7 @@ kind: ServiceAccount
 metadata:
   name: {{ include "etcd-ts.name" . }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 automountServiceAccountToken: false

@@ -1,165 +1,46 @@
 {{- $name := include "etcd-ts.name" . }}
-{{- $clientScheme := include "etcd-ts.scheme" .Values.tls.client }}
+{{- $pod := include "etcd-ts.memberPod" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+  annotations:
+    # Tells the next upgrade whether it restarts the members.
+    etcd-ts/pod-checksum: {{ sha256sum $pod | quote }}
 spec:
+  {{- with .Values.survivor }}
+  # Only this pod gets --force-new-cluster, so no second cluster can be forced. All claims are kept.
+  replicas: 1
+  ordinals: {start: {{ splitList "-" . | last | atoi }}}
+  {{- else }}
   replicas: {{ add .Values.replicas .Values.retiringPods }}
+  {{- end }}
   serviceName: {{ $name }}-headless
   # No member of a new cluster is ready before all have started. Upgrades still replace one pod at a time.
   podManagementPolicy: Parallel
+  {{- if eq (toString .Values.updateStrategy) "OnDelete" }}
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  # Helm must own these defaults, or it could not remove the partition for OnDelete.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  {{- end }}
   # Gives clients time to return to a member before the next one stops.
   minReadySeconds: 5
   selector:
     matchLabels: {{- include "etcd-ts.selector" . | nindent 6 }}
-  template:
-    metadata:
-      labels: {{- include "etcd-ts.selector" . | nindent 8 }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
-    spec:
-      {{- include "etcd-ts.pod" . | nindent 6 }}
-      topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: {{ eq .Values.spread "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels: {{- include "etcd-ts.selector" . | nindent 14 }}
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "etcd-ts.selector" . | nindent 14 }}
-      {{- with .Values.backup.restore }}
-      initContainers:
-        - name: restore
-          {{- include "etcd-ts.container" $ | nindent 10 }}
-          {{- include "etcd-ts.member" $ | nindent 10 }}
-          {{- if $.Values.backup.identitySecretName }}
-            - {name: identity, mountPath: /etc/etcd/identity, readOnly: true}
-          {{- end }}
-          command: [etcdutl, snapshot, restore]
-          args:
-            {{- $location := $.Values.backup.url | trimSuffix "/" | default "/backup" }}
-            {{- if contains "@" . }}
-            - {{ print $location "/" | quote }}
-            - --history={{ splitList "@" . | first }}
-            - --at-revision={{ splitList "@" . | last }}
-            {{- else }}
-            - {{ print $location "/" . | quote }}
-            {{- end }}
-            - --name=$(POD_NAME)
-            - --data-dir=/var/lib/etcd/data
-            - --initial-advertise-peer-urls={{ include "etcd-ts.peerUrl" $ }}
-            - --initial-cluster=$(ETCD_INITIAL_CLUSTER)
-            - {{ print "--initial-cluster-token=" . | quote }}
-            # Revisions must not go backwards for clients that have seen later ones.
-            - --bump-revision=1000000000
-            - --mark-compacted
-            {{- if $.Values.backup.identitySecretName }}
-            - --identity=/etc/etcd/identity/identity
-            {{- end }}
-      {{- end }}
-      containers:
-        - name: etcd
-          {{- include "etcd-ts.container" . | nindent 10 }}
-          {{- include "etcd-ts.member" . | nindent 10 }}
-          command: [etcd]
-          args:
-            - --auto-join
-            - --name=$(POD_NAME)
-            - --data-dir=/var/lib/etcd/data
-            - --listen-client-urls={{ $clientScheme }}://0.0.0.0:2379
-            - --advertise-client-urls={{ $clientScheme }}://$(POD_NAME).{{ include "etcd-ts.domain" . }}:2379
-            - --listen-peer-urls={{ include "etcd-ts.scheme" .Values.tls.peer }}://0.0.0.0:2380
-            - --initial-advertise-peer-urls={{ include "etcd-ts.peerUrl" . }}
-            - --listen-metrics-urls=http://0.0.0.0:2381
-            {{- if ne .Values.tls.client.source "none" }}
-            - --cert-file=/etc/etcd/server/tls.crt
-            - --key-file=/etc/etcd/server/tls.key
-            {{- if .Values.tls.client.requireCertificate }}
-            - --trusted-ca-file=/etc/etcd/server/ca.crt
-            - --client-cert-auth
-            {{- end }}
-            {{- end }}
-            {{- if ne .Values.tls.peer.source "none" }}
-            - --peer-cert-file=/etc/etcd/peer/tls.crt
-            - --peer-key-file=/etc/etcd/peer/tls.key
-            - --peer-trusted-ca-file=/etc/etcd/peer/ca.crt
-            - --peer-client-cert-auth
-            {{- if ne .Values.tls.peer.source "secret" }}
-            # This CA signs only members, so a reverse lookup of a new pod's address would add nothing but delay.
-            - --peer-skip-client-san-verification
-            {{- end }}
-            {{- end }}
-            {{- if .Values.auth.jwtKey.secretName }}
-            - --auth-token=jwt,sign-method=RS256,ttl=10m,priv-key=/etc/etcd/jwt/{{ .Values.auth.jwtKey.key }}
-            {{- end }}
-            {{- with .Values.backup }}
-            {{- if or .claimName .url }}
-            - {{ empty .url | ternary "--backup-dir=/backup" (print "--backup-url=" .url) | quote }}
-            - --backup-interval={{ .interval }}
-            - --backup-keep={{ int .keep }}
-            {{- if .continuous }}
-            - --backup-continuous
-            {{- end }}
-            {{- if eq (toString .compression) "gzip" }}
-            - --backup-compression=gzip
-            {{- end }}
-            {{- with .recipients }}
-            - --backup-recipients={{ join "," . }}
-            {{- end }}
-            {{- end }}
-            {{- end }}
-            {{- if .Values.auditLog }}
-            - --audit-log=stdout
-            {{- end }}
-          ports:
-            - {name: client, containerPort: 2379}
-            - {name: peer, containerPort: 2380}
-            - {name: metrics, containerPort: 2381}
-          # A member with a large database can take minutes to start.
-          startupProbe:
-            httpGet: {port: metrics, path: /livez}
-            periodSeconds: 2
-            timeoutSeconds: 5
-            failureThreshold: 300
-          livenessProbe:
-            httpGet: {port: metrics, path: /livez}
-            periodSeconds: 10
-            timeoutSeconds: 10
-            failureThreshold: 6
-          # New pods count as ready until the old ones list them, or the rollout that tells the old ones would not begin.
-          readinessProbe:
-            httpGet: {port: metrics, path: "/readyz?exclude=listed"}
-            periodSeconds: 2
-            timeoutSeconds: 5
-            failureThreshold: 3
-      volumes:
-        - {name: tmp, emptyDir: {}}
-        {{- with .Values.backup.claimName }}
-        - name: backup
-          persistentVolumeClaim: {claimName: {{ quote . }}}
-        {{- end }}
-        {{- if and .Values.backup.restore .Values.backup.identitySecretName }}
-        - name: identity
-          secret: {secretName: {{ quote .Values.backup.identitySecretName }}}
-        {{- end }}
-        {{- range $volume, $secret := include "etcd-ts.memberSecrets" . | fromYaml }}
-        - name: {{ $volume }}
-          secret: {secretName: {{ quote $secret }}}
-        {{- end }}
+  template: {{- $pod | nindent 4 }}
+  {{- /* The claim template cannot change, so an adopted one keeps the fields for which this chart has no value. */}}
+  {{- $claim := dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | first | default dict }}
   volumeClaimTemplates:
-    - metadata:
-        name: data
+    - metadata: {{ set (pick ($claim.metadata | default dict) "labels" "annotations") "name" "data" | toJson }}
       spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
+        accessModes: {{ dig "spec" "accessModes" (list "ReadWriteOnce") $claim | toJson }}
+        {{- with dig "spec" "selector" dict $claim }}
+        selector: {{ toJson . }}
+        {{- end }}
+        {{- if or .Values.storage.className (hasKey ($claim.spec | default dict) "storageClassName") }}
+        storageClassName: {{ quote .Values.storage.className }}
         {{- end }}
         resources:
           requests:

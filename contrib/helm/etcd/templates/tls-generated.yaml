@@ -1,6 +1,6 @@
 {{- /*
 Creates each CA and certificate unless its Secret exists. The Secrets outlive the release, as its volumes do. A
-certificate whose Secret has been deleted is issued again by the same CA.
+certificate is issued again by the same CA if its Secret has been deleted, or if it lacks one of the release's names.
 */}}
 {{- $days := 3650 }}
 {{- range $side, $certificates := include "etcd-ts.certificates" . | fromYaml }}
@@ -15,12 +15,13 @@ certificate whose Secret has been deleted is issued again by the same CA.
   {{- $secrets := dict $caName $caData }}
   {{- range $certificates }}
     {{- $data := (lookup "v1" "Secret" $.Release.Namespace .secret).data }}
-    {{- if not $data }}
+    {{- if and $data (ne (get $data "ca.crt") $caCert) }}
+      {{- fail (printf "the Secret %s is not from the CA in the Secret %s. Restore that Secret, or use tls.%s.source=secret" .secret $caName $side) }}
+    {{- end }}
+    {{- if or (not $data) (include "etcd-ts.missingNames" (list (get $data "tls.crt") .dnsNames)) }}
       {{- $ca := buildCustomCert $caCert (get $caData "tls.key") }}
       {{- $new := genSignedCert .commonName nil .dnsNames $days $ca }}
       {{- $data = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) "ca.crt" $caCert }}
-    {{- else if ne (get $data "ca.crt") $caCert }}
-      {{- fail (printf "the Secret %s is not from the CA in the Secret %s. Restore that Secret, or use tls.%s.source=secret" .secret $caName $side) }}
     {{- end }}
     {{- $_ := set $secrets .secret $data }}
   {{- end }}

@@ -62,6 +62,12 @@ export const CHECK: CtlCommand = {
       flags: flags("datascale", "/etcdctl-check-datascale/", ""),
       run: checkDatascale,
     },
+    {
+      name: "rollout",
+      short: "Check that a change of the Helm chart's StatefulSet keeps quorum",
+      hidden: true,
+      load: async () => (await import("./check-rollout.js")).CHECK_ROLLOUT,
+    },
   ],
 };
 

@@ -1,6 +1,26 @@
 {{- $name := print .Release.Name "-etcd" }}
 {{- $domain := printf "%s-headless.%s.svc.cluster.local" $name .Release.Namespace }}
-{{- $labels := dict "app.kubernetes.io/name" "etcd" "app.kubernetes.io/instance" .Release.Name "app.kubernetes.io/component" "etcd" | toJson }}
+{{- $labels := dict "app.kubernetes.io/name" "etcd" "app.kubernetes.io/instance" .Release.Name }}
+{{- if not .Values.isChart8 }}
+  {{- $_ := set $labels "app.kubernetes.io/component" "etcd" }}
+{{- end }}
+{{- $labels = toJson $labels }}
+{{- if .Values.isCustomized }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: {{ $name }}}
+spec:
+  podSelector: {matchLabels: {{ $labels }}}
+  ingress:
+    - ports: [{port: 2379}, {port: 2380}]
+      from: [{podSelector: {matchLabels: {etcd-client: "true"}}}, {podSelector: {matchLabels: {{ $labels }}}}]
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: {{ $name }}-snapshotter}
+spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
+---
+{{- end }}
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: {{ $name }}}
@@ -19,6 +39,7 @@ apiVersion: v1
 kind: Service
 metadata: {name: {{ $name }}}
 spec:
+  type: {{ .Values.isCustomized | default false | ternary "NodePort" "ClusterIP" }}
   selector: {{ $labels }}
   ports: [{name: client, port: 2379}, {name: peer, port: 2380}]
 ---
@@ -54,6 +75,9 @@ spec:
           env:
             - {name: ETCD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: ETCD_ON_K8S, value: "yes"}
+            {{- if .Values.isCustomized }}
+            - {name: ETCD_AUTO_COMPACTION_RETENTION, value: 1h}
+            {{- end }}
             - {name: ETCD_DATA_DIR, value: /bitnami/etcd/data}
             - {name: ETCD_AUTH_TOKEN, value: "jwt,priv-key=/token/jwt-token.pem,sign-method=RS256"}
             - {name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379"}

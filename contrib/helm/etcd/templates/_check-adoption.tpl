@@ -1,0 +1,145 @@
+{{/*
+Checks of the upgrade from Bitnami's chart to this one. Helm replaces or deletes every object of that chart, so the
+values must repeat what the release has. These templates take the same dict as those in _check-running.tpl.
+*/}}
+
+{{- define "etcd-ts.checkAdoption" -}}
+{{- $values := .chart.Values }}
+{{- $name := .set.metadata.name }}
+{{- $namespace := .set.metadata.namespace }}
+{{- if dig "lifecycle" "preStop" "" .container }}
+  {{- fail "Bitnami's pods have a preStop hook, which removes each member when it stops. First upgrade that release with removeMemberOnContainerTermination=false" }}
+{{- end }}
+{{- if or (ne (int $values.replicas) .members) $values.retiringPods }}
+  {{- fail (printf "adopt Bitnami's release with replicas=%d, and resize it afterwards" .members) }}
+{{- end }}
+{{- if ne (hasPrefix "jwt" (.env.ETCD_AUTH_TOKEN | default "")) (not (empty $values.auth.jwtKey.secretName)) }}
+  {{- fail "all members must issue the same kind of token. Set auth.jwtKey.secretName if, and only if, Bitnami's release uses JWTs" }}
+{{- end }}
+{{- with .env.ETCD_LISTEN_CLIENT_URLS }}
+  {{- $hasTls := ne $values.tls.client.source "none" }}
+  {{- $needsCertificate := eq (toString $.env.ETCD_CLIENT_CERT_AUTH) "true" }}
+  {{- if or (ne (hasPrefix "https" .) $hasTls) (and $hasTls (ne $needsCertificate $values.tls.client.requireCertificate)) }}
+    {{- fail (printf "clients connect to %s %s a certificate. Set tls.client.source and tls.client.requireCertificate to match" . (ternary "with" "without" $needsCertificate)) }}
+  {{- end }}
+{{- end }}
+{{- with lookup "v1" "PersistentVolumeClaim" $namespace (print $name "-snapshotter") }}
+  {{- if ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) "keep" }}
+    {{- fail (printf "Helm would delete the claim %s with its snapshots. First run: kubectl annotate pvc %s helm.sh/resource-policy=keep" .metadata.name .metadata.name) }}
+  {{- end }}
+{{- end }}
+{{- if and (lookup "batch/v1" "CronJob" $namespace (print $name "-snapshotter")) (not (or $values.backup.claimName $values.backup.url)) }}
+  {{- fail (printf "the CronJob %s-snapshotter would be deleted, which ends the backups. Set backup.claimName or backup.url" $name) }}
+{{- end }}
+{{- if .chart.Capabilities.APIVersions.Has "monitoring.coreos.com/v1/PodMonitor" }}
+  {{- if and (lookup "monitoring.coreos.com/v1" "PodMonitor" $namespace $name) (not $values.monitoring.serviceMonitor) }}
+    {{- fail (printf "the PodMonitor %s would be deleted, which ends the monitoring. Set monitoring.serviceMonitor=true" $name) }}
+  {{- end }}
+{{- end }}
+
+{{- $kept := include "etcd-ts.valuesOfPods" . | fromJson }}
+{{- $_ := set $kept "service" (include "etcd-ts.valuesOfService" . | fromJson) }}
+{{- $_ := set $kept "networkPolicy" (include "etcd-ts.valuesOfPolicy" . | fromJson) }}
+{{- $missing := dict }}
+{{- range $name, $wanted := $kept }}
+  {{- $given := get $values $name }}
+  {{- /* Further entries of a map do no harm. Numbers are compared as JSON, because their types differ. */}}
+  {{- if kindIs "map" $wanted }}
+    {{- $given = $given | default dict }}
+    {{- range $key, $value := $wanted }}
+      {{- $own := get $given $key }}
+      {{- if ne (toJson $own | trimAll "\"") (toJson $value | trimAll "\"") }}
+        {{- $_ := set $missing $name (set (get $missing $name | default dict) $key $value) }}
+      {{- end }}
+    {{- end }}
+  {{- else if ne (toJson $given) (toJson $wanted) }}
+    {{- $_ := set $missing $name $wanted }}
+  {{- end }}
+{{- end }}
+{{- with $missing }}
+  {{- fail (printf "the adoption would change the release's Service, NetworkPolicy or pods. Add these values, and change them afterwards if you wish:\n%s\n" (toYaml .)) }}
+{{- end }}
+{{- end -}}
+
+{{/* The next three templates print, as JSON, the values that keep an object as it is. */}}
+
+{{- define "etcd-ts.valuesOfPods" -}}
+{{- $pod := .set.spec.template }}
+{{- $kept := pick $pod.spec "nodeSelector" "tolerations" "priorityClassName" }}
+{{- $settings := list "AUTO_COMPACTION_MODE" "AUTO_COMPACTION_RETENTION" "QUOTA_BACKEND_BYTES" "MAX_REQUEST_BYTES" "MAX_TXN_OPS" "HEARTBEAT_INTERVAL" "ELECTION_TIMEOUT" "CIPHER_SUITES" "TLS_MIN_VERSION" }}
+{{- $env := dict }}
+{{- range $name, $value := .env }}
+  {{- if and $value (has (trimPrefix "ETCD_" $name) $settings) }}
+    {{- $_ := set $env $name $value }}
+  {{- end }}
+{{- end }}
+{{- $labels := dict }}
+{{- range $name, $value := $pod.metadata.labels }}
+  {{- if not (or (hasKey $.set.spec.selector.matchLabels $name) (regexMatch "^(helm.sh/chart|app.kubernetes.io/(managed-by|version|component))$" $name)) }}
+    {{- $_ := set $labels $name $value }}
+  {{- end }}
+{{- end }}
+{{- merge $kept (dict "env" $env "podLabels" $labels) | toJson }}
+{{- end -}}
+
+{{- define "etcd-ts.valuesOfService" -}}
+{{- $kept := dict }}
+{{- with lookup "v1" "Service" .set.metadata.namespace .set.metadata.name }}
+  {{- if ne .spec.type "ClusterIP" }}
+    {{- $_ := set $kept "type" .spec.type }}
+  {{- end }}
+  {{- range .spec.ports }}
+    {{- if eq (toString .name) "client" }}
+      {{- $kept = merge $kept (pick . "port" "nodePort") }}
+    {{- end }}
+  {{- end }}
+  {{- with omit (.metadata.annotations | default dict) "meta.helm.sh/release-name" "meta.helm.sh/release-namespace" "kubectl.kubernetes.io/last-applied-configuration" }}
+    {{- $_ := set $kept "annotations" . }}
+  {{- end }}
+  {{- $extra := pick .spec "externalIPs" "loadBalancerIP" "loadBalancerClass" "loadBalancerSourceRanges" "sessionAffinityConfig" }}
+  {{- $spec := .spec }}
+  {{- range $field, $value := dict "externalTrafficPolicy" "Local" "sessionAffinity" "ClientIP" "clusterIP" "None" }}
+    {{- if eq (get $spec $field) $value }}
+      {{- $_ := set $extra $field $value }}
+    {{- end }}
+  {{- end }}
+  {{- with $extra }}
+    {{- $_ := set $kept "extraSpec" . }}
+  {{- end }}
+{{- end }}
+{{- toJson $kept }}
+{{- end -}}
+
+{{- define "etcd-ts.valuesOfPolicy" -}}
+{{- $kept := dict }}
+{{- with (lookup "networking.k8s.io/v1" "NetworkPolicy" .set.metadata.namespace .set.metadata.name).spec }}
+  {{- $from := list }}
+  {{- $isOpen := false }}
+  {{- range .ingress }}
+    {{- $isForClients := empty .ports }}
+    {{- range .ports }}
+      {{- $isForClients = or $isForClients (has (toString .port) (list "2379" "client")) }}
+    {{- end }}
+    {{- if $isForClients }}
+      {{- $from = concat $from (.from | default list) }}
+      {{- $isOpen = or $isOpen (empty .from) }}
+    {{- end }}
+  {{- end }}
+  {{- if not $isOpen }}
+    {{- /* The Go etcd serves its metrics on the client port. */}}
+    {{- $from = $from | default (list (dict "podSelector" .podSelector)) }}
+    {{- $kept = dict "clientsFrom" $from "metricsFrom" $from }}
+  {{- end }}
+  {{- /* The rule {} allows everything, which must stay so in a namespace that denies egress by default. */}}
+  {{- $hasOthers := gt (len (lookup "networking.k8s.io/v1" "NetworkPolicy" $.set.metadata.namespace "").items) 1 }}
+  {{- if and .egress (or $hasOthers (not (has dict .egress))) }}
+    {{- $_ := set $kept "egress" .egress }}
+  {{- end }}
+{{- else }}
+  {{- /* Policies add up, so this chart's policy would open what another one has closed. */}}
+  {{- if (lookup "networking.k8s.io/v1" "NetworkPolicy" .set.metadata.namespace "").items }}
+    {{- $kept = dict "enabled" false }}
+  {{- end }}
+{{- end }}
+{{- toJson $kept }}
+{{- end -}}

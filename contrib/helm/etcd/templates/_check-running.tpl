@@ -1,0 +1,113 @@
+{{/*
+Checks of an upgrade against the running StatefulSet. Each takes a dict of the chart's context, the StatefulSet, its
+container, that container's variables, and the number of listed members.
+*/}}
+
+{{/* Helm changes the Services before the API server rejects a change of the StatefulSet, so that must be foreseen. */}}
+{{- define "etcd-ts.checkIdentity" -}}
+{{- $values := .chart.Values }}
+{{- $spec := .set.spec }}
+{{- with .env.ETCD_INITIAL_CLUSTER }}
+  {{- $old := splitList "," . | first }}
+  {{- $new := include "etcd-ts.initialCluster" $.chart | splitList "," | first }}
+  {{- if ne $old $new }}
+    {{- fail (printf "the peer URLs would change from %s to %s, which splits the cluster. Keep tls.peer.source and clusterDomain as they were" $old $new) }}
+  {{- end }}
+{{- end }}
+{{- if not (deepEqual $spec.selector.matchLabels (include "etcd-ts.selector" .chart | fromYaml)) }}
+  {{- fail (printf "a StatefulSet cannot change its selector, and the Services would lose their pods. Set selectorLabels: %s" (toJson $spec.selector.matchLabels)) }}
+{{- end }}
+{{- $claims := $spec.volumeClaimTemplates | default list }}
+{{- $hasLayout := and (eq (len $claims) 1) (eq (first $claims).metadata.name "data") (eq $spec.serviceName (print .set.metadata.name "-headless")) }}
+{{- if not (and $hasLayout (eq $spec.podManagementPolicy "Parallel")) }}
+  {{- fail "this StatefulSet cannot be upgraded in place, because it needs one claim template named data, its own headless Service and podManagementPolicy=Parallel. Restore a snapshot into a new release" }}
+{{- end }}
+{{- $claim := (first $claims).spec }}
+{{- if ne ($claim.storageClassName | default "") ($values.storage.className | default "") }}
+  {{- fail (printf "a StatefulSet cannot change its StorageClass. Set storage.className=%q" ($claim.storageClassName | default "")) }}
+{{- end }}
+{{- if ne (include "etcd-ts.bytes" $claim.resources.requests.storage) (include "etcd-ts.bytes" $values.storage.size) }}
+  {{- fail (printf "a StatefulSet cannot change the size of its volumes. Set storage.size=%s, or follow docs/helm.md#growing-the-volumes" $claim.resources.requests.storage) }}
+{{- end }}
+{{- if and $values.backup.restore (not $spec.template.spec.initContainers) }}
+  {{- fail "backup.restore is for a new release with empty volumes. Follow docs/helm.md#restore" }}
+{{- end }}
+{{- end -}}
+
+{{/* Takes a quantity. The API server stores 1.5Gi as 1536Mi. */}}
+{{- define "etcd-ts.bytes" -}}
+{{- $number := regexFind "^[0-9.]+" . }}
+{{- $unit := trimPrefix $number . | upper }}
+{{- $bytes := float64 $number }}
+{{- range until (get (dict "K" 1 "M" 2 "G" 3 "T" 4 "P" 5) (trunc 1 $unit) | default 0) }}
+  {{- $bytes = mulf $bytes (hasSuffix "I" $unit | ternary 1024 1000) }}
+{{- end }}
+{{- hasSuffix "m" . | ternary (float64 $number | mulf 0.001) $bytes | printf "%.0f" }}
+{{- end -}}
+
+{{/* `etcdctl check rollout` applies the same rules where this template is not rendered. */}}
+{{- define "etcd-ts.checkQuorum" -}}
+{{- $values := .chart.Values }}
+{{- $name := .set.metadata.name }}
+{{- $replicas := int $values.replicas }}
+{{- $pods := add $replicas $values.retiringPods }}
+{{- $members := .members }}
+{{- $first := dig "spec" "ordinals" "start" 0 .set | int }}
+{{- $ready := list }}
+{{- range $i := untilStep $first (add $first .set.spec.replicas | int) 1 }}
+  {{- $pod := lookup "v1" "Pod" $.set.metadata.namespace (printf "%s-%d" $name $i) }}
+  {{- range dig "status" "conditions" list $pod }}
+    {{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}
+      {{- $ready = append $ready $i }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- if has "--force-new-cluster" (.container.args | default list) }}
+  {{- $survivor := printf "%s-%d" $name $first }}
+  {{- $isKept := empty $values.survivor | ternary (lt $first $pods) (eq (toString $values.survivor) $survivor) }}
+  {{- if and $ready (not $isKept) }}
+    {{- fail (printf "the cluster has continued with the data of %s, and this upgrade would stop that pod" $survivor) }}
+  {{- end }}
+{{- else if $values.survivor }}
+  {{- with $ready }}
+    {{- fail (printf "survivor is for a cluster that has lost quorum, but %s-%d is ready" $name (first .)) }}
+  {{- end }}
+{{- else }}
+  {{- if le (mul 2 $pods) $members }}
+    {{- fail (printf "stopping %d of %d members at once would lose quorum for good. First upgrade with retiringPods=%d, then with retiringPods=0" (sub $members $replicas) $members (sub $members $replicas)) }}
+  {{- end }}
+  {{- with .set }}
+    {{- /* A retiring member stays ready until it has been removed. */}}
+    {{- $isRolledOut := and (eq (int .status.observedGeneration) (int .metadata.generation)) (eq (int .status.updatedReplicas) (int .spec.replicas)) }}
+    {{- $hasRetired := and $isRolledOut (le (int .status.readyReplicas) $members) }}
+    {{- if and (le (mul 2 $pods) (int .spec.replicas)) (not $hasRetired) }}
+      {{- fail "the retiring pods are still members, and stopping them would lose quorum for good. Wait until `etcdctl member list` no longer shows them" }}
+    {{- end }}
+  {{- end }}
+
+  {{- /* Kubernetes restarts the pods from the last to the first, and waits only for those that it has restarted. */}}
+  {{- $running := 0 }}
+  {{- $restartedFirst := 0 }}
+  {{- $down := list }}
+  {{- range $i := until (min $members $pods | int) | reverse }}
+    {{- if has $i $ready }}
+      {{- $running = add1 $running }}
+    {{- else if $running }}
+      {{- $down = prepend $down (printf "%s-%d" $name $i) }}
+    {{- else }}
+      {{- $restartedFirst = add1 $restartedFirst }}
+    {{- end }}
+  {{- end }}
+  {{- $quorum := div $members 2 | add1 }}
+  {{- $checksum := dig "metadata" "annotations" "etcd-ts/pod-checksum" "" .set }}
+  {{- $isRolling := and (ne (toString $values.updateStrategy) "OnDelete") (or (eq .set.spec.updateStrategy.type "OnDelete") (ne $checksum (include "etcd-ts.memberPod" .chart | sha256sum))) }}
+  {{- if lt (len $ready) $quorum }}
+    {{- /* There is no quorum to lose, and the upgrade may be the repair. */}}
+  {{- else if lt $running $quorum }}
+    {{- fail (printf "only %d of the members that stay are ready, and the quorum is %d. Repair the others before you shrink the cluster" $running $quorum) }}
+  {{- else if and $isRolling $down (le (add $running $restartedFirst) $quorum) }}
+    {{- fail (printf "%s is not ready, so restarting another member would lose quorum. Repair it first. If this upgrade is the repair, follow docs/helm.md#while-a-member-is-down" (first $down)) }}
+  {{- end }}
+{{- end }}
+{{- end -}}

@@ -1,0 +1,46 @@
+{{- /*
+`helm rollback` and Argo CD apply manifests without the checks of _check-running.tpl. They do run hooks, so this Job
+asks the members whether the cluster survives the change to this revision. Argo CD also runs it before the first sync,
+so it needs no other object of the chart.
+*/}}
+{{- if ne (toString .Values.rolloutCheck) "false" }}
+{{- $name := include "etcd-ts.name" . }}
+{{- $isChecked := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $kind := eq (toString .Values.updateStrategy) "OnDelete" | ternary "on-delete" "rolling" }}
+{{- if .Values.survivor }}
+  {{- $kind = "force-new-cluster" }}
+{{- else if .Values.backup.restore }}
+  {{- $kind = "restore" }}
+{{- end }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-check
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ empty $isChecked | ternary "pre-upgrade,pre-rollback" "pre-rollback" }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 0
+  # Argo CD would wait forever for a pod that cannot be scheduled, or whose image does not exist.
+  activeDeadlineSeconds: 240
+  ttlSecondsAfterFinished: 600
+  template:
+    metadata:
+      labels:
+        {{- $labels := include "etcd-ts.jobPodLabels" (list . "check") | fromYaml }}
+        {{- /* A sidecar would keep the Job from completing. */}}
+        {{- set $labels "sidecar.istio.io/inject" "false" | toYaml | nindent 8 }}
+    spec:
+      {{- include "etcd-ts.pod" . | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: check
+          {{- include "etcd-ts.container" . | nindent 10 }}
+          command: [etcdctl, check, rollout]
+          args:
+            - http://{{ $name }}-%d.{{ include "etcd-ts.domain" . }}.:2381
+            - {{ add .Values.replicas .Values.retiringPods | quote }}
+            - {{ $kind }}
+{{- end }}

@@ -1,0 +1,58 @@
+// `etcdctl check rollout`, which the Helm chart runs before a rollback or a sync of Argo CD. It reads only the
+// members' metrics ports, so it needs no credentials. It must not get flags: an image of an earlier release
+// rejects those, whereas it prints the help for an unknown subcommand and lets the rollout proceed.
+
+import { errorText } from "#base";
+import { fetchPage } from "#client";
+import { metricsIn, samplesOf } from "#diagnosis";
+import { badArgs, ExitCode, ExitError } from "../../command/command.js";
+import type { Context, CtlCommand } from "../context.js";
+import { stepTimeoutMs } from "../doctor/facts.js";
+import { objectionTo, ROLLOUT_KINDS } from "../rollout.js";
+
+/** The StatefulSet may have more pods now than afterwards, but no cluster has more members than this. */
+const PODS_MAX = 16;
+/** The CORRUPT alarm makes all members unready, although they have a quorum. */
+const READINESS = "/readyz?exclude=data_corruption";
+const USAGE = `check rollout needs a metrics URL with %d for a pod's number, the number of pods, and one of ${ROLLOUT_KINDS.join(", ")}`;
+
+export const CHECK_ROLLOUT: CtlCommand = { args: "<metrics URL> <pods> <kind>", run: checkRollout };
+
+interface Probe {
+  /** Why the member is not ready. Undefined if it is. */
+  readonly failure?: string;
+  /** The number of members that it knows, including learners. */
+  readonly members: number;
+  readonly isLearner: boolean;
+}
+
+async function checkRollout(context: Context): Promise<undefined> {
+  const [pattern, count, given] = context.exactly(3, USAGE);
+  const kind = ROLLOUT_KINDS.find((known) => known === given);
+  if (!pattern.includes("%d") || !/^[1-9]\d*$/.test(count) || kind === undefined) throw badArgs(USAGE);
+  const urls = Array.from({ length: PODS_MAX }, (_, pod) => pattern.replace("%d", String(pod)));
+  const probes = await Promise.all(urls.map((url) => probe(url, stepTimeoutMs(context))));
+  const ready = [...probes.keys()].filter((pod) => probes[pod].failure === undefined);
+  if (ready.length === 0) {
+    // This is also the state before the first install, and the rollout may be the repair.
+    context.streams.out(`not checked, because no member is ready (${urls[0]}: ${probes[0].failure})\n`);
+    return;
+  }
+  const voters = probes[ready[0]].members - probes.filter(({ isLearner }) => isLearner).length;
+  const objection = objectionTo({ pods: Number(count), kind }, { voters, ready });
+  if (objection !== undefined) throw new ExitError(ExitCode.Error, objection);
+  context.streams.out(`${ready.length} of ${voters} members are ready, and the rollout may begin\n`);
+}
+
+async function probe(url: string, timeoutMs: number): Promise<Probe> {
+  const [page, readiness] = await Promise.allSettled(
+    ["/metrics", READINESS].map((path) => fetchPage(url, path, undefined, timeoutMs)),
+  );
+  if (page.status === "rejected") return { failure: errorText(page.reason), members: 0, isLearner: false };
+  const member = { metrics: metricsIn(page.value.text) };
+  return {
+    failure: readiness.status === "rejected" ? errorText(readiness.reason) : undefined,
+    members: samplesOf(member, "etcd_network_known_peers").length,
+    isLearner: samplesOf(member, "etcd_server_is_learner").some(({ value }) => value === 1),
+  };
+}

@@ -1,0 +1,32 @@
+import { expect, test } from "vitest";
+import { objectionTo, type Rollout } from "./rollout.js";
+
+type Case = readonly [what: string, voters: number, ready: number[], pods: number, kind: Rollout["kind"]];
+
+test.each<Case>([
+  ["a healthy cluster is restarted", 3, [0, 1, 2], 3, "rolling"],
+  ["a cluster of one is restarted", 1, [0], 1, "rolling"],
+  ["a failed upgrade of the last pod is rolled back", 3, [0, 1], 3, "rolling"],
+  ["five members are restarted while the first is down", 5, [1, 2, 3, 4], 5, "rolling"],
+  ["five members are restarted while the first and the last are down", 5, [1, 2, 3], 5, "rolling"],
+  ["no pod is restarted while the first is down", 3, [1, 2], 3, "on-delete"],
+  ["five members become three", 5, [0, 1, 2, 3, 4], 3, "rolling"],
+  ["a growth that has added no member is rolled back", 1, [0], 1, "rolling"],
+  ["the survivor is forced again", 1, [2], 3, "force-new-cluster"],
+  ["the survivor gets its peers back", 1, [2], 3, "rolling"],
+])("there is no objection if %s", (_, voters, ready, pods, kind) => {
+  expect(objectionTo({ pods, kind }, { voters, ready })).toBeUndefined();
+});
+
+test.each<readonly [...Case, string]>([
+  ["three members become one", 3, [0, 1, 2], 1, "rolling", "lose quorum for good"],
+  ["three members become one without a restart", 3, [0, 1, 2], 1, "on-delete", "lose quorum for good"],
+  ["five become three while one of those is down", 5, [0, 1, 3, 4], 3, "rolling", "lose quorum for good"],
+  ["the first of three is down", 3, [1, 2], 3, "rolling", "pod 0 is not ready"],
+  ["the second of three is down during a growth", 3, [0, 2], 5, "rolling", "pod 1 is not ready"],
+  ["the first two of five are down", 5, [2, 3, 4], 5, "rolling", "pod 0 is not ready"],
+  ["a healthy cluster would be forced", 3, [0, 1, 2], 3, "force-new-cluster", "although the cluster has"],
+  ["a healthy cluster would be restored", 3, [0, 1, 2], 3, "restore", "restores a backup"],
+])("there is an objection if %s", (_, voters, ready, pods, kind, text) => {
+  expect(objectionTo({ pods, kind }, { voters, ready })).toContain(text);
+});

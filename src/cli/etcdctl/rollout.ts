@@ -1,0 +1,47 @@
+// Decides whether a cluster keeps its quorum when its StatefulSet changes. Kubernetes stops surplus pods at
+// once. It then restarts the others from the last to the first, and waits only for those that it has restarted,
+// so it stops a healthy member even while one with a lower number is down. The Helm chart applies the same rules
+// to `helm upgrade` in templates/_check-running.tpl.
+
+export const ROLLOUT_KINDS = ["rolling", "on-delete", "force-new-cluster", "restore"] as const;
+
+/** What the StatefulSet is about to become. */
+export interface Rollout {
+  readonly pods: number;
+  readonly kind: (typeof ROLLOUT_KINDS)[number];
+}
+
+/** A cluster that has a quorum. Its voters are the first pods, unless all of them are ready. */
+export interface Quorum {
+  readonly voters: number;
+  /** The numbers of the pods whose members are voters and serve linearizable reads. */
+  readonly ready: readonly number[];
+}
+
+/** Returns why the rollout must not begin, or undefined if it may. */
+export function objectionTo({ pods, kind }: Rollout, { voters, ready }: Quorum): string | undefined {
+  if (kind === "restore")
+    return "this revision restores a backup, and its pods would not start on the members' data. Choose one without backup.restore";
+  if (kind === "force-new-cluster")
+    return voters === 1
+      ? undefined
+      : "this revision stops all members but one, although the cluster has a quorum. Choose one without survivor";
+  const quorum = Math.floor(voters / 2) + 1;
+  const staying = ready.filter((pod) => pod < pods);
+  if (staying.length < quorum)
+    return (
+      `with ${pods} pods, ${staying.length} of the ${voters} members would be ready, and the cluster would lose quorum ` +
+      "for good. Repair the members that are down, or shrink it with retiringPods (docs/helm.md#resize)"
+    );
+  if (kind === "on-delete" || ready.length >= voters) return undefined;
+  const down = Array.from({ length: Math.min(pods, voters) }, (_, pod) => pod).filter(
+    (pod) => !ready.includes(pod),
+  );
+  const restartedLater = down.filter((pod) => pod < Math.max(...staying));
+  const restartedFirst = down.length - restartedLater.length;
+  if (restartedLater.length === 0 || staying.length + restartedFirst > quorum) return undefined;
+  return (
+    `pod ${restartedLater[0]} is not ready, so restarting another member would lose quorum. Repair it ` +
+    "first. If this change is the repair, follow docs/helm.md#while-a-member-is-down"
+  );
+}

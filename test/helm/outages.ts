@@ -1,0 +1,158 @@
+// The procedures of docs/helm.md for a cluster in trouble: rollouts, upgrades while a member is down, lost
+// quorum and the CORRUPT alarm.
+
+import assert from "node:assert/strict";
+import { eventually } from "../kubernetes/eventually.js";
+import { type Cluster, NEXT_IMAGE, POD_IDS, Release, UPGRADE } from "./release.js";
+
+/** The pods of the Job that checks a rollback. It exits with 1 to reject one. */
+const CHECK = "etcd-check";
+
+/** A cluster that has grown from one member is rolled back, and upgraded while a member is down. */
+export async function rollouts(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "rollouts", "etcd");
+  await release.createNamespace();
+  await release.stage("install one member, and grow to three", 3, async () => {
+    await release.install("replicas=1");
+    await release.run(release.steps("Resize", 3)[0], { REPLICAS: "3" });
+  });
+
+  const [rollback] = release.steps("Rollback, Argo CD and Flux", 2);
+  const rollBack = async (): Promise<void> => {
+    await rejectsRollback(release, 1, /with 1 pods, 1 of the 3 members would be ready/);
+    await release.run(`${UPGRADE} --set image=registry.example/misspelt:1`);
+    await release.untilReady("etcd-0", "etcd-1");
+    await release.run(rollback, { REVISION: "2" });
+  };
+  await release.stage("a rollback to one member is rejected, and that of a bad image works", 3, rollBack, [
+    CHECK,
+  ]);
+
+  const upgrade = async (): Promise<void> => {
+    await breakPod(cluster, release, "rollouts", "etcd-0");
+    await release.untilReady("etcd-1", "etcd-2");
+    const pods = await release.run(POD_IDS);
+    await release.rejects(release.steps("Upgrade", 1)[0], /etcd-0 is not ready/, { IMAGE: NEXT_IMAGE });
+    await rejectsRollback(release, 2, /pod 0 is not ready/);
+    await release.rejects(`${UPGRADE} --set survivor=etcd-1`, /has lost quorum, but etcd-1 is ready/);
+    // A change that restarts no member is accepted.
+    await release.run(`${UPGRADE} --set monitoring.dashboard=true`);
+    await release.writer.untilProgress();
+    assert.equal(await release.run(POD_IDS), pods, "a member was stopped while etcd-0 was down");
+    cluster.brokenPods.delete("rollouts/etcd-0");
+    await release.run("kubectl delete pod etcd-0");
+    await release.untilReady("etcd-0", "etcd-1", "etcd-2");
+  };
+  await release.stage("no member is restarted while another is down", 3, upgrade, [CHECK]);
+  await release.uninstall();
+}
+
+/** Two of three volumes are lost. */
+export async function outages(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "outages", "etcd");
+  await release.createNamespace();
+  await release.stage("install three members", 3, () => release.install("replicas=3"));
+
+  await release.stage("recovery from lost quorum", 3, async () => {
+    await breakPod(cluster, release, "outages", "etcd-0");
+    // Every write needs etcd-1 now, so it has all that were acknowledged.
+    await release.writer.untilProgress();
+    await loseVolume(release, "etcd-2");
+    cluster.brokenPods.delete("outages/etcd-0");
+    await loseVolume(release, "etcd-0");
+    await recoverQuorum(release, "etcd-1", ["etcd-0", "etcd-2"]);
+  });
+  await release.uninstall();
+}
+
+/** The slower procedures. */
+export async function repairs(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "repairs", "etcd");
+  await release.createNamespace();
+  await release.stage("install one member, and grow to three after a stall", 3, async () => {
+    await release.install("replicas=1");
+    cluster.brokenPods.add("repairs/etcd-2");
+    await release.run(`${UPGRADE} --set replicas=3`);
+    await eventually("etcd-1 to wait", () => assert.match(release.logOf("etcd-1"), /does not list this one/));
+    await release.rejects("kubectl wait --timeout=8s --for=condition=Ready pod/etcd-1", /timed out/);
+    cluster.brokenPods.clear();
+    await release.run("kubectl delete pod etcd-2; kubectl rollout status statefulset/etcd");
+  });
+
+  await release.stage("a rollback to one member without the check is undone", 3, async () => {
+    await release.run("helm rollback etcd 1 --no-hooks");
+    await release.untilReady();
+    await release.run(release.steps("Rollback, Argo CD and Flux", 2)[0], { REVISION: "2" });
+  });
+
+  await release.stage("an upgrade repairs the member that is down", 3, async () => {
+    await breakPod(cluster, release, "repairs", "etcd-0");
+    cluster.brokenPods.clear();
+    const variables = { POD: "etcd-0", CHANGE: `image=${NEXT_IMAGE}` };
+    await release.run(release.steps("While a member is down", 1)[0], variables);
+    for (const { spec } of await release.pods()) assert.equal(spec.containers[0].image, NEXT_IMAGE);
+  });
+
+  await release.stage("a member is replaced after a CORRUPT alarm", 3, () => clearCorruptAlarm(release));
+
+  await release.stage("the last pod survives, after a wrong choice", 3, async () => {
+    await breakPod(cluster, release, "repairs", "etcd-0");
+    await release.writer.untilProgress();
+    await loseVolume(release, "etcd-1");
+    cluster.brokenPods.clear();
+    await loseVolume(release, "etcd-0");
+    await release.untilReady();
+    await release.rejects(`${UPGRADE} --set survivor=etcd-0 --wait --timeout 15s`, /not ready/);
+    await release.run(`${UPGRADE} --set survivor=etcd-2 --wait`);
+    await release.rejects(`${UPGRADE} --set survivor=etcd-0`, /has continued with the data of etcd-2/);
+    // These volumes are empty, so they need not be deleted.
+    await release.run(release.steps("Lost quorum", 4)[3]);
+  });
+  await release.uninstall();
+}
+
+async function breakPod(cluster: Cluster, release: Release, namespace: string, pod: string): Promise<void> {
+  cluster.brokenPods.add(`${namespace}/${pod}`);
+  await release.run(`kubectl delete pod ${pod}; kubectl wait --for=create pod/${pod}`);
+}
+
+async function loseVolume(release: Release, pod: string): Promise<void> {
+  await release.run(`kubectl delete pvc data-${pod} --wait=false; kubectl delete pod ${pod}`);
+}
+
+async function rejectsRollback(release: Release, revision: number, reason: RegExp): Promise<void> {
+  const pods = await release.run(POD_IDS);
+  const [rollback, deleteRecord] = release.steps("Rollback, Argo CD and Flux", 2);
+  await release.rejects(rollback, /etcd-check/, { REVISION: String(revision) });
+  await release.run(deleteRecord);
+  assert.match(release.logOf(CHECK), reason);
+  assert.equal(await release.run(POD_IDS), pods, "a member was stopped");
+}
+
+async function recoverQuorum(release: Release, survivor: string, lost: readonly string[]): Promise<void> {
+  const [printIndexes, force, deleteClaims, grow] = release.steps("Lost quorum", 4);
+  const variables = { SURVIVOR: survivor, LOST: lost.map((pod) => `data-${pod}`).join(" ") };
+  await release.rejects(release.steps("A lost volume", 1)[0], /condition not met/, { POD: survivor });
+  await release.untilReady();
+  await release.rejects(deleteClaims, /condition not met/, variables);
+  const indexes = (await release.run(printIndexes)).match(/^\S+(?= \d+$)/gm);
+  assert.deepEqual([...(indexes ?? [])], [survivor]);
+  await release.run(force, variables);
+  await release.writer.untilProgress();
+  await release.run(deleteClaims, variables);
+  await release.run(grow);
+}
+
+async function clearCorruptAlarm(release: Release): Promise<void> {
+  const [, { id }] = await release.members();
+  const alarm = JSON.stringify({ action: "ACTIVATE", alarm: "CORRUPT", memberID: String(BigInt(`0x${id}`)) });
+  const url = `https://${release.hostOf("etcd-0")}:2379/v3/maintenance/alarm`;
+  await release.run(`curl -fsS --cacert ca.crt --cert tls.crt --key tls.key -d '${alarm}' ${url}`);
+  await release.untilReady();
+  const [compare, replace] = release.steps("The CORRUPT alarm", 2);
+  assert.equal((await release.run(compare)).trim().split("\n").length, 3);
+  await release.run(replace, { POD: "etcd-1", HEALTHY: "etcd-0" });
+  await release.untilReady("etcd-0", "etcd-1", "etcd-2");
+  assert.notEqual((await release.members())[1].id, id);
+  assert.equal(await release.retainedMembers(), 1);
+}
