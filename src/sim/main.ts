@@ -19,6 +19,7 @@ import {
   seedRangeOf,
 } from "./options.js";
 import type { Plan } from "./plan.js";
+import { FIRST_RECOVERY_SEED } from "./recovery/plan.js";
 import { describeFailure, describePlan, replayCommand, traceAround } from "./report.js";
 import { planOf, type RunPlan, runPlan } from "./run.js";
 import type { RunResult } from "./run-result.js";
@@ -29,6 +30,7 @@ const HUNT_SEEDS_MAX = 200;
 const FAILURES_MAX = 10;
 const BUG_SEEDS_MAX = 2000;
 const CANARY_SEEDS_MAX = 100;
+const RECOVERY_CANARY = "volumeOwnerIgnored";
 /** Number of seeds between two lines of progress without a terminal. */
 const PROGRESS_SEEDS = 50;
 
@@ -140,10 +142,12 @@ async function manySeeds(options: Options, files: Files): Promise<number> {
 /** Checks that this simulation finds a planted bug. Otherwise a batch without failures proves nothing. */
 async function isCanaryFound(firstSeed: number, options: Options): Promise<boolean> {
   const parts = { firstSeed, seedsMax: CANARY_SEEDS_MAX, size: sizeOf(options), cores: coresOf(options) };
-  const { found, seeds } = await findBug(CANARY, parts);
+  // The recovery seeds have other checkers, so they need a bug of their own kind.
+  const canary = firstSeed >= FIRST_RECOVERY_SEED ? RECOVERY_CANARY : CANARY;
+  const { found, seeds } = await findBug(canary, parts);
   if (found === undefined)
-    say(`the planted bug ${CANARY} was NOT found in ${seeds} seeds: this batch proves nothing`);
-  else say(`the planted bug ${CANARY} was found after ${seeds} seeds`);
+    say(`the planted bug ${canary} was NOT found in ${seeds} seeds: this batch proves nothing`);
+  else say(`the planted bug ${canary} was found after ${seeds} seeds`);
   return found !== undefined;
 }
 
