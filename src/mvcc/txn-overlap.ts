@@ -27,6 +27,7 @@ import {
   type RpcError,
   TxnRequest,
 } from "#proto";
+import { endOf } from "./range.js";
 
 /** Checks both branches of a transaction. */
 export function checkOverlaps(req: TxnRequest): RpcError | undefined {
@@ -51,14 +52,19 @@ function deletedFrom(ops: readonly RequestOp[], before: string): string | undefi
     if (op instanceof TxnRequest) {
       const [success, failure] = [deletedFrom(op.success, from), deletedFrom(op.failure, from)];
       if (success === undefined || failure === undefined) return undefined;
-      from = [success, failure].sort()[0];
+      from = firstKey(success, failure);
     } else if (op instanceof PutRequest) {
       if ((op.ignoreValue || op.ignoreLease) && latin1Text(op.key) >= from) return undefined;
-    } else if (op instanceof DeleteRangeRequest && op.rangeEnd.length === 1 && op.rangeEnd[0] === 0) {
-      from = [from, latin1Text(op.key)].sort()[0];
+    } else if (op instanceof DeleteRangeRequest && endOf(op.key, op.rangeEnd) === undefined) {
+      from = firstKey(from, latin1Text(op.key));
     }
   }
   return from;
+}
+
+function firstKey(a: string, b: string): string {
+  if (a < b) return a;
+  return b;
 }
 
 /**
