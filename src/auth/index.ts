@@ -4,7 +4,7 @@
 export { Access, accessesOf } from "./access.js";
 export { Auth, type Credentials, type LoggedPassword } from "./auth.js";
 export { ANONYMOUS, Identity, ROOT } from "./identity.js";
-export { AUTH_OPERATIONS, type AuthEntry } from "./operations.js";
+export { AUTH_OPERATIONS, type AuthEntry, ROOT_OPERATIONS } from "./operations.js";
 export { type Permission, PermissionType, type Role, type User } from "./record.js";
 export type { AuthBackend, AuthBucket } from "./records.js";
 export { SIMPLE_TOKENS_MAX, SimpleTokens, TOKEN_TTL_SECONDS } from "./simple-tokens.js";

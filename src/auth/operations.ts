@@ -39,11 +39,8 @@ type Effect<Desc extends DescMessage> = (
   entry: AuthEntry,
 ) => RpcError | undefined;
 
-export const AUTH_OPERATIONS: ReadonlyMap<number, AuthOperation> = new Map([
-  forEveryone(Operation.Authenticate, login),
-  forEveryone(Operation.AuthStatus, (auth, _, { out }) => writeStatus(auth, out)),
-  forEveryone(Operation.AuthUserGet, (auth, { name }, entry) => getUser(auth, name, entry)),
-  forEveryone(Operation.AuthRoleGet, (auth, { role }, entry) => getRole(auth, role, entry)),
+/** The operations that require the root role, by their protobuf field number. */
+export const ROOT_OPERATIONS: ReadonlyMap<number, AuthOperation> = new Map([
   forRoot(Operation.AuthEnable, (auth) => auth.enable()),
   forRoot(Operation.AuthDisable, (auth) => auth.disable()),
   forRoot(Operation.AuthUserAdd, (auth, request) =>
@@ -65,6 +62,14 @@ export const AUTH_OPERATIONS: ReadonlyMap<number, AuthOperation> = new Map([
   forRoot(Operation.AuthRoleRevokePermission, (auth, { role, key, rangeEnd }) =>
     auth.revokePermission(role, key, rangeEnd),
   ),
+]);
+
+export const AUTH_OPERATIONS: ReadonlyMap<number, AuthOperation> = new Map([
+  forEveryone(Operation.Authenticate, login),
+  forEveryone(Operation.AuthStatus, (auth, _, { out }) => writeStatus(auth, out)),
+  forEveryone(Operation.AuthUserGet, (auth, { name }, entry) => getUser(auth, name, entry)),
+  forEveryone(Operation.AuthRoleGet, (auth, { role }, entry) => getRole(auth, role, entry)),
+  ...ROOT_OPERATIONS,
 ]);
 
 /** Declares an operation that does not require root. The effect does its own authorization. */

@@ -3,7 +3,7 @@
 // therefore checks a request before it proposes it. Puts and lease grants need no check, because the alarm
 // rejects them everywhere.
 
-import { AUTH_OPERATIONS, type Auth, type Identity } from "#auth";
+import { type Auth, type Identity, ROOT_OPERATIONS } from "#auth";
 import {
   decodeDeleteRangeRequest,
   decodeTxnRequest,
@@ -11,13 +11,6 @@ import {
   Operation,
   type RpcError,
 } from "#proto";
-
-/** The operations on users that do not require root. They change no user or role. */
-const FOR_EVERYONE: ReadonlySet<number> = new Set(
-  [Operation.Authenticate, Operation.AuthStatus, Operation.AuthUserGet, Operation.AuthRoleGet].map(
-    ({ field }) => field,
-  ),
-);
 
 /** Returns the error with which the entry would be denied if it were applied now. */
 export function earlyDenial(
@@ -36,6 +29,6 @@ export function earlyDenial(
     case Operation.LeaseRevoke.field:
       return auth.checkLease(user, Operation.LeaseRevoke.decode(body, 0, body.length).ID);
     default:
-      return AUTH_OPERATIONS.has(field) && !FOR_EVERYONE.has(field) ? auth.checkRoot(user) : undefined;
+      return ROOT_OPERATIONS.has(field) ? auth.checkRoot(user) : undefined;
   }
 }
