@@ -2,7 +2,8 @@
 // real files, so it runs in a temporary directory while virtual time stands still.
 //
 //   restore   A point that the location offers can be restored, and the printed arguments give every machine
-//             the same state. The members then serve this cluster's writes, exactly up to the reported revision.
+//             the same state, or an error that says to copy the location. The members then serve this cluster's
+//             writes, exactly up to the reported revision.
 
 import {
   closeSync,
@@ -108,7 +109,9 @@ class Restorer {
       // The manual says to use the same file on every machine.
       if (point.pinned[0] === path) this.mount(machine.location!);
       const attempt = await this.attempt(machine, sourceOf(point.pinned));
-      // Its own directory may lack the point. The manual then says to copy that of the first machine.
+      // Its own directory may lack the point. The error must then say to copy that of the first machine.
+      if (typeof attempt === "string" && (machine.location === first.location || !/copy/i.test(attempt)))
+        site.fail("restore", `the printed arguments fail on m${machine.place}: ${attempt}`);
       this.mount(first.location!);
       const restored =
         typeof attempt === "string" ? await this.insist(machine, sourceOf(point.pinned)) : attempt;
