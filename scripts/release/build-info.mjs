@@ -1,5 +1,5 @@
-// Describes the parts of this machine that end up in a release, or that shape its bytes. Whoever wants to
-// reproduce the release needs the same versions.
+// Describes the parts of this machine that end up in a release, or that shape its bytes. Reproducing the
+// release requires the same versions.
 
 import { spawnSync } from "node:child_process";
 

@@ -3,7 +3,7 @@
 // outlast the process, and retention then leaves them alone (ownership.ts).
 //
 // There are two proofs. The archiver finds that a directory ends with an entry that its log lacks. And the only
-// member of a cluster has made every entry after its start itself, so nobody else can have saved one of them.
+// member of a cluster has created every entry after its start, so no other process can have saved one of them.
 
 import type { Server } from "#server";
 import { stemOf } from "./backup-files.js";

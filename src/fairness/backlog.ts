@@ -1,5 +1,5 @@
 // A fair queue of requests with a limit on their number and size. When it is full, the heaviest client loses
-// the newest request of its heaviest connection, whoever has sent the request that did not fit.
+// the newest request of its heaviest connection, even if another client sent the request that did not fit.
 
 import type { Account } from "./account.js";
 import { FairQueue, type Flow } from "./fair-queue.js";

@@ -47,7 +47,7 @@ export class FairQueue<T> {
     return !isAhead && party.flows.isLight(flow, cost) ? CONNECTION_RESERVE : 0;
   }
 
-  /** Cancels the account's debt. Call it when the account is served while nobody competes with it. */
+  /** Cancels the account's debt. Call it when the account is served without contention. */
   forgive(account: Account): void {
     const flow = this.flowOf(account);
     this.parties.forgive(flow.party);

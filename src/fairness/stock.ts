@@ -1,5 +1,5 @@
-// Shares a budget that is held instead of served, such as the memory of requests. Below the limit, everybody
-// may take more. Above it, the heaviest are turned away first, and a reserve is left to the others: to a
+// Shares a budget that is held instead of served, such as the memory of requests. Below the limit, every client
+// may take more. Above it, the heaviest are rejected first, and a reserve is left to the others: to a
 // client that holds no more than an equal share, and to a connection that holds far less than an equal part
 // of its client's share.
 

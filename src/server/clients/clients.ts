@@ -1,6 +1,6 @@
 // Attributes each call to a client, for fair scheduling, throttling and usage accounting. A client is
 // identified by its user, or else by its certificate's common name, or else by its address. Only verified
-// names count, so nobody can use up another client's share. This runs once per call, and the call's connection
+// names count, so no client can use up another one's share. This runs once per call, and the call's connection
 // is charged to the same client from then on.
 
 import { type Clock, EMPTY_BYTES } from "#base";
