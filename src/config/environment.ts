@@ -38,10 +38,11 @@ export interface Bounds {
   readonly keptIndexKeys?: number;
   /** The database size from which a leader keeps old entries in a file for members that lag. */
   readonly spillFromBytes?: number;
-  /** Raft's limits on message size, on messages in flight, and on entries that are being applied. */
+  /** Raft's limits on message size, messages in flight, entries that are being applied, and skipped terms. */
   readonly raft?: {
     readonly messageBytesMax?: number;
     readonly inflightMessagesMax?: number;
     readonly applyingBytesMax?: number;
+    readonly termsSkippedMax?: number;
   };
 }

@@ -8,6 +8,9 @@ import { applyConfChange } from "./apply-change.js";
 import { confChangeEntry } from "./confchange.js";
 import type { Raft } from "./raft.js";
 
+/** The term of a new cluster's bootstrap entries. Every elected leader has a higher term. */
+export const BOOTSTRAP_TERM = 1;
+
 export interface BootstrapPeer {
   readonly id: MemberId;
   /** The context of the configuration change that adds this member. It is opaque to Raft. */
@@ -18,12 +21,12 @@ export function bootstrap(raft: Raft, peers: readonly BootstrapPeer[]): void {
   if (peers.length === 0) panic("bootstrap of a cluster without members");
   if (raft.log.lastIndex !== 0)
     panic("bootstrap of a log that is not empty", { lastIndex: raft.log.lastIndex });
-  raft.becomeFollower(1, NO_MEMBER);
+  raft.becomeFollower(BOOTSTRAP_TERM, NO_MEMBER);
   const sorted = [...peers].sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0));
   const changes = sorted.map(({ id, context }) => new ConfChange(0n, ConfChangeType.AddNode, id, context));
   const entries = changes.map(confChangeEntry);
   entries.forEach((entry, i) => {
-    entry.term = 1;
+    entry.term = BOOTSTRAP_TERM;
     entry.index = i + 1;
   });
   raft.log.append(entries);

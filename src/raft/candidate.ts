@@ -7,6 +7,7 @@
 
 import { utf8 } from "#base";
 import { Entry, EntryType, MessageType, NO_MEMBER, RaftMessage } from "#proto";
+import { BOOTSTRAP_TERM } from "./bootstrap.js";
 import { onVoteAnswered } from "./contact.js";
 import { isUpToDate } from "./log.js";
 import { appendEntries } from "./proposal.js";
@@ -57,8 +58,18 @@ function hasUnappliedConfChange(raft: Raft): boolean {
 
 function campaign(raft: Raft, kind: Campaign): void {
   if (kind === Campaign.PreElection) raft.becomePreCandidate();
-  else raft.becomeCandidate();
+  else raft.becomeCandidate(kind === Campaign.Transfer ? 0 : termsToSkip(raft));
   askForVotes(raft, kind);
+}
+
+/**
+ * A majority that restarts from old copies of its disks would repeat the terms that it has forgotten. Two
+ * logs could then have different entries with the same index and term. A random term makes that unlikely.
+ */
+function termsToSkip({ config, log, tracker, lastIndexAtStart }: Raft): number {
+  const isRestart = log.lastIndex === lastIndexAtStart && log.last().term > BOOTSTRAP_TERM;
+  if (config.termsSkippedMax === 0 || !isRestart || tracker.configuration.voters.ids().length === 1) return 0;
+  return config.random.below(config.termsSkippedMax + 1);
 }
 
 /**

@@ -91,6 +91,11 @@ export interface RaftConfig {
   readonly disableConfChangeValidation?: boolean;
   /** A leader that applies its own removal or demotion steps down. Default false. */
   readonly stepDownOnRemoval?: boolean;
+  /**
+   * After a restart, a candidate that has not heard of a new entry skips up to this many terms, at random.
+   * See "Lost or rolled-back disks" in DESIGN.md. Default 0.
+   */
+  readonly termsSkippedMax?: number;
 }
 
 export type ResolvedConfig = Required<RaftConfig>;
@@ -114,6 +119,7 @@ const DEFAULTS = {
   disableProposalForwarding: false,
   disableConfChangeValidation: false,
   stepDownOnRemoval: false,
+  termsSkippedMax: 0,
 } as const;
 
 export function resolveConfig(given: RaftConfig): ResolvedConfig {

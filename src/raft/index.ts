@@ -2,7 +2,7 @@
 // messages to a `RawNode`, and carry out each `Ready` (a batch of things to persist, send and apply) that it
 // returns. See DESIGN.md.
 
-export type { BootstrapPeer } from "./bootstrap.js";
+export { BOOTSTRAP_TERM, type BootstrapPeer } from "./bootstrap.js";
 export {
   type AnyConfChange,
   type ChangeResult,

@@ -52,6 +52,8 @@ export class Raft {
    * included, whose log is at least this up to date.
    */
   required: LogPosition = { index: 0, term: 0 };
+  /** Where the log ended when this member started. */
+  readonly lastIndexAtStart: number;
 
   /** Leader and candidate: ticks since a quorum last responded, or since the first request was sent. */
   silentTicks = 0;
@@ -77,6 +79,7 @@ export class Raft {
   constructor(readonly config: ResolvedConfig) {
     this.id = config.id;
     this.log = new RaftLog(config.storage, config.applyingBytesMax);
+    this.lastIndexAtStart = this.log.lastIndex;
     this.tracker = new Tracker(config.inflightMessagesMax, config.inflightBytesMax);
     const { hardState, confState } = config.storage.initialState();
     this.tracker.switchTo(Configuration.fromConfState(confState), this.log.lastIndex);
@@ -181,9 +184,9 @@ export class Raft {
     this.vote = this.id;
   }
 
-  becomeCandidate(): void {
+  becomeCandidate(termsSkipped = 0): void {
     if (this.role === Role.Leader) panic("invalid transition [leader -> candidate]");
-    this.reset(this.term + 1);
+    this.reset(this.term + 1 + termsSkipped);
     this.vote = this.id;
     this.role = Role.Candidate;
     this.logTransition();

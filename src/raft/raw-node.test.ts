@@ -2,15 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { SeededRandom, utf8, utf8Text } from "#base";
-import {
-  ConfState,
-  type Entry,
-  EntryType,
-  type HardState,
-  type MemberId,
-  MessageType,
-  RaftMessage,
-} from "#proto";
+import { ConfState, Entry, EntryType, HardState, type MemberId, MessageType, RaftMessage } from "#proto";
 import { MemoryLogStorage, type RaftConfig, RawNode, type Ready, Role, StepResult } from "./index.js";
 
 function newNode(id: MemberId, voters: readonly MemberId[], options: Partial<RaftConfig> = {}) {
@@ -203,4 +195,46 @@ test("a member that is first to notice the loss of its leader gets elected, and 
     }
   }
   expect(early.node.isLeader).toBe(true);
+});
+
+describe("after a restart", () => {
+  /** A member whose log has one entry. */
+  function restarted(term: number, voters = [1n, 2n, 3n], seed = 1): RawNode {
+    const storage = new MemoryLogStorage();
+    storage.setConfState(new ConfState(voters));
+    storage.append([Object.assign(new Entry(), { index: 1, term })]);
+    storage.setHardState(new HardState(term, 0n, 1));
+    const random = new SeededRandom(seed);
+    return new RawNode({ id: 1n, storage, random, preVote: false, termsSkippedMax: 1000 });
+  }
+
+  function termOfCampaign(node: RawNode): number {
+    node.campaign();
+    return node.term;
+  }
+
+  const fromLeader = (type: MessageType, term: number): RaftMessage =>
+    Object.assign(new RaftMessage(type, 1n), { from: 2n, term });
+
+  test("two copies of one disk campaign in different terms", () => {
+    const terms = [1, 2].map((seed) => termOfCampaign(restarted(5, undefined, seed)));
+    expect(terms[0]).not.toBe(terms[1]);
+    expect(terms.every((term) => term >= 6 && term <= 1006)).toBe(true);
+  });
+
+  test("a new cluster, a sole voter and a member that has heard from a leader skip no term", () => {
+    const following = restarted(5);
+    const entries = [Object.assign(new Entry(), { index: 2, term: 5 })];
+    following.step(Object.assign(fromLeader(MessageType.App, 5), { index: 1, logTerm: 5, entries }));
+    expect([restarted(1), restarted(5, [1n]), following].map(termOfCampaign)).toEqual([2, 6, 6]);
+  });
+
+  test("a member tells a leader of its own later term only once it takes part", () => {
+    const node = restarted(5);
+    node.abstain();
+    node.step(fromLeader(MessageType.Heartbeat, 4));
+    node.takePart(0, { index: 0, term: 0 });
+    node.step(fromLeader(MessageType.Heartbeat, 4));
+    expect(node.ready().messagesAfterPersist.map(({ term }) => term)).toEqual([5]);
+  });
 });

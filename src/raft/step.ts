@@ -70,7 +70,8 @@ function answerLowerTerm(raft: Raft, m: RaftMessage): void {
     // Respond with the current term (Figure 2). Otherwise a stale leader might never learn that its followers
     // are in a later term, because learners never campaign, and voters rarely do with CheckQuorum or PreVote.
     // (etcd responds only if one of those two is enabled.)
-    raft.send(new RaftMessage(MessageType.AppResp, m.from));
+    // A member that abstains deposes no leader, because its term may be from a log that the others have lost.
+    if (!raft.abstains) raft.send(new RaftMessage(MessageType.AppResp, m.from));
   } else if (m.type === MessageType.PreVote || m.type === MessageType.Vote) {
     // Respond with the current term here too. A candidate with a longer log but a lower term must learn the
     // term, or no leader might ever be elected: the other candidate may have an older configuration and never

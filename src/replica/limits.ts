@@ -23,6 +23,9 @@ export const HELD_MESSAGES_MAX = 10_000;
 /** How many linearizable reads may wait for a confirmation before further ones are rejected. */
 export const READS_MAX = 100_000;
 
+/** How many terms the first leader after a restart may skip. More would only make terms harder to read. */
+export const TERMS_SKIPPED_MAX = 1000;
+
 /** A request waits this long for a leader, and for a transfer of leadership. */
 export const REQUEST_TIMEOUT_MS = 5000;
 /** The interval at which an unconfirmed ReadIndex request is retried. */

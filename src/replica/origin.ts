@@ -6,7 +6,7 @@ import { type Environment, lowered } from "#config";
 import { type ConfState, HardState, type MemberId, type Snapshot } from "#proto";
 import { type BootstrapPeer, type LogStorage, MemoryLogStorage, RawNode } from "#raft";
 import type { KeptHeads, Snapshotter, StorageBackend, Wal, WalContents } from "#storage";
-import { INFLIGHT_BYTES_MAX } from "./limits.js";
+import { INFLIGHT_BYTES_MAX, TERMS_SKIPPED_MAX } from "./limits.js";
 import type { StateMachine } from "./ports.js";
 import type { ReplicaStatistics } from "./statistics.js";
 
@@ -47,6 +47,7 @@ export function createNode(
     checkQuorum: true,
     asyncStorageWrites: true,
     runAheadOfStorage: true,
+    termsSkippedMax: TERMS_SKIPPED_MAX,
     inflightBytesMax: lowered(INFLIGHT_BYTES_MAX, bounds?.memory?.inflightBytes),
     ...bounds?.raft,
   });

@@ -146,6 +146,8 @@ export class Host {
           messageBytesMax: plan.raftMessageBytes,
           inflightMessagesMax: plan.raftInflightMessages,
           applyingBytesMax: APPLYING_BYTES_MAX,
+          // Skipped terms would hide a vote that is cast twice. Only these runs roll back a majority.
+          ...(plan.recovery === undefined ? { termsSkippedMax: 0 } : {}),
         },
       },
       audit: {

@@ -283,3 +283,27 @@ test("requests for another host name delay a bootstrap only while they last", as
   await run.started;
   expect(await machines.members(1)).toBe(machines.list([0, 1]));
 });
+
+test.for([2, 30])(
+  "a member keeps its data apart from a majority that went on from old copies with %i writes",
+  async (writes, { machines, expect }) => {
+    await machines.serve(THREE);
+    await machines.identified(expect, ...THREE);
+    await machines.stop(...THREE);
+    for (const n of [1, 2]) machines.copy(n, `copy${n}`);
+    await machines.serve(THREE);
+    const own = Array.from({ length: 10 }, (_, i) => `own${i}`);
+    for (const key of own) await machines.put(0, key);
+    await machines.stop(...THREE);
+    for (const n of [1, 2]) machines.swap(n, `copy${n}`);
+    await machines.serve([1, 2], THREE);
+    for (let i = 0; i < writes; i++) await machines.put(1, `other${i}`);
+
+    expect(await machines.start(0, THREE).fatal).toContain("This member still has those writes");
+    await machines.put(1, "later");
+    expect(await machines.keys(2)).toHaveLength(writes + 1);
+    await machines.stop(...THREE);
+    await machines.start(0, [0], { forceNewCluster: true }).started;
+    expect(await machines.keys(0)).toEqual(own);
+  },
+);

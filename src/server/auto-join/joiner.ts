@@ -5,13 +5,13 @@ import { DiskError, errorText, sleep, WorkQueue } from "#base";
 import { clusterIdOf, hexId, memberIdOf } from "#cluster";
 import { ConfigError, type Environment, listedMembers } from "#config";
 import type { MemberId } from "#proto";
+import { BOOTSTRAP_TERM } from "#raft";
 import { type Booted, type BootOptions, boot } from "../boot/boot.js";
 import { type FirstCluster, newCluster } from "../boot/first-start.js";
 import { closeAll } from "../boot/open-files.js";
 import { LostDataError } from "../lost-data.js";
 import { sha1 } from "../sha1.js";
 import { RemovedError } from "../tasks/removal.js";
-import { BIRTH_TERM } from "../voting/judge.js";
 import { decideStart, type StartDecision, type StartFacts, type Wait } from "./decide-start.js";
 import { JoinFile, type JoinRecord } from "./join-file.js";
 import type { Joined } from "./joined.js";
@@ -401,5 +401,7 @@ export class Joiner {
 
 /** Returns true for data from `snapshot restore` that has not followed a leader yet. */
 function isFreshlyRestored({ origin: { snapshot, contents } }: Booted): boolean {
-  return snapshot?.term === BIRTH_TERM && (contents?.entries.at(-1)?.term ?? BIRTH_TERM) === BIRTH_TERM;
+  return (
+    snapshot?.term === BOOTSTRAP_TERM && (contents?.entries.at(-1)?.term ?? BOOTSTRAP_TERM) === BOOTSTRAP_TERM
+  );
 }

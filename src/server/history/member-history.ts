@@ -7,12 +7,12 @@ import { type History, hexId, type Member, type Membership } from "#cluster";
 import type { Environment } from "#config";
 import type { Standing } from "#peer";
 import type { MemberId } from "#proto";
+import { BOOTSTRAP_TERM } from "#raft";
 import { type Replica, readApplied } from "#replica";
 import type { State } from "#state";
 import type { Booted } from "../boot/boot.js";
 import type { Questions } from "../peers.js";
 import type { BackgroundTask } from "../tasks/background-task.js";
-import { BIRTH_TERM } from "../voting/judge.js";
 import { conflictOf, decideAtStart, decideHistory, type Fresh } from "./decide.js";
 import {
   EMPTY_BASE,
@@ -221,7 +221,7 @@ export class MemberHistory implements BackgroundTask {
     const { contents, snapshot, peers } = this.booted.origin;
     // A member that joins has an empty log, and takes whatever the leader has.
     if (contents === undefined) return peers.length > 0 ? EMPTY_BASE : "";
-    if (contents.hardState.term > BIRTH_TERM) return null;
+    if (contents.hardState.term > BOOTSTRAP_TERM) return null;
     return snapshot === undefined ? EMPTY_BASE : `a backup of revision ${this.state.store.currentRevision}`;
   }
 

@@ -50,8 +50,9 @@ export class CorruptDataError extends Error {
   constructor(revision: number, others: readonly Member[]) {
     const names = others.map(({ name, id }) => `${name} (${id.toString(16)})`).join(", ");
     super(
-      `the data of this member differs at revision ${revision} from that of ${names}. Remedy: remove this member from the ` +
-        "cluster, move its data directory away, and add it again as a new member",
+      `the data of this member differs at revision ${revision} from that of ${names}. Remedy: keep a copy of its data ` +
+        "directory. If the others were restored or started from old copies, this member may have writes that they lack. " +
+        "Otherwise remove it from the cluster, move its data directory away, and add it again as a new member",
     );
   }
 }

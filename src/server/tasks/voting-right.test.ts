@@ -57,7 +57,7 @@ class PlayedMember {
       get hasLeader() {
         return hasLeader();
       },
-      node: { configuration: { voters }, last },
+      node: { configuration: { voters }, last, committed: last },
       driver: { storage: { entries: () => [], lastIndex: () => last.index } },
       abstain() {},
       takePart: (_term: number, required: unknown) => {

@@ -6,14 +6,14 @@ import { hexId, type Member, type Membership, parseMembers } from "#cluster";
 import type { Environment } from "#config";
 import type { PeerAddress, Standing } from "#peer";
 import { EntryType, type MemberId } from "#proto";
-import type { LogPosition } from "#raft";
+import { BOOTSTRAP_TERM, type LogPosition } from "#raft";
 import type { Replica } from "#replica";
 import type { Booted } from "../boot/boot.js";
 import { refusalError } from "../lost-data.js";
 import { knownMembers, type Questions } from "../peers.js";
 import { askStanding } from "../voting/ask-standing.js";
 import {
-  BIRTH_TERM,
+  type AtStart,
   type Evidence,
   isRelevant,
   judge,
@@ -39,8 +39,6 @@ const WHOLE_LOG_TIMEOUTS = 10;
 /** How many senders' URLs are remembered. This is more than a cluster has members. */
 const SENDERS_MAX = 16;
 
-type AtStart = Pick<Evidence, "lastAtStart" | "wasRestored" | "hadPublished" | "isOnlyVoter">;
-
 export class VotingRight implements BackgroundTask {
   private readonly answers = new Map<MemberId, Standing>();
   /** The peer URLs that other members have announced for themselves. */
@@ -48,6 +46,7 @@ export class VotingRight implements BackgroundTask {
   private isDecided = false;
   private atStart: AtStart = {
     lastAtStart: NOTHING,
+    committedAtStart: NOTHING,
     wasRestored: false,
     hadPublished: false,
     isOnlyVoter: false,
@@ -74,7 +73,8 @@ export class VotingRight implements BackgroundTask {
     const lastAtStart = replica.node.last;
     this.atStart = {
       lastAtStart,
-      wasRestored: lastAtStart.term <= BIRTH_TERM && booted.origin.snapshot !== undefined,
+      committedAtStart: replica.node.committed,
+      wasRestored: lastAtStart.term <= BOOTSTRAP_TERM && booted.origin.snapshot !== undefined,
       hadPublished: (members.member(replica.localId)?.clientUrls.length ?? 0) > 0,
       isOnlyVoter: replica.isOnlyVoter && !hasUnappliedChange(replica),
     };

@@ -5,8 +5,8 @@
 import { parseMembers } from "#cluster";
 import type { PeerAddress, Standing } from "#peer";
 import type { MemberId } from "#proto";
+import { BOOTSTRAP_TERM } from "#raft";
 import type { Questions } from "../peers.js";
-import { BIRTH_TERM } from "./judge.js";
 
 /** The member that sends the query. */
 export interface Asking {
@@ -50,7 +50,7 @@ async function inferStanding(
     last: 0,
     lastTerm: 0,
     commit: 0,
-    commitTerm: isNew ? BIRTH_TERM : BIRTH_TERM + 1,
+    commitTerm: isNew ? BOOTSTRAP_TERM : BOOTSTRAP_TERM + 1,
     acknowledged: 0,
     isPublished: own !== undefined && !isUnstarted,
     isUnstarted: isUnstarted && isCurrent,

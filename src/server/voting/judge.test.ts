@@ -29,6 +29,7 @@ const at = (term: number, index: number): LogPosition => ({ term, index });
 const OWN: Evidence = {
   id: 1n,
   lastAtStart: at(5, 10),
+  committedAtStart: at(5, 10),
   last: at(5, 10),
   wasRestored: false,
   hadPublished: true,
@@ -37,7 +38,7 @@ const OWN: Evidence = {
   members: IDS,
 };
 
-const BLANK = { lastAtStart: at(1, 3), last: at(1, 3), hadPublished: false };
+const BLANK = { lastAtStart: at(1, 3), committedAtStart: at(1, 3), last: at(1, 3), hadPublished: false };
 const ONLY_VOTER = { isOnlyVoter: true, voters: [[1n]] };
 
 /** A member that has just started too, and whose log ends with a committed entry of term 5. */
@@ -48,6 +49,8 @@ function answer(last: number, more: Partial<Standing> = {}): Standing {
 }
 
 const NEW: Partial<Standing> = { ...answer(3, { term: 1 }), isPublished: false, isUnstarted: true };
+
+const FOLLOWING: Partial<Standing> = { isVoter: true, hasLeader: true };
 
 const CASES: readonly Case[] = [
   {
@@ -105,6 +108,36 @@ const CASES: readonly Case[] = [
     },
     after: 0,
     decision: "refuses: replace it, or force a new cluster",
+  },
+  {
+    title: "The others have old copies, and have not gone on",
+    answers: { 2: answer(7, { isVoter: true }), 3: answer(7, { isVoter: true }) },
+    after: 0,
+    decision: "votes for logs with 5/7; stands first",
+  },
+  {
+    title: "They have elected a leader in an earlier term",
+    answers: { 2: answer(9, { term: 4, ...FOLLOWING }), 3: answer(9, { term: 4, ...FOLLOWING }) },
+    after: 0,
+    decision: "refuses: replace it, or force a new cluster",
+  },
+  {
+    title: "They have gone past its log in that term, and restarted",
+    answers: { 2: answer(20, { term: 4, isVoter: true }), 3: answer(20, { term: 4, isVoter: true }) },
+    after: 0,
+    decision: "refuses: replace it, or force a new cluster",
+  },
+  {
+    title: "They have gone on in a later term, and restarted",
+    answers: { 2: answer(9, { term: 6, isVoter: true }), 3: answer(9, { term: 6, isVoter: true }) },
+    after: 0,
+    decision: "refuses: replace it, or force a new cluster",
+  },
+  {
+    title: "One of them only lags",
+    answers: { 2: answer(7, FOLLOWING), 3: answer(20, FOLLOWING) },
+    after: 0,
+    decision: "votes for logs with 5/20",
   },
   {
     title: "One has an old copy from when it was alone, and has led with it",
@@ -193,6 +226,13 @@ const CASES: readonly Case[] = [
     answers: {},
     after: 0,
     decision: "votes for any log; stands first",
+  },
+  {
+    title: "The only member, with a membership change to apply",
+    own: { voters: [[1n]], members: [1n] },
+    answers: {},
+    after: 0.9,
+    decision: "waits",
   },
   {
     title: "It has an old copy, from before the others joined",

@@ -8,7 +8,7 @@
 import { hexId } from "#cluster";
 import type { Standing } from "#peer";
 import type { MemberId } from "#proto";
-import { isUpToDate, type LogPosition } from "#raft";
+import { BOOTSTRAP_TERM, isUpToDate, type LogPosition } from "#raft";
 
 /**
  * How many election timeouts a member with a blank log waits for the responses that prove that it is really
@@ -17,8 +17,6 @@ import { isUpToDate, type LogPosition } from "#raft";
  * unknown member as evidence that its own data is outdated.
  */
 export const PROOF_TIMEOUTS = 20;
-/** The term of a new cluster's bootstrap entries. Every elected leader has a higher term. */
-export const BIRTH_TERM = 1;
 export const NOTHING: LogPosition = { index: 0, term: 0 };
 
 /** What a member knows about itself. */
@@ -26,6 +24,8 @@ export interface Evidence {
   readonly id: MemberId;
   /** The last entry in its log at startup. */
   readonly lastAtStart: LogPosition;
+  /** The last entry that it knew to be committed at startup. */
+  readonly committedAtStart: LogPosition;
   /** The last entry in its log now, which may be later if a leader has sent entries. */
   readonly last: LogPosition;
   /**
@@ -44,6 +44,9 @@ export interface Evidence {
   /** All members, including this one. */
   readonly members: readonly MemberId[];
 }
+
+/** The part of the evidence that is fixed at startup. */
+export type AtStart = Omit<Evidence, "id" | "last" | "voters" | "members">;
 
 /**
  * What the operator should do. lost-data.ts turns each into commands. The last two apply to a member without
@@ -105,7 +108,7 @@ function hasDiverged(own: Evidence, { isPublished, commit, commitTerm }: Standin
  * which has nothing to lose, takes its word that it has served before.
  */
 export function isRelevant({ isOtherHistory, isPublished }: Standing, last: LogPosition): boolean {
-  return isOtherHistory !== true || (isPublished && last.term <= BIRTH_TERM);
+  return isOtherHistory !== true || (isPublished && last.term <= BOOTSTRAP_TERM);
 }
 
 // Reasons to refuse to start.
@@ -123,9 +126,13 @@ function refusalOf(own: Evidence, answers: Answers, timeouts: number): Refusal |
     if (reason !== undefined)
       return { do: "refuse", reason, remedy: mayBeRestore ? "restore all, or replace it" : "replace it" };
   }
-  if (!own.hadPublished || !own.voters.some((half) => hasDifferentHistory(half, answers))) return undefined;
+  if (!own.hadPublished) return undefined;
+  const isLeftBehind =
+    own.voters.some((half) => isMajority(half, answers, hasStartedOver)) ||
+    own.voters.every((half) => isMajority(half, answers, (answer) => hasForgotten(own, answer)));
+  if (!isLeftBehind) return undefined;
   const reason =
-    "the other members have elected a leader without the data of this one: they were restored from a snapshot, or have lost their disks";
+    "the other members have elected a leader without the data of this one: they were restored from a snapshot, or have lost their disks, or run from old copies of them";
   return { do: "refuse", reason, remedy: "replace it, or force a new cluster" };
 }
 
@@ -155,23 +162,39 @@ function lostAsOnlyVoter(
  * afterwards.
  */
 function lostEverything({ id, last, wasRestored }: Evidence, { isPublished }: Standing): string | undefined {
-  if (!isPublished || last.term > BIRTH_TERM) return undefined;
+  if (!isPublished || last.term > BOOTSTRAP_TERM) return undefined;
   return wasRestored
     ? `member ${hexId(id)} was restored from a snapshot, but the others know that it has served before`
     : `member ${hexId(id)} has already been bootstrapped, but its log is empty: its disk was lost, or --data-dir is not that of earlier starts`;
 }
 
 /**
- * Returns true if a majority of these voters has followed a leader but does not know that this member ever
- * published. They then have a different history under the same cluster ID. Its entries may have the same
- * indexes and terms as this member's, so Raft could never tell the two logs apart.
+ * Returns true if a peer has followed a leader but does not know that this member ever published. If that is
+ * so for a majority, it has a different history under the same cluster ID.
  */
-function hasDifferentHistory(voters: readonly MemberId[], answers: Answers): boolean {
-  const unaware = voters.filter((id) => {
-    const answer = answers.get(id);
-    return answer?.isUnstarted === true && answer.commitTerm > BIRTH_TERM;
-  });
-  return unaware.length > voters.length / 2;
+function hasStartedOver({ isUnstarted, commitTerm }: Standing): boolean {
+  return isUnstarted && commitTerm > BOOTSTRAP_TERM;
+}
+
+/**
+ * Returns true if a voter lacks an entry that this member knows to be committed, and has gone on. One such
+ * voter may only lag, but a majority had that entry. Voters that have not gone on elect this member instead.
+ */
+function hasForgotten({ committedAtStart: committed, lastAtStart, last }: Evidence, peer: Standing): boolean {
+  // A leader that has extended this member's log has all of its committed entries.
+  if (peer.isVoter !== true || last.index !== lastAtStart.index) return false;
+  const lacksIt = peer.last < committed.index || peer.lastTerm < committed.term;
+  return lacksIt && (peer.hasLeader || peer.commit >= committed.index || peer.commitTerm > committed.term);
+}
+
+function isMajority(
+  voters: readonly MemberId[],
+  answers: Answers,
+  holds: (answer: Standing) => boolean,
+): boolean {
+  return (
+    [...answers].filter(([id, answer]) => voters.includes(id) && holds(answer)).length > voters.length / 2
+  );
 }
 
 // Conditions for voting.
@@ -189,8 +212,10 @@ function isEnough(own: Evidence, answers: Answers, timeouts: number): boolean {
     ([id, { isVoter }]) => !members.includes(id) || (isVoter === true && !voters.flat().includes(id)),
   );
   if (isReplaced && timeouts >= PROOF_TIMEOUTS) return true;
-  const isBlank = lastAtStart.term <= BIRTH_TERM;
-  const isClusterNew = [...answers.values()].every(({ commitTerm }) => commitTerm <= BIRTH_TERM);
+  const isBlank = lastAtStart.term <= BOOTSTRAP_TERM;
+  // Its log has a membership change, so it does not know yet whom to ask. A leader may be about to call.
+  if (!isBlank && !isLate && voters.flat().every((id) => id === self)) return false;
+  const isClusterNew = [...answers.values()].every(({ commitTerm }) => commitTerm <= BOOTSTRAP_TERM);
   const needsProof = isBlank && !isClusterNew && timeouts < PROOF_TIMEOUTS;
   return voters.every((half) => {
     const others = half.filter((id) => id !== self);

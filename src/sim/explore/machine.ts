@@ -16,7 +16,7 @@ import {
   type RaftMessage,
 } from "#proto";
 import { confChangeOf, isUpToDate, type LogPosition, RawNode } from "#raft";
-import { type Evidence, judge, standingOf } from "#server";
+import { type AtStart, judge, standingOf } from "#server";
 import { appended, type Content, DiskLog } from "./disk-log.js";
 import { NO_CHANCE } from "./portrait.js";
 
@@ -78,7 +78,7 @@ class PowerFailure extends Error {}
 
 /** The state of a process's poll of the others, until it may vote. */
 interface Question {
-  readonly atStart: Pick<Evidence, "lastAtStart" | "wasRestored" | "hadPublished" | "isOnlyVoter">;
+  readonly atStart: AtStart;
   readonly answers: Map<MemberId, Standing>;
   timeouts: number;
 }
@@ -246,6 +246,7 @@ export class Machine {
     if (!rules.asks) return;
     const atStart = {
       lastAtStart: node.last,
+      committedAtStart: node.committed,
       wasRestored: false,
       hadPublished: this.hasPublished(id, commit),
       isOnlyVoter: isOnlyVoter(node, id),
