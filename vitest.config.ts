@@ -41,7 +41,7 @@ const REPLACING = readdirSync("src", { recursive: true, encoding: "utf8" })
 /** Files that take longest. They start first, so that no core waits for the last one. */
 const LONGEST = [
   "test/e2e/auto-join.test.ts",
-  "src/embed/cluster.test.ts",
+  "src/test-cluster/cluster.test.ts",
   "test/contract/contract.test.ts",
   "src/sim/sim.test.ts",
   "test/client/examples.test.ts",

@@ -37,6 +37,7 @@ const PURE_BANS = [
   [/\bDate\b(?!\.\w+ is)/, "uses Date"],
   [/\bMath\.random\b/, "uses Math.random"],
   [/\b(setTimeout|setInterval|setImmediate|queueMicrotask)\b/, "uses a timer"],
+  [/\b(NODE|BACKGROUND)_CLOCK\b/, "uses the real clock"],
   [/\bprocess\./, "uses process"],
   [/(?<![.\w])async\s+(function\b|\w+\s*\(|\()|\bawait\b|\bPromise\b/, "is asynchronous"],
 ];
@@ -46,10 +47,12 @@ const NAMES_PARTS = new Set(["state", "server"]);
 const MAY_USE_FS = new Set([
   "storage",
   "certificates",
+  "ca",
   "offline",
   "backup",
   "trial",
   "observability",
+  "test-cluster",
   "embed",
   "cli",
   "sim",
@@ -57,9 +60,9 @@ const MAY_USE_FS = new Set([
 ]);
 /** These read system files that Node does not expose: the trusted CAs, resolv.conf and the hosts file. */
 const MAY_READ_SYSTEM_FILES = new Set([
-  "src/rpc/system-authorities.ts",
-  "src/rpc/search-list.ts",
-  "src/rpc/hosts-file.ts",
+  "src/rpc/x509/system-authorities.ts",
+  "src/rpc/dns/search-list.ts",
+  "src/rpc/dns/hosts-file.ts",
 ]);
 /** Matches a default or namespace import of one of Node's modules, except those that are never lazy. */
 const WHOLE_MODULE_IMPORT = /^import (?!type )(?:\w+|\* as \w+)\b[^;]*"(node:(?!(?:fs|net|path)")[^"]+)"/gm;
@@ -117,7 +120,16 @@ function withoutStrings(code) {
 
 /** Matches the option types that users pass to the public modules. */
 const OPTIONS = /^export interface (\w*(?:Options|Config))\b.*\{\n([\s\S]*?)^\}/gm;
-const PUBLIC = new Set(["client", "compat", "config", "embed", "offline", "backup", "observability"]);
+const PUBLIC = new Set([
+  "client",
+  "compat",
+  "config",
+  "embed",
+  "test-cluster",
+  "offline",
+  "backup",
+  "observability",
+]);
 
 /** Returns the options that lack a doc comment, which editors would show on hover. */
 function undocumented(text) {

@@ -1,8 +1,8 @@
 // Stores scheduled backups in a bucket on S3 or an S3-compatible server. A backup is streamed from the
 // database as a multipart upload, which is completed only if no other member has saved one in the meantime.
 
+import { NODE_CLOCK } from "#base";
 import type { DatabaseSnapshot } from "#proto";
-import { NODE_CLOCK } from "#rpc";
 import { type Backup, backupName, type Claim, checkedContentOf, listBackupsIn } from "./backup-files.js";
 import { BucketStore } from "./store/bucket-store.js";
 import { type BackupStore, type Encoding, PLAIN } from "./store/index.js";

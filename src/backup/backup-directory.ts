@@ -5,8 +5,8 @@
 //   etcd-CLUSTER-TIME.db             a backup (backup-files.ts)
 //   etcd-CLUSTER-MEMBER.partial      a backup that a member is still writing
 
+import { NODE_CLOCK } from "#base";
 import type { DatabaseSnapshot, MemberId } from "#proto";
-import { NODE_CLOCK } from "#rpc";
 import { type DataReserve, WorkerHost, workerFile } from "#storage";
 import {
   type Backup,

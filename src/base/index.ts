@@ -1,5 +1,6 @@
 // The base module: general utilities (bytes, checksums, queues, randomness, protobuf primitives) and the
-// interfaces to the clock, disk and logger. It depends on no other module and knows nothing about etcd.
+// interfaces to the clock, disk and logger, with the real clock. It depends on no other module and knows
+// nothing about etcd.
 
 export * from "./abort-listeners.js";
 export * from "./backoff.js";
@@ -8,9 +9,11 @@ export * from "./bytes.js";
 export * from "./crc32c.js";
 export * from "./duration.js";
 export * from "./edit-distance.js";
+export * from "./exit.js";
 export * from "./failure.js";
 export * from "./histogram.js";
 export * from "./limited-log.js";
+export * from "./node-clock.js";
 export * from "./panic.js";
 export * from "./pieces.js";
 export * from "./pool.js";

@@ -2,10 +2,9 @@
 // Its sockets and timers run in the background, so that an idle connection does not keep the process alive.
 
 import type { Socket } from "node:net";
-import { copyBytes } from "#base";
+import { BACKGROUND_CLOCK, copyBytes } from "#base";
 import { StatusCode } from "#proto";
 import {
-  BACKGROUND_CLOCK,
   type CallOptions,
   type CallStatus,
   type ClientCall,

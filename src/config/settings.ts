@@ -396,3 +396,15 @@ export function walDirOf(config: Pick<EtcdConfig, "name" | "dataDir" | "walDir">
 export function requestTimeoutMs({ electionTimeoutMs }: Pick<EtcdConfig, "electionTimeoutMs">): number {
   return 5 * SECOND + 2 * electionTimeoutMs;
 }
+
+/**
+ * The settings that an application passes. Fields that are omitted or undefined get their defaults, also
+ * inside sections such as `clientTls`.
+ */
+export type EtcdSettings = {
+  readonly [Name in keyof EtcdConfig]?:
+    | (EtcdConfig[Name] extends TransportSecurity | Discovery | Tracing
+        ? Partial<EtcdConfig[Name]>
+        : EtcdConfig[Name])
+    | undefined;
+};

@@ -8,8 +8,8 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { WebSocket } from "ws";
 import { SeededRandom } from "#base";
 import { Client } from "#client";
+import type { EtcdSettings } from "#config";
 import { type AuditLine, HOSTILE, parseLines, unescaped } from "#testing";
-import type { EtcdSettings } from "./config.js";
 import { Etcd } from "./etcd.js";
 
 const SECRET = "hunter2";

@@ -2,9 +2,9 @@
 
 import { resolve } from "node:path";
 import type { Logger } from "#base";
+import { NODE_CLOCK } from "#base";
 import { dataDirOf, type EtcdConfig, walDirOf } from "#config";
 import { openAuditOutput, parseRotation } from "#observability";
-import { NODE_CLOCK } from "#rpc";
 import { AuditQueue } from "#server";
 import { DataReserve } from "#storage";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { defaultConfig } from "#config";
-import { completeConfig, type EtcdSettings, localAddressOf } from "./config.js";
+import { defaultConfig, type EtcdSettings } from "#config";
+import { completeConfig, localAddressOf } from "./config.js";
 import { checkConfig } from "./config-check.js";
 
 test.each([

@@ -3,9 +3,9 @@
 
 import { isIP } from "node:net";
 import { nearestName } from "#base";
+import type { EtcdSettings } from "#config";
 import {
   ConfigError,
-  type Discovery,
   defaultConfig,
   type EtcdConfig,
   featureEnabled,
@@ -13,22 +13,8 @@ import {
   parseMemberUrl,
   type Rows,
   SETTINGS,
-  type Tracing,
-  type TransportSecurity,
 } from "#config";
 import { advertisedPeerUrls } from "./default-host.js";
-
-/**
- * The settings that an application passes. Fields that are omitted or undefined get their defaults, also
- * inside sections such as `clientTls`.
- */
-export type EtcdSettings = {
-  readonly [Name in keyof EtcdConfig]?:
-    | (EtcdConfig[Name] extends TransportSecurity | Discovery | Tracing
-        ? Partial<EtcdConfig[Name]>
-        : EtcdConfig[Name])
-    | undefined;
-};
 
 /**
  * Fills in the defaults. If `initialCluster` is omitted, it lists only this member, with its advertised peer

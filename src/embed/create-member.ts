@@ -4,13 +4,13 @@
 // served yet; etcd.ts does that.
 
 import { resolve } from "node:path";
-import { DiskError, errorText, Failure, Panic, SeededRandom } from "#base";
+import { DiskError, errorText, Failure, NODE_CLOCK, Panic, SeededRandom } from "#base";
 import { dialOptionsOf, type ServerCertificates } from "#certificates";
 import { dataDirOf, type EtcdConfig, type MemoryPlan } from "#config";
+import { discoverCluster } from "#discovery";
 import type { ZapShapedLogger } from "#observability";
 import { Ask, PeerHttpClient, Peers } from "#peer";
 import { ETCD_VERSION } from "#proto";
-import { NODE_CLOCK } from "#rpc";
 import { type AuditQueue, boot, openServer, RemovedError, type Server } from "#server";
 import {
   BboltBackend,
@@ -25,7 +25,6 @@ import { countAuditRun } from "./audit-run.js";
 import { createPasswords, createTokens } from "./authentication.js";
 import { type AutoJoin, type AutoJoinOptions, logOutdated } from "./auto-join.js";
 import { localAddressOf } from "./config.js";
-import { discoverCluster } from "./discovery.js";
 import type { EmbedOptions } from "./embed-options.js";
 import { checkMemoryOption, takeOverJournal } from "./memory-data.js";
 

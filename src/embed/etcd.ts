@@ -7,19 +7,20 @@
 //   4. Once the server is ready, serve clients (`startServing`).
 
 import { Backups } from "#backup";
+import { BACKGROUND_CLOCK, NODE_CLOCK } from "#base";
 import { closeCertificates, loadCertificates, type ServerCertificates } from "#certificates";
 import type { Client, ClientConfig } from "#client";
-import { dataDirOf, type EtcdConfig, type MemoryPlan, planMemory } from "#config";
+import { dataDirOf, type EtcdConfig, type EtcdSettings, type MemoryPlan, planMemory } from "#config";
 import { createLogger, SpanExporter, traceCalls, type ZapShapedLogger } from "#observability";
 import type { Peers } from "#peer";
 import { inProcessConnector } from "#proxy";
-import { BACKGROUND_CLOCK, NODE_CLOCK, RpcServer } from "#rpc";
+import { RpcServer } from "#rpc";
 import { type Identity, registerMethods, type Server } from "#server";
 import { GRPC_OVERHEAD_BYTES } from "#state";
+import type { ClusterOptions, EtcdCluster } from "#test-cluster";
 import { type OpenAuditLog, openAuditLog } from "./audit-log.js";
 import { AutoJoin, reportCallers } from "./auto-join.js";
-import type { ClusterOptions, EtcdCluster } from "./cluster.js";
-import { completeConfig, type EtcdSettings } from "./config.js";
+import { completeConfig } from "./config.js";
 import { checkConfig } from "./config-check.js";
 import { createMember, type MemberParts } from "./create-member.js";
 import { checkNames, EMBED_OPTIONS, type EmbedOptions, type StartOptions } from "./embed-options.js";
@@ -161,8 +162,17 @@ export class Etcd {
    * partitioned and restarted.
    */
   static async cluster(count: number, options: ClusterOptions = {}): Promise<EtcdCluster> {
-    const { EtcdCluster } = await import("./cluster.js");
-    return EtcdCluster.start(count, options, (settings, own) => Etcd.launch(settings, own));
+    const { CLUSTER_OPTIONS, EtcdCluster } = await import("#test-cluster");
+    checkNames(options, CLUSTER_OPTIONS, "Etcd.cluster");
+    return EtcdCluster.start(count, options, {
+      clients: new OpenClients(),
+      async startMember(settings, own) {
+        const etcd = await Etcd.launch(settings, own);
+        const { booted, replica } = etcd.server;
+        const leader = (): bigint | undefined => (replica.isStopped ? undefined : replica.leader);
+        return { id: booted.localId, leader, stop: () => etcd.stop() };
+      },
+    });
   }
 
   /** Creates a client that calls this server directly, without the network. It is closed with the server. */

@@ -1,10 +1,10 @@
 // Tests that clients and peers do not consider a failed member alive while its process keeps running.
 
 import { afterEach, expect, test } from "vitest";
+import type { EtcdSettings } from "#config";
 import { ZapShapedLogger } from "#observability";
 import { healthpb, rpcpb, StatusCode } from "#proto";
 import { freePort, TestClient } from "../../test/support/index.js";
-import type { EtcdSettings } from "./config.js";
 import { Etcd } from "./etcd.js";
 
 const open: { close(): Promise<void> | void }[] = [];

@@ -1,11 +1,11 @@
 // Tests a cluster of three members whose disks report that they are full, one after the other.
 
 import { expect, onTestFinished, test } from "vitest";
+import type { EtcdSettings } from "#config";
 import { ErrNoSpace } from "#proto";
 import { MemoryDisk } from "#storage";
 import { until } from "#testing";
 import { freePort } from "../../test/support/ports.js";
-import type { EtcdSettings } from "./config.js";
 import { Etcd } from "./etcd.js";
 
 /** Five of these fill a WAL segment of a member in memory. */

@@ -34,6 +34,7 @@ export {
   dataDirOf,
   defaultConfig,
   type EtcdConfig,
+  type EtcdSettings,
   effectiveGates,
   FEATURE_GATES,
   featureEnabled,
@@ -75,7 +76,7 @@ export {
   v2KeysObstacle,
 } from "#offline";
 export { checkInitialCluster, LostDataError, RemovedError } from "#server";
-export type { ClusterOptions, EtcdCluster } from "./cluster.js";
+export type { ClusterOptions, EtcdCluster } from "#test-cluster";
 export * from "./config.js";
 export * from "./config-check.js";
 export { advertisedPeerUrls, advertisedUrls } from "./default-host.js";

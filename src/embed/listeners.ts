@@ -1,15 +1,15 @@
 // Binds a member's listen URLs, and connects each to what it serves: peers, clients or metrics. All addresses
 // are bound before the data directory is touched, so a start that fails on a port changes nothing.
-// Connections that arrive before the member serves them are queued (rpc/bound-port.ts).
+// Connections that arrive before the member serves them are queued (rpc/net/bound-port.ts).
 
 import { lstatSync, unlinkSync } from "node:fs";
 import type { Server as HttpServer, ServerResponse } from "node:http";
 import { connect } from "node:net";
-import { errorCode, errorText, type Logger, withDeadline } from "#base";
+import { errorCode, errorText, type Logger, NODE_CLOCK, withDeadline } from "#base";
 import type { ServerCertificates } from "#certificates";
 import { type EtcdConfig, isSecure, lowered, parseMemberUrl } from "#config";
 import { openFilesMax } from "#observability";
-import { BoundPort, type ListenAddress, NODE_CLOCK, RpcListener, type RpcServer } from "#rpc";
+import { BoundPort, type ListenAddress, RpcListener, type RpcServer } from "#rpc";
 import { hostUrl } from "./default-host.js";
 
 /** File descriptors that client connections may not use. etcd reserves the same number. */

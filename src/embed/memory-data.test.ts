@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Client } from "#client";
-import type { EtcdSettings } from "./config.js";
+import type { EtcdSettings } from "#config";
 import type { EmbedOptions } from "./embed-options.js";
 import { Etcd } from "./etcd.js";
 

@@ -11,9 +11,8 @@
 //   const http = peers.serve(hostOf(replica));          // hand it to the peer listener
 
 import type { Server } from "node:http";
-import { LimitedLog, type Logger, panic, type Timer } from "#base";
+import { LimitedLog, type Logger, NODE_CLOCK, panic, type Timer } from "#base";
 import { type MemberId, MessageType, type RaftMessage, type SnapshotTransfer } from "#proto";
-import { NODE_CLOCK } from "#rpc";
 import type { PeerHttpClient } from "./http-client.js";
 import { Identity, type IdentityOptions } from "./identity.js";
 import { HEARTBEATS_PER_PROBE, LINK_HEARTBEAT_MS, STRANGERS_MAX, STREAM_SILENCE_MS } from "./limits.js";

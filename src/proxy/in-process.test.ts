@@ -2,8 +2,9 @@
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { afterEach, expect, test, vi } from "vitest";
+import { BACKGROUND_CLOCK } from "#base";
 import { lockpb, StatusCode } from "#proto";
-import { BACKGROUND_CLOCK, Metadata, RpcServer } from "#rpc";
+import { Metadata, RpcServer } from "#rpc";
 import type { ProxyCall } from "./call.js";
 import { lockMethods } from "./concurrency.js";
 import { InProcessClients } from "./in-process.js";

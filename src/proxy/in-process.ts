@@ -2,8 +2,9 @@
 // services that it implements on top of its own API, such as Lock and Election.
 
 import type { Timer } from "#base";
+import { BACKGROUND_CLOCK } from "#base";
 import { Client, type Connector, rpcConnector } from "#client";
-import { BACKGROUND_CLOCK, type CallOrigin, connectInProcess, type RpcServer } from "#rpc";
+import { type CallOrigin, connectInProcess, type RpcServer } from "#rpc";
 import type { WithClient } from "./call.js";
 
 /** How long a client is kept after its caller's last call, for the next one. */

@@ -2,9 +2,9 @@
 // responses. The check is a gRPC health request that requires a leader. A partitioned member rejects it, and
 // a frozen one does not respond.
 
-import { EMPTY_BYTES, errorCode, errorText } from "#base";
+import { BACKGROUND_CLOCK, EMPTY_BYTES, errorCode, errorText } from "#base";
 import { StatusCode } from "#proto";
-import { BACKGROUND_CLOCK, ClientConnection, dial, type RpcStatusError } from "#rpc";
+import { ClientConnection, dial, type RpcStatusError } from "#rpc";
 
 const HEALTH_CHECK_PATH = "/grpc.health.v1.Health/Check";
 const HAS_LEADER = [["hasleader", "true"]] as const;

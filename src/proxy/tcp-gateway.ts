@@ -8,9 +8,9 @@
 
 import { lookup } from "node:dns/promises";
 import { type AddressInfo, createConnection, createServer, type Server, type Socket } from "node:net";
-import { formatDuration, type Logger, SILENT, splitAddresses, type Timer } from "#base";
+import { formatDuration, type Logger, NODE_CLOCK, SILENT, splitAddresses, type Timer } from "#base";
 import { type DiscoveredEndpoint, discoverEndpoints, type Pem, verifiedEndpoints } from "#client";
-import { ADDRESSES, listenOn, NODE_CLOCK } from "#rpc";
+import { ADDRESSES, listenOn } from "#rpc";
 import { MemberCheck } from "./member-check.js";
 
 const RETRY_DELAY_MS = 60_000;

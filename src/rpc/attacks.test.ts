@@ -34,13 +34,13 @@ import {
   uint32,
   windowUpdate,
 } from "../../test/h2/raw-client.js";
-import type { CutReason } from "./abuse.js";
 import { BUDGETS } from "./budgets.js";
-import { RpcListener } from "./listener.js";
-import { ErrorCode } from "./protocol.js";
-import { RpcServer } from "./server.js";
-import type { ServerCall } from "./server-call.js";
-import { StreamTable } from "./stream-table.js";
+import { RpcServer } from "./grpc/server.js";
+import type { ServerCall } from "./grpc/server-call.js";
+import type { CutReason } from "./http2/abuse.js";
+import { ErrorCode } from "./http2/protocol.js";
+import { StreamTable } from "./http2/stream-table.js";
+import { RpcListener } from "./net/listener.js";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

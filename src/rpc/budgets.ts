@@ -7,7 +7,7 @@
 // timer checks them only once a second (connection-group.ts), so they are accurate to one second.
 
 import { assert } from "#base";
-import { DEFAULT_HEADER_TABLE_BYTES, FRAME_BYTES_MIN, WINDOW_BYTES_MAX } from "./protocol.js";
+import { DEFAULT_HEADER_TABLE_BYTES, FRAME_BYTES_MIN, WINDOW_BYTES_MAX } from "./http2/protocol.js";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -25,7 +25,7 @@ export const BUDGETS = {
   headerListBytes: 64 * KIB,
   /** The size of the HPACK decoder's dynamic table. Using more is a connection error. */
   headerTableBytes: DEFAULT_HEADER_TABLE_BYTES,
-  /** How much of an HTTP/1.1 request is buffered to check its line endings (typed-request.ts). */
+  /** How much of an HTTP/1.1 request is buffered to check its line endings (bare-line-feeds.ts). */
   typedHeadBytes: 8 * KIB,
   /** The number of parameters in one SETTINGS frame. */
   settingsPerFrame: 32,

@@ -34,9 +34,9 @@ import {
   uint32,
   windowUpdate,
 } from "../../test/h2/raw-client.js";
-import { ClientConnection } from "./client-connection.js";
-import { ConnectionGroup } from "./connection-group.js";
-import { RpcServer } from "./server.js";
+import { ClientConnection } from "./grpc/client-connection.js";
+import { RpcServer } from "./grpc/server.js";
+import { ConnectionGroup } from "./http2/connection-group.js";
 
 const SESSIONS = Number(process.env["RPC_FUZZ_SESSIONS"] ?? cases(500));
 const SEED = Number(process.env["RPC_FUZZ_SEED"] ?? 1);

@@ -1,8 +1,7 @@
 // Tests that auth tokens survive a clean restart, unless something has invalidated them since.
 
 import { beforeEach, expect, test } from "vitest";
-import { type Clock, Secret, utf8 } from "#base";
-import { NODE_CLOCK } from "#rpc";
+import { type Clock, NODE_CLOCK, Secret, utf8 } from "#base";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { Life } from "./testkit.js";
 

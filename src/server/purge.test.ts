@@ -2,8 +2,8 @@
 
 import { expect, test, vi } from "vitest";
 import type { Clock } from "#base";
+import { NODE_CLOCK } from "#base";
 import { ConfState, MessageType, RaftMessage, Snapshot } from "#proto";
-import { NODE_CLOCK } from "#rpc";
 import { MemoryDisk } from "#storage";
 import { until } from "#testing";
 import { Life } from "./testkit.js";

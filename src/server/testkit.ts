@@ -2,12 +2,11 @@
 // memory.
 
 import { SimpleTokens } from "#auth";
-import { type Clock, type Disk, Failure, SeededRandom, SILENT, utf8, WireWriter } from "#base";
+import { type Clock, type Disk, Failure, NODE_CLOCK, SeededRandom, SILENT, utf8, WireWriter } from "#base";
 import { defaultConfig, type EtcdConfig } from "#config";
 import { Ask, PeerHttpClient } from "#peer";
 import { decodeRangeRequest, type LogOperation, messageBytes, Operation, type RpcError, rpcpb } from "#proto";
 import { OutcomeCallbacks } from "#replica";
-import { NODE_CLOCK } from "#rpc";
 import { BboltBackend, MemoryDisk, type StorageBackend } from "#storage";
 import { PasswordHasher } from "./auth/password-hash.js";
 import { boot } from "./boot/boot.js";

@@ -211,7 +211,7 @@ const ADVISORIES: readonly Advisory<Place>[] = [
     id: "GHSA-3wh4-j44w-pg92, resumed sessions",
     mistake: "revoked certificates are good for a session that is resumed",
     patch: {
-      file: "rpc/tls.js",
+      file: "rpc/tls/tls.js",
       find: `secureOptions: requestCert ? constants.SSL_OP_NO_TICKET : 0,
         };`,
       replace: `ticketKeys: Buffer.alloc(48) };

@@ -14,7 +14,7 @@ import { Operation, timelinepb } from "#proto";
 import { Recording } from "../../src/backup/replay/testkit.js";
 import { LineReader } from "../../src/cli/etcdctl/line-reader.js";
 import { runEtcdctl } from "../../src/cli/etcdctl/run.js";
-import { shellWord } from "../../src/cli/etcdctl/undo/report.js";
+import { shellWord } from "../../src/cli/etcdctl/undo-report.js";
 import { have, newMember } from "../support/index.js";
 import { type Outcome, runOurs, runOurUtl } from "./in-process.js";
 

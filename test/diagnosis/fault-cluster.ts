@@ -15,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "#client";
-import { ClusterNetwork } from "../../src/embed/cluster-network.js";
+import { ClusterNetwork } from "../../src/test-cluster/cluster-network.js";
 import { Authority } from "../client/certificates.js";
 import { freePort, ownBin } from "../support/index.js";
 import { eventually, Program } from "../world/support.js";

@@ -5,8 +5,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { StatusCode } from "#proto";
 import type { MemberEvent } from "#sim";
-import { ClusterNetwork } from "../../src/embed/cluster-network.js";
 import { Cluster, Maintenance } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";
+import { ClusterNetwork } from "../../src/test-cluster/cluster-network.js";
 import { freePort, newMember, type ProcessMember, type TargetName, TestClient } from "../support/index.js";
 import { StallableDisk } from "./stallable-disk.js";
 

@@ -1,4 +1,4 @@
-// Compares src/rpc/certificate-path.ts with Go's verifier on random certificate chains. Ours runs only after
+// Compares src/rpc/x509/certificate-path.ts with Go's verifier on random certificate chains. Ours runs only after
 // OpenSSL has rejected a chain, so it may reject more than Go, but must never accept what Go rejects.
 //
 //   CERTIFICATE_SEED=7 TEST_CASES=100 npx vitest run --project main test/interop/certificate-path.test.ts
@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { SeededRandom } from "#base";
 import { cases } from "#testing";
-import { isGoodDespite, Usage } from "../../src/rpc/certificate-path.js";
+import { isGoodDespite, Usage } from "../../src/rpc/x509/certificate-path.js";
 import { have } from "../support/index.js";
 import { type Chain, RandomCertificates, readKeys } from "./random-certificates.js";
 

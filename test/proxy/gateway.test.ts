@@ -3,11 +3,10 @@
 
 import { createConnection, createServer, type Server, type Socket } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
-import { SILENT } from "#base";
+import { NODE_CLOCK, SILENT } from "#base";
 import { Client, discoverEndpoints } from "#client";
 import { Etcd } from "#embed";
 import { type Gateway, type GatewayOptions, startGateway } from "#proxy";
-import { NODE_CLOCK } from "#rpc";
 import { until } from "#testing";
 import { freePort } from "../support/ports.js";
 

@@ -469,7 +469,7 @@ function encodeHeaders(path, authority) {
 
 /** Returns the status in the trailers of a failed call. */
 async function failureText(block) {
-  const { HpackDecoder } = await import("../../dist/rpc/hpack-decoder.js");
+  const { HpackDecoder } = await import("../../dist/rpc/http2/hpack-decoder.js");
   const fields = new HpackDecoder().decode(block, 0, block.length)?.fields ?? [];
   const textOf = (name) => fields.find((field) => field.name === name)?.value;
   return `grpc-status ${textOf("grpc-status")}: ${textOf("grpc-message")}`;

@@ -3,8 +3,7 @@
 // each request, and the object appears only when it is complete.
 
 import { createHash } from "node:crypto";
-import { type Clock, errorText, piecesOf } from "#base";
-import { NODE_CLOCK } from "#rpc";
+import { type Clock, errorText, NODE_CLOCK, piecesOf } from "#base";
 import { CLEANUP_MS, Deadlines, SILENCE_MS } from "./deadlines.js";
 import {
   loadLibrary,

@@ -2,8 +2,7 @@
 // (encrypt-worker.ts). All streams of the process share that thread, and it exits when it has been idle for a
 // while, because continuous backup encrypts a small file every few seconds and starting a thread costs more.
 
-import { piecesOf, type Timer } from "#base";
-import { BACKGROUND_CLOCK } from "#rpc";
+import { BACKGROUND_CLOCK, piecesOf, type Timer } from "#base";
 import { WorkerHost, workerFile } from "#storage";
 import type { Chunks } from "./store.js";
 

@@ -1,52 +1,14 @@
-// The types that describe the commands of etcdctl, etcdutl and the proxies, and their exit codes. A command
+// The types that describe the commands of etcdctl, etcdutl and the proxies. A command
 // is a node in a tree, with help texts, flags and a `run` function. That function returns its result for a
 // printer, or prints results itself if they are a stream. It fails by throwing an ExitError.
 //
 // The top-level commands are always in memory, because the help lists them. Each implementation is in its own
 // file, which `load` imports on demand, so that a tool loads only the command that it runs.
 
-import { errorText } from "#base";
 import type { Flag, FlagValues } from "../flags/index.js";
 import type { Output } from "../print/output.js";
 
-export const ExitCode = {
-  Success: 0,
-  Error: 1,
-  BadConnection: 2,
-  InvalidInput: 3,
-  BadFeature: 4,
-  Interrupted: 5,
-  IO: 6,
-  BadArgs: 128,
-} as const;
-
-/** Exits the tool with an exit code. A message, if there is one, is printed to stderr after `Error: `. */
-export class ExitError extends Error {
-  override readonly name = "ExitError";
-
-  constructor(
-    readonly code: number,
-    message = "",
-    cause?: unknown,
-  ) {
-    super(message, cause === undefined ? undefined : { cause });
-  }
-}
-
-/** Creates the error for invalid arguments, which exits with code 128. */
-export function badArgs(message: string): ExitError {
-  return new ExitError(ExitCode.BadArgs, message);
-}
-
-/**
- * Returns the result of `work`, and turns its failure into an exit with `code`.
- * @param before a prefix for the error message
- */
-export function orExit<T>(code: number, work: () => Promise<T>, before = ""): Promise<T> {
-  return work().catch((error: unknown) => {
-    throw new ExitError(code, before + errorText(error));
-  });
-}
+export { badArgs, ExitCode, ExitError, orExit } from "#base";
 
 /** The implementation of a command. `C` is the context that the tool passes to its commands. */
 export interface CommandBody<C> {

@@ -2,10 +2,9 @@
 // After a graceful shutdown the process raises the signal again, so that its parent sees that it was
 // terminated by that signal.
 
-import { errorStack, withDeadline } from "#base";
+import { errorStack, NODE_CLOCK, withDeadline } from "#base";
 import { Etcd, type EtcdConfig, RemovedError } from "#embed";
 import { logFiles, ZapShapedLogger } from "#observability";
-import { NODE_CLOCK } from "#rpc";
 import { SIGPIPE_CODE } from "../command/process.js";
 import { collectWhenIdle, findMemoryLimit } from "./memory.js";
 import { findCollector } from "./node-internals.js";

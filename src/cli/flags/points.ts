@@ -1,13 +1,11 @@
 // The pairs of flags that name a point in the past, such as --to for a time and --to-revision for a revision.
 
-import type { RestorePoint } from "#backup";
 import { quoteText } from "#base";
+import type { Point } from "#undo";
 import { badArgs } from "../command/command.js";
 import { type Flag, type FlagValues, flag } from "./flag.js";
 import { parsed } from "./go-values.js";
 import { localNow, parseTime } from "./time.js";
-
-export type Point = Exclude<RestorePoint, "newest">;
 
 export const TIMES_HELP = `A time is RFC 3339 (2026-12-26T14:05:00Z), a local time ("2026-12-26 14:05", 14:05), or a duration before now
 (10m, "2 hours ago").`;

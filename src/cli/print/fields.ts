@@ -2,9 +2,9 @@
 // that have no JSON parser, so the names and their order match etcd's.
 
 import { fromBinary } from "@bufbuild/protobuf";
-import { quoteBytes, quoteText } from "#base";
+import { hexId, quoteBytes, quoteText } from "#base";
 import { mvccpb, rpcpb } from "#proto";
-import { field as f, hexId, leaseField } from "./go-format.js";
+import { field as f, leaseField } from "./go-format.js";
 import type { Output, Printer } from "./output.js";
 import { unsupported } from "./unsupported.js";
 

@@ -14,11 +14,6 @@ export function jsonString(text: string): string {
     .replaceAll("\\ufffd", "\ufffd");
 }
 
-/** Formats an unsigned 64-bit id in lowercase hexadecimal. */
-export function hexId(id: bigint): string {
-  return BigInt.asUintN(64, id).toString(16);
-}
-
 /** Formats a signed 64-bit id like Go's %016x, where a minus sign counts toward the width. */
 export function leaseHex(id: bigint): string {
   return id < 0n ? `-${(-id).toString(16).padStart(15, "0")}` : id.toString(16).padStart(16, "0");

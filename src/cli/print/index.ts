@@ -3,7 +3,7 @@
 
 import type { Printer } from "./output.js";
 
-export { quoteBytes, quoteText } from "#base";
+export { hexId, quoteBytes, quoteText } from "#base";
 export * from "./go-format.js";
 export * from "./output.js";
 

@@ -2,7 +2,7 @@
 // few hours of samples are kept on the server, so that a page can plot the past as soon as it is opened.
 // Anyone who can reach a member can read its /metrics and /health, so the samples disclose nothing new.
 
-import { type Clock, errorText, withDeadline } from "#base";
+import { BACKGROUND_CLOCK, type Clock, errorText, withDeadline } from "#base";
 import type { Page } from "#client";
 import {
   clockAhead,
@@ -12,7 +12,6 @@ import {
   noResponse,
   readFailureOf,
 } from "#diagnosis";
-import { BACKGROUND_CLOCK } from "#rpc";
 
 /** The interval between two stored samples. */
 const ROUND_MS = 10_000;

@@ -4,9 +4,8 @@
 
 import { writeSync } from "node:fs";
 import { resolve } from "node:path";
-import { type Clock, errorText, type Logger, type Timer, WorkQueue } from "#base";
+import { BACKGROUND_CLOCK, type Clock, errorText, type Logger, type Timer, WorkQueue } from "#base";
 import { ConfigError } from "#config";
-import { BACKGROUND_CLOCK } from "#rpc";
 import type { AuditOutput } from "#server";
 import type { DataReserve } from "#storage";
 import { runAsync, runSync } from "./file-steps.js";

@@ -3,8 +3,7 @@
 // generator that yields its system calls, as in `const fd = yield* call("open", path, "r")`.
 
 import fs from "node:fs";
-import { errorCode, sleep } from "#base";
-import { BACKGROUND_CLOCK } from "#rpc";
+import { BACKGROUND_CLOCK, errorCode, sleep } from "#base";
 
 /** The backoff after EAGAIN, which occurs if the output is non-blocking and its reader is slow. */
 export const RETRY_MS = 5;

@@ -2,8 +2,9 @@
 // etcd's. If the caller sends a `traceparent` header (W3C Trace Context), that header decides whether the
 // call is traced. Other calls are sampled at the configured rate.
 
+import { NODE_CLOCK } from "#base";
 import { STATUS_NAMES, StatusCode } from "#proto";
-import { type CallTimer, NODE_CLOCK, type RpcServer, type ServerCall } from "#rpc";
+import type { CallTimer, RpcServer, ServerCall } from "#rpc";
 import { attribute } from "./otlp.js";
 import type { SpanExporter } from "./span-exporter.js";
 

@@ -1,9 +1,9 @@
 // Sends tracing spans to an OpenTelemetry collector in batches. Requests never wait for the collector: spans
 // that it does not accept in time are dropped, and their number is logged.
 
-import { errorText, type Logger, type Timer, WorkQueue } from "#base";
+import { errorText, type Logger, NODE_CLOCK, type Timer, WorkQueue } from "#base";
 import { parseMemberUrl, type Tracing } from "#config";
-import { type ClientConnection, dial, NODE_CLOCK } from "#rpc";
+import { type ClientConnection, dial } from "#rpc";
 import { attribute, EXPORT_PATH, encodeExport, encodeSpan, readRejectedSpans, type Span } from "./otlp.js";
 
 /** The capacity of the queue. A full batch is about 1 MB, and collectors accept 4 MB by default. */

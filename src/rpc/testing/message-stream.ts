@@ -4,9 +4,9 @@
 
 import { copyBytes, Ring } from "#base";
 import { StatusCode } from "#proto";
-import { type CallStatus, RpcStatusError } from "../call-status.js";
-import type { ClientCall, ClientObserver } from "../client-call.js";
-import type { ClientConnection } from "../client-connection.js";
+import { type CallStatus, RpcStatusError } from "../grpc/call-status.js";
+import type { ClientCall, ClientObserver } from "../grpc/client-call.js";
+import type { ClientConnection } from "../grpc/client-connection.js";
 
 /** With this many unread messages, flow control pauses the server. */
 const HOLD_MESSAGES = 64;

@@ -4,10 +4,10 @@
 import { createHash } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { type Clock, EMPTY_BYTES } from "#base";
+import { type Clock, EMPTY_BYTES, NODE_CLOCK } from "#base";
 import { Lane } from "#fairness";
 import { rpcpb } from "#proto";
-import { type CallObserver, NODE_CLOCK } from "#rpc";
+import type { CallObserver } from "#rpc";
 import { MemoryDisk } from "#storage";
 import { SNAPSHOTS_AT_ONCE } from "../limits.js";
 import { Life } from "../testkit.js";

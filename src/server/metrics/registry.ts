@@ -6,7 +6,7 @@
 // fifty scrapers do not delay requests.
 
 import type { Histogram } from "#base";
-import { NODE_CLOCK } from "#rpc";
+import { NODE_CLOCK } from "#base";
 
 export type LabelValues = Readonly<Record<string, string>>;
 

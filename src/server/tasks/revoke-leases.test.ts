@@ -4,10 +4,10 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { ANONYMOUS } from "#auth";
 import type { Clock, Timer } from "#base";
+import { NODE_CLOCK } from "#base";
 import { Lessor } from "#lease";
 import { ErrNoLeader, messageBytes, Operation, rpcpb } from "#proto";
 import type { Replica } from "#replica";
-import { NODE_CLOCK } from "#rpc";
 import { MemoryDisk } from "#storage";
 import { ManualClock, MemoryBuckets, until } from "#testing";
 import { environmentOf } from "../../replica/testkit.js";

@@ -1,13 +1,12 @@
 // `etcdctl certificates`, which creates, renews and rotates CAs and the certificates of members and clients,
 // as files in a directory. It never contacts a member. This file defines the subcommands, and
-// ../certificates/directory.ts implements them.
+// ca/directory.ts implements them.
 
+import { CERTIFICATE_DAYS, CertificateDirectory, type Found, hostsOf } from "#ca";
 import type { Holder } from "#certificates";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
-import { CERTIFICATE_DAYS, CertificateDirectory, type Found } from "../certificates/directory.js";
-import { hostsOf } from "../certificates/hosts.js";
 import type { Context, CtlCommand } from "../context.js";
 
 const AUTHORITY_DAYS = 3650;

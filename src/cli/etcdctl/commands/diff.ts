@@ -11,9 +11,8 @@ import { quoteBytes } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
 import { exitOnFailure } from "../failure.js";
+import { pastKeys, SOURCE_FLAGS } from "../past.js";
 import { type KeySum, keysInSnapshot, sumOf } from "../snapshot-keys.js";
-import { pastKeys } from "../undo/keys-at.js";
-import { SOURCE_FLAGS } from "../undo/past.js";
 
 export const DIFF: CtlCommand = {
   args: "[options] <prefix> [other prefix]",

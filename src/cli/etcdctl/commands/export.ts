@@ -8,8 +8,7 @@ import { flag } from "../../flags/index.js";
 import { pointOrLatest } from "../../flags/points.js";
 import type { Context, CtlCommand } from "../context.js";
 import { lineOf } from "../entries.js";
-import { pastKeys } from "../undo/keys-at.js";
-import { SOURCE_FLAGS } from "../undo/past.js";
+import { pastKeys, SOURCE_FLAGS } from "../past.js";
 
 export const EXPORT: CtlCommand = {
   args: "[options] [prefix]",

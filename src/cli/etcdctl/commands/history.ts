@@ -3,21 +3,21 @@
 
 import type { BackupReader, Beginning, RestorePoint } from "#backup";
 import { formatTime } from "#base";
+import {
+  type Change,
+  type Checked,
+  type Gap,
+  type Past,
+  type Point,
+  readingBackups,
+  type Selection,
+} from "#undo";
 import { badArgs, ExitCode, ExitError, orExit } from "../../command/command.js";
-import { type Point, pointFlags, pointOf, TIMES_HELP } from "../../flags/points.js";
+import { pointFlags, pointOf, TIMES_HELP } from "../../flags/points.js";
 import { quoteBytes, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { fieldOf } from "../entries.js";
-import type { Change, Gap } from "../undo/cluster-history.js";
-import {
-  type Checked,
-  openBackupsOf,
-  Past,
-  quietClient,
-  readingBackups,
-  SOURCE_FLAGS,
-} from "../undo/past.js";
-import { SELECTION_FLAGS, type Selection, selectionOf } from "../undo/selection.js";
+import { openBackupsOf, pastOf, quietClient, SELECTION_FLAGS, SOURCE_FLAGS, selectionOf } from "../past.js";
 
 const EARLIER_SHOWN = 5;
 
@@ -48,7 +48,7 @@ async function history(context: Context): Promise<undefined> {
   const [since, until] = [pointOf(flags, "since"), pointOf(flags, "until")];
   const isJson = await context.wantsJson();
   const from = flags.text("from");
-  const past = new Past(context, await quietClient(context), selection);
+  const past = pastOf(context, await quietClient(context), selection);
   let changes: AsyncIterable<Change | Gap>;
   try {
     changes = await changesOf(past, since, until, context);

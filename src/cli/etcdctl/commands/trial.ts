@@ -2,8 +2,7 @@
 // #trial does the work. This file has the flags, the signals, the output and the exit code.
 
 import { dirname } from "node:path";
-import { errorText } from "#base";
-import { NODE_CLOCK } from "#rpc";
+import { errorText, NODE_CLOCK } from "#base";
 import { dataDirPaths, NodeDisk, useNativeCrc32c } from "#storage";
 import { connectTo, progressText, type Report, reportText, Trial, TrialError, Workspace } from "#trial";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";

@@ -1,16 +1,14 @@
 // `etcdctl undo`, which brings a prefix back to an earlier state while the cluster serves. It shows a plan
-// (../undo/plan.ts), asks for confirmation, and writes the plan in guarded transactions (../undo/writer.ts).
+// (undo/plan.ts), asks for confirmation, and writes the plan in guarded transactions (undo/writer.ts).
 
 import { EtcdError } from "#client";
+import { prepare, type Request, UndoWriter } from "#undo";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import { pointFlags, pointOf, TIMES_HELP } from "../../flags/points.js";
 import type { Context, CtlCommand } from "../context.js";
-import { Past, quietClient, SOURCE_FLAGS } from "../undo/past.js";
-import { prepare, type Request } from "../undo/prepare.js";
-import { planJson, planText, resultJson, resultText } from "../undo/report.js";
-import { SELECTION_FLAGS, selectionOf } from "../undo/selection.js";
-import { UndoWriter } from "../undo/writer.js";
+import { pastOf, quietClient, SELECTION_FLAGS, SOURCE_FLAGS, selectionOf } from "../past.js";
+import { planJson, planText, resultJson, resultText } from "../undo-report.js";
 
 export const UNDO: CtlCommand = {
   args: "[options] <prefix>",
@@ -49,7 +47,7 @@ async function undo(context: Context): Promise<undefined> {
   const request = requestOf(context);
   const isJson = await context.wantsJson();
   const client = await quietClient(context);
-  const prepared = await prepare(new Past(context, client, selection), client, context.timeout, request);
+  const prepared = await prepare(pastOf(context, client, selection), client, context.timeout, request);
   streams.out(isJson ? `${JSON.stringify(planJson(prepared))}\n` : planText(prepared, flags.text("from")));
   const { writes } = prepared.plan;
   if (flags.bool("dry-run") || writes.length === 0) return;

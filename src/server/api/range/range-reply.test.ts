@@ -3,9 +3,9 @@
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { concatBytes, copyBytes, utf8, utf8Text } from "#base";
+import { concatBytes, copyBytes, NODE_CLOCK, utf8, utf8Text } from "#base";
 import { messageBytes, Operation, rpcpb } from "#proto";
-import { type CallObserver, NODE_CLOCK } from "#rpc";
+import type { CallObserver } from "#rpc";
 import { MemoryDisk } from "#storage";
 import { until } from "#testing";
 import { Life } from "../../testkit.js";

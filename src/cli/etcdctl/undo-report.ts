@@ -1,0 +1,131 @@
+// Formats the plan and the result of `etcdctl undo`. Keys are data that other users control, so they are
+// always quoted, and values are never printed.
+
+import { formatTime, rawBytes } from "#base";
+import type { Plan, Prepared, Step, UndoWriter } from "#undo";
+import { hexId, quoteBytes } from "../print/index.js";
+import { fieldOf } from "./entries.js";
+
+export function planText(prepared: Prepared, location: string): string {
+  const { plan, target, asked, until, isAssumed, revision, gaps } = prepared;
+  const source = target.backups === undefined ? "the cluster's history" : `the backups in ${location}`;
+  const reached = target.timeMs === undefined ? "" : ` (${formatTime(target.timeMs)})`;
+  const understood = asked !== "newest" && "timeMs" in asked ? `${formatTime(asked.timeMs)}, which is ` : "";
+  const lines = [
+    `Going back to ${understood}revision ${target.revision}${reached}, from ${source}.`,
+    `The cluster is at revision ${revision}. A key that was written after revision ${until} is a conflict.`,
+    ...(isAssumed
+      ? [`Revision ${until} is taken as the mistake, because it is the first to change these keys.`]
+      : []),
+    ...gaps.map(
+      ({ after, upTo }) =>
+        `The single changes of revisions ${after + 1} to ${upTo} are unknown.` +
+        (until > after || until === target.revision
+          ? " A key that one of them deleted is created again."
+          : ""),
+    ),
+    "",
+    ...plan.writes.map((step) =>
+      lineOf(step.action, step, step.changedAt > until ? laterChange(step, gaps) : ""),
+    ),
+    ...plan.conflicts.map((step) =>
+      lineOf("conflict", step, `${CONFLICTS[step.action]} ${whenOf(step, gaps)}`),
+    ),
+    ...plan.leaseGone.map(leaseGoneLine),
+    summaryOf(plan),
+  ];
+  const revived = plan.writes.filter(({ action, changedAt }) => action === "create" && changedAt > until);
+  if (revived.length > 0) {
+    lines.push(
+      `Check the keys that were deleted after revision ${until}: this plan creates ${revived.length} of them again. With --until-revision ${until}, they are conflicts.`,
+    );
+  }
+  if (plan.conflicts.length > 0) {
+    const [first, last] = [plan.conflicts[0].changedAt, plan.conflicts[plan.conflicts.length - 1].changedAt];
+    const some = first === last ? "" : `, and --until-revision ${first} only the earliest`;
+    lines.push(`Conflicts stay as they are. --until-revision ${last} includes all of them${some}.`);
+  }
+  return `${lines.join("\n")}\n`;
+}
+
+const CONFLICTS = { create: "deleted", change: "changed", delete: "written" } as const;
+
+function laterChange(step: Step, gaps: Prepared["gaps"]): string {
+  return step.action === "create" ? `deleted later, ${whenOf(step, gaps)}` : "overwrites a conflict";
+}
+
+function whenOf({ action, changedAt }: Step, gaps: Prepared["gaps"]): string {
+  const isInGap = action === "create" && gaps.some(({ upTo }) => upTo === changedAt);
+  return `${isInGap ? "by" : "at"} revision ${changedAt}`;
+}
+
+function summaryOf({ writes, conflicts, leaseGone }: Plan): string {
+  const count = (action: Step["action"]): number => writes.filter((step) => step.action === action).length;
+  return `Plan: ${count("create")} to create, ${count("change")} to change, ${count("delete")} to delete; ${conflicts.length} in conflict, ${leaseGone.length} whose lease is gone.`;
+}
+
+function lineOf(label: string, { key }: Step, note: string): string {
+  return `${label.padEnd(9)} ${quoteBytes(key)}${note && `  (${note})`}`;
+}
+
+function leaseGoneLine(step: Step): string {
+  return lineOf("left out", step, `its lease ${hexId(step.wanted?.lease ?? 0n)} is gone`);
+}
+
+export function planJson({ plan, target, until, revision, gaps }: Prepared): object {
+  return {
+    target_revision: target.revision,
+    target_time: target.timeMs === undefined ? undefined : formatTime(target.timeMs),
+    source: target.backups === undefined ? "cluster" : "backups",
+    until_revision: until,
+    revision,
+    gaps: gaps.map(({ after, upTo }) => ({ first: after + 1, last: upTo })),
+    writes: plan.writes.map(stepJson),
+    conflicts: plan.conflicts.map(stepJson),
+    lease_gone: plan.leaseGone.map(stepJson),
+  };
+}
+
+function stepJson({ action, key, changedAt }: Step): object {
+  return { action, ...fieldOf("key", key), changed_at: changedAt || undefined };
+}
+
+/** @param command the words of this undo's command that select the keys */
+export function resultText(writer: UndoWriter, planned: number, command: readonly string[]): string {
+  const lines = [
+    ...writer.overtaken.map((step) => lineOf("conflict", step, "changed after the plan was made")),
+    ...writer.leaseGone.map(leaseGoneLine),
+    ...writer.rejected.map(({ step, reason }) => lineOf("left out", step, reason)),
+    `Wrote ${writer.written.length} of ${planned} keys.`,
+  ];
+  if (writer.last > writer.before) {
+    lines.push(`To undo this undo: ${reverseCommand(writer, command)}`);
+    if (writer.last - writer.before > writer.transactions)
+      lines.push("Other clients may have written between these revisions, so check that command's plan.");
+  }
+  return `${lines.join("\n")}\n`;
+}
+
+export function resultJson(writer: UndoWriter, command: readonly string[]): object {
+  return {
+    written: writer.written.length,
+    conflicts: writer.overtaken.map(stepJson),
+    lease_gone: writer.leaseGone.map(stepJson),
+    rejected: writer.rejected.map(({ step, reason }) => ({ ...stepJson(step), reason })),
+    undo: writer.last > writer.before ? reverseCommand(writer, command) : undefined,
+  };
+}
+
+function reverseCommand({ before, last }: UndoWriter, command: readonly string[]): string {
+  return `etcdctl undo --to-revision ${before} --until-revision ${last} ${command.map(shellWord).join(" ")}`;
+}
+
+/** Quotes a word for bash and zsh, in printable ASCII. */
+export function shellWord(word: string): string {
+  if (/^[\w%+,./:@-]+$/.test(word)) return word;
+  if (/^[ -&(-~]*$/.test(word)) return `'${word}'`;
+  const escaped = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`;
+  return `$'${Buffer.from(rawBytes(word))
+    .toString("latin1")
+    .replace(/[^ -~]|['\\!]/g, escaped)}'`;
+}

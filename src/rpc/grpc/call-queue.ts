@@ -1,0 +1,121 @@
+// Queues the fully received calls of one connection until their handlers may run. Each connection may have
+// only a bounded number and total size of calls in flight, meaning dispatched but not yet responded to; its
+// other calls wait here.
+//
+// A client that floods the server therefore fills only its own connections' queues. The memory of the calls
+// is counted in budgets that all clients share (fairness/stock.ts).
+
+import { copyBytes, isAlone, Ring } from "#base";
+import { type Account, Holding } from "#fairness";
+import { BUDGETS } from "../budgets.js";
+import type { ConnectionGroup } from "../http2/connection-group.js";
+import type { CallMeter } from "./call-meter.js";
+
+/** The part of `ServerCall` that the queue uses. */
+interface QueuedCall {
+  pending: Uint8Array | undefined;
+  readonly messageBytes: number;
+  readonly ended: boolean;
+  readonly method: { readonly isUrgent: boolean };
+  readonly meter: CallMeter | undefined;
+  dispatch(): void;
+}
+
+export class CallQueue {
+  readonly calls = new Ring<QueuedCall>(4);
+  /** The urgent calls in the chunk that is being read, which overtake `calls`. */
+  urgent: QueuedCall[] = [];
+  /** The total size of the queued messages, and how many calls at the front have their own copy of theirs. */
+  private bytes = 0;
+  private owned = 0;
+  /** The number of calls in flight, and the total size of their messages. */
+  private callsInFlight = 0;
+  private bytesInFlight = 0;
+  private urgentInFlight = 0;
+
+  /** While true, the connection is not read and its flow-control window is not replenished. */
+  isFull = false;
+
+  /** The connection's part of the memory of all requests, and of those in flight. */
+  readonly memory: Holding;
+  private readonly inFlight: Holding;
+
+  constructor(group: ConnectionGroup, connection: { readonly account: Account }) {
+    this.memory = new Holding(group.requests, connection);
+    this.inFlight = new Holding(group.inFlight, connection);
+  }
+
+  /** Whether another call may be dispatched. It always may if none is in flight. */
+  get hasRoom(): boolean {
+    return (
+      this.callsInFlight < BUDGETS.callsInFlight &&
+      this.bytesInFlight < BUDGETS.callBytesInFlight &&
+      this.inFlight.admits(0)
+    );
+  }
+
+  /** Whether there is memory to queue the call. */
+  accepts(call: QueuedCall): boolean {
+    return this.memory.admits(memoryOf(call)) || (call.method.isUrgent && this.mayOvertake(call));
+  }
+
+  /** Drops the queued calls of a closed connection. */
+  clear(): void {
+    while (this.calls.length > 0) this.shift();
+  }
+
+  push(call: QueuedCall): void {
+    if (call.method.isUrgent && this.mayOvertake(call)) this.urgent.push(call);
+    else this.append(call);
+  }
+
+  /** Urgent calls have a small allowance of their own. Beyond it, they queue like any other call. */
+  private mayOvertake({ messageBytes }: QueuedCall): boolean {
+    if (messageBytes > BUDGETS.urgentCallBytes) return false;
+    return this.urgentInFlight + this.urgent.length < BUDGETS.urgentCalls;
+  }
+
+  /** Puts a call at the end of the queue, even if it is urgent. */
+  append(call: QueuedCall): void {
+    this.calls.push(call);
+    this.bytes += call.messageBytes;
+    this.memory.add(memoryOf(call));
+    this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
+  }
+
+  /** Removes and returns the next call that has not been cancelled. */
+  shift(): QueuedCall | undefined {
+    for (;;) {
+      const call = this.calls.shift();
+      if (call === undefined) return undefined;
+      if (this.owned > 0) this.owned--;
+      this.bytes -= call.messageBytes;
+      this.memory.add(-memoryOf(call));
+      this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
+      if (call.pending !== undefined && !call.ended) return call;
+    }
+  }
+
+  /**
+   * Copies the queued messages that are views of the chunk just read, so that they do not pin it in memory.
+   */
+  ownMessages(): void {
+    for (; this.owned < this.calls.length; this.owned++) {
+      const call = this.calls.peek(this.owned)!;
+      if (call.pending !== undefined && !isAlone(call.pending)) call.pending = copyBytes(call.pending);
+    }
+  }
+
+  /** Counts a call as dispatched (`by` is 1) or as finished (`by` is -1). */
+  countInFlight(by: 1 | -1, call: QueuedCall): void {
+    if (call.method.isUrgent) this.urgentInFlight += by;
+    this.callsInFlight += by;
+    this.bytesInFlight += by * call.messageBytes;
+    this.memory.add(by * memoryOf(call));
+    this.inFlight.add(by * memoryOf(call));
+  }
+}
+
+function memoryOf({ messageBytes }: QueuedCall): number {
+  return messageBytes + BUDGETS.callOverheadBytes;
+}

@@ -1,0 +1,253 @@
+// An HTTP/2 stream that carries gRPC messages; it is the base class of client and server calls. It extracts
+// messages from DATA frames and writes messages as DATA frames, in this format (gRPC over HTTP/2,
+// "Length-Prefixed-Message"):
+//
+//   offset  size  field
+//        0     1  compressed: 0 or 1
+//        1     4  length of the message, big-endian
+//        5     n  the message
+//
+// A message that lies entirely within one frame is passed on as a view of the socket's chunk. Only a message
+// that spans frames is copied, into a PartialMessage. Its length is checked against the limit before any
+// memory is allocated.
+
+import { allocateWithHeadroom, copyInto, EMPTY_BYTES, readUint32, writeUint32 } from "#base";
+import { StatusCode } from "#proto";
+import { BUDGETS } from "../budgets.js";
+import type { Http2Connection } from "../http2/connection.js";
+import { Http2Stream } from "../http2/stream.js";
+import { gunzipMessage } from "./gunzip.js";
+
+/** Bodies of at least this size are queued without a copy. */
+const KEPT_BODY_BYTES = 8 * 1024;
+
+export abstract class GrpcStream extends Http2Stream {
+  /** The number of complete messages received. */
+  messagesReceived = 0;
+  /** The call has ended for its owner. Further messages are dropped, and nothing can be sent. */
+  ended = false;
+  /** The peer's grpc-encoding, which applies to the messages that it flags as compressed. */
+  protected encoding = "";
+  /** The message that has been received only in part. */
+  partial: PartialMessage | undefined = undefined;
+
+  constructor(
+    private readonly connection: Http2Connection,
+    id: number,
+    private readonly maxReceiveBytes: number,
+  ) {
+    super(id);
+  }
+
+  /** Receives a complete, decompressed message. The view is valid only until this method returns. */
+  protected abstract onMessage(message: Uint8Array): void;
+  /** Called when the peer violates the gRPC protocol or a limit. The call must end with this status. */
+  protected abstract onFault(code: StatusCode, text: string): void;
+
+  /** False while the peer does not read this stream's output. The receive window is not replenished then. */
+  protected get replenishes(): boolean {
+    return this.queuedBytes < BUDGETS.streamQueueHighBytes;
+  }
+
+  override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
+    let pos = start;
+    if (this.partial !== undefined) pos = this.continuePartial(buf, start, end, this.partial);
+    while (this.partial === undefined && end - pos >= MESSAGE_PREFIX_BYTES && !this.ended) {
+      const length = readUint32(buf, pos + 1);
+      if (length > this.maxReceiveBytes || length > end - pos - MESSAGE_PREFIX_BYTES) break;
+      const message = new Uint8Array(buf.buffer, buf.byteOffset + pos + MESSAGE_PREFIX_BYTES, length);
+      this.deliver(buf[pos], message);
+      pos += MESSAGE_PREFIX_BYTES + length;
+    }
+    if (pos < end && !this.ended) {
+      this.partial = new PartialMessage(this.connection.group.second);
+      this.continuePartial(buf, pos, end, this.partial);
+    }
+    if (last) this.receiveEnd();
+    else if (this.replenishes) this.connection.replenishStreamWindow(this);
+  }
+
+  override onForgotten(): void {
+    this.dropPartial();
+  }
+
+  /** Frees the memory of the partial message. */
+  protected dropPartial(): void {
+    if (this.partial === undefined) return;
+    this.connection.countAssembly(-this.partial.counted);
+    this.partial = undefined;
+  }
+
+  /** Appends bytes to the partial message, and returns the offset after those that it used. */
+  private continuePartial(buf: Buffer, start: number, end: number, partial: PartialMessage): number {
+    if (partial.outgrows(end - start) && !this.mayAssemble(partial.need)) {
+      this.onCrowded();
+      return end;
+    }
+    let pos = partial.append(buf, start, end);
+    if (!partial.bodyExpected && partial.length === MESSAGE_PREFIX_BYTES) {
+      const length = readUint32(partial.bytes, 1);
+      if (length > this.maxReceiveBytes) {
+        const sizes = `${length} vs. ${this.maxReceiveBytes}`;
+        this.failReceive(`grpc: received message larger than max (${sizes})`);
+        return end;
+      }
+      partial.expectBody(length);
+      pos = partial.append(buf, pos, end);
+    }
+    if (partial.bodyExpected && partial.length === partial.need) {
+      this.dropPartial();
+      this.deliver(partial.bytes[0], partial.bytes.subarray(MESSAGE_PREFIX_BYTES, partial.length));
+      return pos;
+    }
+    const grown = partial.bytes.length - partial.counted;
+    partial.counted += grown;
+    if (this.connection.countAssembly(grown)) return pos;
+    this.onCrowded();
+    return end;
+  }
+
+  /** Whether the buffer of a partial message of this size may grow. */
+  protected mayAssemble(_bytes: number): boolean {
+    return true;
+  }
+
+  /** Called when the peer's partial messages exceed the memory limit. */
+  protected onCrowded(): void {
+    this.failReceive("grpc: too many bytes of unfinished messages");
+  }
+
+  private failReceive(text: string): void {
+    this.dropPartial();
+    this.onFault(StatusCode.ResourceExhausted, text);
+  }
+
+  private deliver(flag: number, received: Uint8Array): void {
+    const message = flag === 0 ? received : this.decompress(received);
+    if (message === undefined) return;
+    const { abuse, group } = this.connection;
+    this.messagesReceived++;
+    group.counters.messageBytesReceived += message.length;
+    abuse.units++;
+    this.onMessage(message);
+  }
+
+  /** Decompresses a message. Returns undefined if that has failed the call or closed the connection. */
+  private decompress(packed: Uint8Array): Uint8Array | undefined {
+    const message = gunzipMessage(packed, this.encoding, this.maxReceiveBytes);
+    const isRejected = !(message instanceof Uint8Array);
+    const bytes = isRejected ? this.maxReceiveBytes : message.length;
+    if (!this.connection.chargeInflation(packed.length, bytes)) return undefined;
+    if (!isRejected) return message;
+    this.onFault(message.code, message.message);
+    return undefined;
+  }
+
+  /**
+   * Writes `head[start, end)` followed by `body` as one message, and queues what flow control holds back.
+   * `head` is copied, but `body` may be retained.
+   */
+  protected writeMessage(head: Uint8Array, start: number, end: number, body = EMPTY_BYTES): void {
+    const { sender } = this.connection;
+    const total = MESSAGE_PREFIX_BYTES + end - start + body.length;
+    if (!this.hasQueued && total <= sender.sendable(this)) {
+      const at = sender.openData(this, total, 0);
+      const { buf } = sender.out;
+      const bodyAt = at + MESSAGE_PREFIX_BYTES + end - start;
+      writePrefix(buf, at, end - start + body.length);
+      copyInto(buf, at + MESSAGE_PREFIX_BYTES, head, start, end);
+      if (body.length > 0) copyInto(buf, bodyAt, body, 0, body.length);
+    } else this.writeInParts(head, start, end, body);
+    this.connection.touch();
+  }
+
+  /** Writes the prefix of a message whose `size` bytes follow through `writeBytes`. */
+  protected writePrefix(size: number): void {
+    const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES);
+    writePrefix(prefix, 0, size);
+    this.connection.sender.sendInParts(this, prefix, EMPTY_BYTES, false);
+    this.connection.touch();
+  }
+
+  /** Continues a message that `writePrefix` has begun. What flow control holds back is copied and queued. */
+  protected writeBytes(bytes: Uint8Array, start: number, end: number): void {
+    const view = new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
+    this.connection.sender.sendInParts(this, EMPTY_BYTES, view, false);
+  }
+
+  /** Writes a message that does not fit into one frame, or that has to wait behind queued output. */
+  private writeInParts(head: Uint8Array, start: number, end: number, body: Uint8Array): void {
+    const { sender } = this.connection;
+    const size = end - start + body.length;
+    if (body.length === 0) {
+      const prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
+      writePrefix(prefix, 0, size);
+      const message = new Uint8Array(head.buffer, head.byteOffset + start, size);
+      return sender.sendInParts(this, prefix, message, false);
+    }
+    const lead = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES + end - start);
+    writePrefix(lead, 0, size);
+    copyInto(lead, MESSAGE_PREFIX_BYTES, head, start, end);
+    // A short body is copied, because it may be a view that would pin a large buffer in memory.
+    sender.sendInParts(this, lead, body, body.length >= KEPT_BODY_BYTES);
+  }
+}
+
+function writePrefix(out: Uint8Array, at: number, size: number): void {
+  out[at] = 0;
+  writeUint32(out, at + 1, size);
+}
+
+// A PartialMessage assembles a length-prefixed gRPC message that spans frames. Its buffer grows with the
+// bytes that have arrived, up to the declared length, so a false length alone costs no memory.
+
+/** The compressed flag (1 byte) and the length (4 bytes). */
+export const MESSAGE_PREFIX_BYTES = 5;
+
+/** The buffer's growth factor. With a smaller one, a message of 1 MB would be copied once more. */
+const GROWTH = 64;
+
+export class PartialMessage {
+  /** The prefix and as much of the body as has arrived. */
+  bytes = Buffer.allocUnsafeSlow(MESSAGE_PREFIX_BYTES);
+  length = 0;
+  /** The length of prefix and body, or of the prefix alone until `expectBody` is called. */
+  need = MESSAGE_PREFIX_BYTES;
+  bodyExpected = false;
+  /** How many bytes the owner has counted against the memory limits. */
+  counted = 0;
+
+  /** @param startedAt the second in which its first byte arrived */
+  constructor(readonly startedAt: number) {}
+
+  expectBody(bytes: number): void {
+    this.bodyExpected = true;
+    this.need = MESSAGE_PREFIX_BYTES + bytes;
+  }
+
+  /** Whether appending this many bytes would allocate a larger buffer. */
+  outgrows(count: number): boolean {
+    return Math.min(this.need, this.length + count) > this.bytes.length;
+  }
+
+  /** Appends bytes until `need` is reached, and returns the offset after those that it used. */
+  append(buf: Buffer, start: number, end: number): number {
+    const count = Math.min(this.need - this.length, end - start);
+    const newLength = this.length + count;
+    if (newLength > this.bytes.length) this.grow(newLength);
+    buf.copy(this.bytes, this.length, start, start + count);
+    this.length = newLength;
+    return start + count;
+  }
+
+  private grow(newLength: number): void {
+    const size = Math.min(
+      this.need,
+      Math.max(newLength, this.bytes.length * GROWTH, BUDGETS.assemblyFirstBytes),
+    );
+    const grown =
+      size > BUDGETS.assemblyFirstBytes ? allocateWithHeadroom(size) : Buffer.allocUnsafeSlow(size);
+    this.bytes.copy(grown, 0, 0, this.length);
+    this.bytes = grown;
+  }
+}

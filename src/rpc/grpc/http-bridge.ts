@@ -1,0 +1,183 @@
+// Serves HTTP/2 requests that are not gRPC. A client that offers h2 on a TLS port gets h2, and may then
+// request /version or the JSON gateway. Each such stream is translated into an HTTP/1.1 request to the port's
+// HTTP server, over an in-memory connection, so those endpoints only need to be implemented for HTTP/1.1.
+//
+// Backpressure works end to end: the client's window is replenished only when the HTTP server has read the
+// body, and a response is paused while the client does not read it.
+
+import { type ClientRequest, type Server as HttpServer, type IncomingMessage, request } from "node:http";
+import { type Duplex, duplexPair } from "node:stream";
+import type { TLSSocket } from "node:tls";
+import { BUDGETS } from "../budgets.js";
+import type { Http2Connection } from "../http2/connection.js";
+import { writeHeaders } from "../http2/frame-writer.js";
+import { FieldKind } from "../http2/header-field.js";
+import { type HeaderPair, literalBlock } from "../http2/hpack-encoder.js";
+import { ErrorCode } from "../http2/protocol.js";
+import { Http2Stream } from "../http2/stream.js";
+import type { RequestHead } from "./request-head.js";
+
+/** The connection-specific response headers, which HTTP/2 forbids. */
+const DROPPED = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
+const BAD_GATEWAY = literalBlock([[":status", "502"]]);
+
+/** Whether the request can be expressed in HTTP/1.1, which allows fewer methods and paths. */
+export function isBridgeable(head: RequestHead): boolean {
+  return METHOD.test(head.method) && head.method !== "CONNECT" && PATH.test(head.path);
+}
+
+const METHOD = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
+const PATH = /^\/[\x21-\xff]*$/;
+
+export class HttpBridgeStream extends Http2Stream {
+  private readonly outgoing: ClientRequest;
+  private incoming: IncomingMessage | undefined = undefined;
+  private inputPaused = false;
+
+  constructor(
+    private readonly connection: Http2Connection & { countHead(head: RequestHead, by: 1 | -1): number },
+    id: number,
+    private readonly head: RequestHead,
+    hasBody: boolean,
+    http: HttpServer,
+  ) {
+    super(id);
+    this.contentLeft = head.contentLength;
+    const [near, far] = tiedPair(connection.socket);
+    http.emit("connection", far);
+    this.outgoing = request({
+      createConnection: () => near,
+      method: head.method,
+      path: head.path,
+      headers: requestHeaders(head, hasBody),
+      setHost: false,
+    });
+    this.outgoing.on("response", (response) => this.onResponse(response));
+    this.outgoing.on("drain", () => {
+      this.inputPaused = false;
+      connection.replenishStreamWindow(this);
+    });
+    this.outgoing.on("error", () => this.onFailure());
+  }
+
+  override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
+    // Request data that arrives after the response has ended is dropped.
+    if (this.localClosed) this.inputPaused = false;
+    else if (end > start && !this.outgoing.write(Buffer.from(buf.subarray(start, end))))
+      this.inputPaused = true;
+    if (last) this.receiveEnd();
+    else if (!this.inputPaused) this.connection.replenishStreamWindow(this);
+  }
+
+  override receiveEnd(): void {
+    if (!this.localClosed) this.outgoing.end();
+    else if (!this.hasQueued) this.connection.forget(this);
+  }
+
+  override receiveReset(): void {
+    this.outgoing.destroy();
+    this.incoming?.destroy();
+  }
+
+  override onForgotten(): void {
+    this.connection.countHead(this.head, -1);
+  }
+
+  override onDrained(): void {
+    this.incoming?.resume();
+  }
+
+  override onSent(): void {
+    if (this.closed || !this.localClosed) return;
+    this.outgoing.destroy();
+    if (this.remoteClosed) return this.connection.forget(this);
+    // The response ended before the request. Common versions of curl discard a response that comes with a
+    // reset, so the rest of the request body gets some time to arrive first.
+    const { deadlines, clock } = this.connection.group;
+    deadlines.arm(this, clock.now() + BUDGETS.answeredBodyMs);
+    this.connection.replenishStreamWindow(this);
+  }
+
+  override onDeadline(): void {
+    this.connection.resetStream(this, ErrorCode.NoError);
+  }
+
+  private onResponse(response: IncomingMessage): void {
+    if (this.closed) return;
+    this.incoming = response;
+    const fields: HeaderPair[] = [[":status", String(response.statusCode ?? 502)]];
+    for (let i = 0; i + 1 < response.rawHeaders.length; i += 2) {
+      const name = response.rawHeaders[i].toLowerCase();
+      if (!DROPPED.has(name)) fields.push([name, response.rawHeaders[i + 1]]);
+    }
+    writeHeaders(this.connection.out, this.id, literalBlock(fields), false);
+    response.on("data", (chunk: Buffer) => this.onResponseData(response, chunk));
+    response.on("end", () => this.end());
+    response.on("error", () => this.onFailure());
+    this.connection.touch();
+  }
+
+  private onResponseData(response: IncomingMessage, chunk: Buffer): void {
+    if (this.closed) return;
+    this.connection.sender.enqueue(this, chunk);
+    if (this.queuedBytes >= BUDGETS.streamQueueHighBytes) {
+      this.owesDrain = true;
+      response.pause();
+    }
+    this.connection.touch();
+  }
+
+  private end(): void {
+    if (this.closed || this.localClosed) return;
+    this.localClosed = true;
+    this.connection.sender.end(this, "end-data");
+    this.connection.touch();
+  }
+
+  /**
+   * Handles an early close by the HTTP server: responds with 502, or resets the stream if headers were sent.
+   */
+  private onFailure(): void {
+    if (this.closed || this.localClosed) return;
+    if (this.incoming !== undefined) return this.connection.resetStream(this, ErrorCode.InternalError);
+    this.localClosed = true;
+    this.connection.sender.end(this, BAD_GATEWAY);
+    this.connection.touch();
+  }
+}
+
+/**
+ * Creates an in-memory connection between a client and an HTTP server. Unlike with `duplexPair` alone,
+ * destroying one end destroys the other.
+ * @param client the real socket, whose address and certificate the far end reports to the HTTP endpoints
+ */
+export function tiedPair(client: Duplex): [near: Duplex, far: Duplex] {
+  const [near, far] = duplexPair();
+  const socket = client as Partial<TLSSocket>;
+  const { remoteAddress, remotePort, encrypted, authorized } = socket;
+  // A TLS socket that has been closed in the meantime returns `null` as its certificate.
+  const getPeerCertificate = () => socket.getPeerCertificate?.() ?? {};
+  Object.assign(far, { remoteAddress, remotePort, encrypted, authorized, getPeerCertificate });
+  near.on("close", () => far.destroy());
+  far.on("close", () => {
+    if (!far.writableFinished) near.destroy();
+  });
+  near.on("error", () => far.destroy());
+  far.on("error", () => near.destroy());
+  return [near, far];
+}
+
+/** Returns alternating names and values, which is the form that node:http accepts. */
+function requestHeaders(head: RequestHead, hasBody: boolean): string[] {
+  const headers: string[] = [];
+  let host = head.authority;
+  for (const field of head.metadata.fields) {
+    if (field.kind === FieldKind.Host) host ||= field.value;
+    else if (!field.name.startsWith(":") && field.kind !== FieldKind.Te)
+      headers.push(field.name, field.value);
+  }
+  headers.push("host", host);
+  // A body must always have a length or be chunked. Otherwise its bytes could smuggle in another request.
+  if (hasBody && head.contentLength < 0) headers.push("transfer-encoding", "chunked");
+  return headers;
+}

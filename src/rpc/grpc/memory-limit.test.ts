@@ -1,0 +1,107 @@
+// Tests a server under a memory limit: it rejects requests that it has no memory for, and sheds output.
+
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { SILENT } from "#base";
+import { StatusCode } from "#proto";
+import { until } from "#testing";
+import { dial } from "../net/dial.js";
+import { RpcListener } from "../net/listener.js";
+import type { ClientConnection } from "./client-connection.js";
+import { RpcServer } from "./server.js";
+import type { ServerCall } from "./server-call.js";
+
+const LARGE = new Uint8Array(100_000);
+const SMALL = new Uint8Array(100);
+const REFUSED = { status: { code: StatusCode.Unavailable, unprocessed: true } };
+
+let server: RpcServer;
+let listener: RpcListener;
+let warnings: unknown[];
+let held: ServerCall[];
+let clients: ClientConnection[];
+
+beforeEach(async () => {
+  [held, clients, warnings] = [[], [], []];
+  server = new RpcServer({ logger: { ...SILENT, warn: (_text, fields) => void warnings.push(fields) } });
+  server.group.requests.limit = 250_000;
+  server.register("t.S", "Echo", "unary", (call, bytes) => call.reply(bytes));
+  server.register("t.S", "Ping", "unary", (call, bytes) => call.reply(bytes)).isUrgent = true;
+  server.register("t.S", "Hold", "unary", (call) => void held.push(call));
+  server.register("t.S", "LogIn", "unary", (call, bytes) => {
+    call.connectionSlot.account = { client: "user=light" };
+    call.reply(bytes);
+  });
+  listener = new RpcListener({ rpc: server });
+  await listener.listen({ host: "127.0.0.1", port: 0 });
+});
+
+afterEach(async () => {
+  for (const client of clients) client.close();
+  server.close();
+  await listener.close();
+  const { partial, inFlight, requests } = server.group;
+  expect([partial.bytes, inFlight.bytes, requests.bytes]).toEqual([0, 0, 0]);
+});
+
+async function open(): Promise<ClientConnection> {
+  const client = await dial({ address: { host: "127.0.0.1", port: listener.port } });
+  clients.push(client);
+  return client;
+}
+
+/** Starts calls that stay in flight, one after another. Returns their outcomes. */
+async function hold(client: ClientConnection, count: number): Promise<Promise<string>[]> {
+  const outcomes: Promise<string>[] = [];
+  for (const total = held.length + count; held.length < total; ) {
+    const before = held.length;
+    outcomes.push(
+      client.unary("/t.S/Hold", LARGE).then(
+        () => "served",
+        () => "failed",
+      ),
+    );
+    await until(() => held.length > before, "the call");
+  }
+  return outcomes;
+}
+
+test("rejects and logs the heaviest connection while memory is short, and serves the others", async () => {
+  server.group.requests.limit = 950_000;
+  const [heavy, light, other] = [await open(), await open(), await open()];
+  await other.unary("/t.S/LogIn", SMALL);
+  const outcomes = await hold(heavy, 10);
+  await expect(heavy.unary("/t.S/Echo", SMALL)).rejects.toMatchObject(REFUSED);
+  await expect(light.unary("/t.S/Echo", new Uint8Array(300_000))).rejects.toMatchObject(REFUSED);
+  expect((await light.unary("/t.S/Echo", new Uint8Array(20_000))).length).toBe(20_000);
+  expect((await other.unary("/t.S/Echo", new Uint8Array(300_000))).length).toBe(300_000);
+  expect(await heavy.unary("/t.S/Ping", SMALL)).toEqual(SMALL);
+  const warning = { client: "address=127.0.0.1", resource: "request memory" };
+  expect(warnings).toMatchObject([warning, warning]);
+  for (const call of held) call.reply(SMALL);
+  expect(await Promise.all(outcomes)).toEqual(outcomes.map(() => "served"));
+  expect((await heavy.unary("/t.S/Echo", LARGE)).length).toBe(LARGE.length);
+});
+
+test("sheds the connection with the most output, and never one without any", async () => {
+  const [most, some, idle] = [await open(), await open(), await open()];
+  const outcomes = [...(await hold(most, 1)), ...(await hold(some, 1))];
+  // Both exceed the client's flow-control window, so their rest is queued.
+  held[0].reply(new Uint8Array(3_500_000));
+  held[1].reply(new Uint8Array(2_000_000));
+  expect(server.group.shed(1)).toBe(1);
+  expect(await Promise.all(outcomes)).toEqual(["failed", "served"]);
+  expect(await some.unary("/t.S/Echo", SMALL)).toEqual(SMALL);
+  expect(server.group.shed(Number.POSITIVE_INFINITY)).toBe(0);
+  expect(await idle.unary("/t.S/Echo", SMALL)).toEqual(SMALL);
+});
+
+test("sheds a connection for its idle streams only if the streams take much memory", async () => {
+  server.group.requests.limit = Number.POSITIVE_INFINITY;
+  const idle = await open();
+  const calls = Array.from({ length: 70 }, () => idle.unary("/t.S/Hold", SMALL));
+  const outcomes = Promise.allSettled(calls);
+  await until(() => held.length === calls.length);
+  expect(server.group.shed(1, 1 << 20)).toBe(0);
+  expect(server.group.shed(1, 1 << 16)).toBe(1);
+  await outcomes;
+});

@@ -1,0 +1,554 @@
+// The server side of one gRPC call, and the types that describe a method. The HTTP/2 stream, its gRPC
+// messages and the interface for the handler are a single object, so a unary call allocates no promise and no
+// closure.
+//
+// A HEADERS frame opens the call. For unary and server-streaming methods, the handler is called with the
+// request message; for client-streaming and bidirectional methods, it is called when the call opens. The
+// handler completes the call once, with `reply`, `end` or `fail`. If the client or the transport ends the
+// call first, it is marked as `cancelled`, and anything that the handler does with it afterwards has no
+// effect.
+
+import { assert, EMPTY_BYTES, errorStack, errorText, isAlone, Panic, WireError } from "#base";
+import { messageTooLarge, type RpcError, StatusCode } from "#proto";
+import { BUDGETS } from "../budgets.js";
+import type { Http2Connection } from "../http2/connection.js";
+import { writeHeaders } from "../http2/frame-writer.js";
+import { ErrorCode } from "../http2/protocol.js";
+import type { CallAudit, CallMeter, CallOrigin, ConnectionSlot } from "./call-meter.js";
+import type { CallQueue } from "./call-queue.js";
+import { OK_TRAILERS, RESPONSE_HEADERS, statusBlock } from "./grpc-status.js";
+import { GrpcStream, MESSAGE_PREFIX_BYTES } from "./grpc-stream.js";
+import type { Metadata } from "./metadata.js";
+import type { RequestHead } from "./request-head.js";
+import type { InboxCall, StreamInbox } from "./stream-inbox.js";
+import { writeUnaryResponse } from "./unary-response.js";
+
+export type MethodKind = "unary" | "serverStream" | "clientStream" | "bidi";
+
+/** The optional callbacks of a streaming handler. A message view is valid only until the callback returns. */
+export interface CallObserver {
+  onMessage?(message: Uint8Array): void;
+  /** The client will send no more messages. */
+  onHalfClose?(): void;
+  /** The call was cancelled, its deadline expired, or the connection was lost. Nothing more can be sent. */
+  onCancel?(): void;
+  /** The send queue has drained after `send` returned false. */
+  onDrain?(): void;
+}
+
+/**
+ * Implements a method. The message view is valid only until the handler returns.
+ *
+ * - unary: gets the message, and responds with `call.reply` or `call.fail`, either at once or later.
+ * - serverStream: gets the message, and may return an observer for onCancel and onDrain.
+ * - clientStream and bidi: is called when the call opens. It returns the observer for the messages, or
+ *   undefined if it has already ended the call.
+ *
+ * Streaming handlers respond with `call.send`, and finish with `call.end` or `call.fail`.
+ */
+export type Handler =
+  | ((call: ServerCall, message: Uint8Array) => void)
+  | ((call: ServerCall, message: Uint8Array) => CallObserver | undefined);
+
+/** Is notified at the end of every call of a method. It must not throw. */
+export interface CallTimer {
+  /**
+   * @param tookMs the time from the arrival of the headers until the status was written
+   * @param text the status message
+   */
+  onHandled(call: ServerCall, code: StatusCode, tookMs: number, text: string): void;
+}
+
+/** The counters of one method, for /metrics. */
+export class MethodStats {
+  started = 0;
+  messagesReceived = 0;
+  messagesSent = 0;
+  /** The number of finished calls, indexed by status code. */
+  readonly handled: number[] = new Array(17).fill(0);
+}
+
+export class Method {
+  /** "/service/name", as in :path. */
+  readonly path: string;
+  /**
+   * True if the handler is called with the request message, and false if it is called when the call opens.
+   */
+  readonly takesOneMessage: boolean;
+  /** Whether the method's calls count against their connection's `callsInFlight`. */
+  readonly isBounded: boolean;
+  /** Whether the method's calls overtake those in their connection's queue. */
+  isUrgent = false;
+  readonly stats = new MethodStats();
+  /** Set by the metrics to measure the latency of calls. */
+  timer: CallTimer | undefined = undefined;
+  constructor(
+    readonly service: string,
+    readonly name: string,
+    readonly kind: MethodKind,
+    readonly handler: Handler,
+    waitsForOthers: boolean,
+  ) {
+    this.path = `/${service}/${name}`;
+    this.takesOneMessage = kind === "unary" || kind === "serverStream";
+    this.isBounded = kind === "unary" && !waitsForOthers;
+  }
+}
+
+/** The messages of Go's gRPC for a request that cannot be decoded, on a unary call and on a stream. */
+const UNMARSHAL_UNARY = "grpc: error unmarshalling request";
+const UNMARSHAL_STREAM = "grpc: failed to unmarshal the received message";
+
+/** The part of `ServerConnection` that a call uses. */
+interface CallOwner extends Http2Connection, ConnectionSlot {
+  readonly queue: CallQueue;
+  readonly inbox: StreamInbox;
+  readonly maxReceiveBytes: number;
+  readonly maxSendBytes: number;
+  readonly commonName: string | undefined;
+  readonly origin: CallOrigin | undefined;
+  readonly onPanic: ((panic: Panic) => void) | undefined;
+  awaitTurn(): void;
+  countHead(head: RequestHead, by: 1 | -1): number;
+}
+
+export class ServerCall extends GrpcStream implements InboxCall {
+  /** Free for use by the handler. */
+  context: unknown = undefined;
+  /**
+   * When the request was committed, on the server's clock, or 0 until then. The handler sets it for the
+   * metrics.
+   */
+  agreedMs = 0;
+  /** Set by the handler to measure what the call costs. */
+  meter: CallMeter | undefined = undefined;
+  /** Set by the handler to tell the log what the request is about. */
+  subject: Uint8Array | undefined = undefined;
+  /** Set by the handler to learn how the call ends. */
+  audit: CallAudit | undefined = undefined;
+  /** The total size of the messages sent so far. */
+  sentBytes = 0;
+  /** The callbacks of a streaming handler. A unary handler may set it to learn of a cancellation. */
+  observer: CallObserver | undefined = undefined;
+  /** The call's deadline on the server's clock, or Infinity if it has none. */
+  deadline = Number.POSITIVE_INFINITY;
+  /**
+   * True once the client, the deadline or a lost connection has ended the call. Nothing more can be sent, so
+   * a long-running handler should check this periodically and stop.
+   */
+  cancelled = false;
+  /** The handler has been called. */
+  dispatched = false;
+  /** The request message, while the call is waiting to be dispatched. */
+  pending: Uint8Array | undefined = undefined;
+  /** Size of the one message. */
+  messageBytes = 0;
+  waitingMessages = 0;
+  /** Messages of a stream that came in the chunk in which it began, until its handler is called. */
+  private early: Uint8Array[] | undefined = undefined;
+  /** The call is counted against its connection's `callsInFlight`. */
+  private isInFlight = false;
+  /** The second in which the call was opened. */
+  readonly openedAt: number;
+  private headersSent = false;
+  /** How many bytes are still missing from a response that `beginReply` has begun. */
+  private pieceBytesLeft = 0;
+  /** When the chunk that opened the call was read, on the server's clock. */
+  readonly beganMs: number;
+  readonly metadata: Metadata;
+
+  constructor(
+    private readonly owner: CallOwner,
+    id: number,
+    readonly method: Method,
+    private readonly head: RequestHead,
+  ) {
+    super(owner, id, owner.maxReceiveBytes);
+    this.encoding = head.encoding;
+    this.contentLeft = head.contentLength;
+    this.openedAt = owner.group.second;
+    this.beganMs = owner.receivedMs;
+    this.metadata = head.metadata;
+    if (head.timeoutMs >= 0) this.deadline = owner.group.clock.now() + head.timeoutMs;
+  }
+
+  /** The client's address, as `host:port`. */
+  get remote(): string {
+    return this.owner.remote;
+  }
+
+  /** The same object for all calls of one connection. */
+  get connectionSlot(): ConnectionSlot {
+    return this.owner;
+  }
+
+  /**
+   * The server address that the client connected to. It is undefined for a Unix socket or a lost connection.
+   */
+  get local(): { readonly host: string; readonly port: number } | undefined {
+    const { localAddress: host, localPort: port } = this.owner.socket;
+    return host === undefined || port === undefined ? undefined : { host, port };
+  }
+
+  /**
+   * The common name in the client's verified certificate: "" if it has none, undefined without a certificate.
+   */
+  get commonName(): string | undefined {
+    return this.owner.commonName;
+  }
+
+  get origin(): CallOrigin | undefined {
+    return this.owner.origin;
+  }
+
+  // -- for the handler ----------------------------------------------------------------------------------
+
+  /** Completes a unary call with `message[start, end)` and OK. The bytes are copied before this returns. */
+  reply(message: Uint8Array, start = 0, end = message.length): void {
+    if (this.ended) return;
+    const size = end - start;
+    if (size > this.owner.maxSendBytes) return this.failTooLarge(size);
+    const { sender } = this.owner;
+    const { out } = sender;
+    const total = MESSAGE_PREFIX_BYTES + size;
+    this.countSent(size);
+    if (this.headersSent || out.owesTableUpdate || total > sender.sendable(this)) {
+      this.sendHeaders();
+      this.writeMessage(message, start, end);
+      return this.finish(StatusCode.OK, OK_TRAILERS);
+    }
+    writeUnaryResponse(out, this.id, message, start, end);
+    sender.countSent(this, total);
+    this.close(StatusCode.OK, "");
+    this.leaveTable();
+    this.owner.touch();
+  }
+
+  /**
+   * Like `reply`, but does not copy the message, which must not change until `giveBack` is called. `giveBack`
+   * is never called if the call ends before the message is sent.
+   */
+  replyLent(message: Uint8Array, giveBack: () => void): void {
+    if (!this.beginMessage(message.length)) return;
+    this.writePrefix(message.length);
+    this.owner.sender.enqueue(this, message, giveBack);
+    this.finish(StatusCode.OK, OK_TRAILERS);
+  }
+
+  /**
+   * Sends one message of a streaming response. The bytes are copied before this returns.
+   * @returns false if the call is over, or if the handler should wait for onDrain. Further messages are still
+   *   queued in the latter case.
+   */
+  send(message: Uint8Array, start = 0, end = message.length): boolean {
+    return this.sendWithBody(message, start, end, EMPTY_BYTES);
+  }
+
+  /**
+   * Like `send`, for the message that consists of `head[start, end)` followed by `body`. The body is not
+   * copied, so that many calls can share it, and must never change.
+   */
+  sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean {
+    if (!this.beginMessage(end - start + body.length)) return false;
+    this.writeMessage(head, start, end, body);
+    return this.hasRoom;
+  }
+
+  /**
+   * Begins a unary response that is too large to build in memory. Its `length` bytes follow through
+   * `writePiece`, and the last of them completes the call. The handler must set `observer` first, for onDrain
+   * and onCancel. Until the last byte it may still `fail`, in which case the client receives no message.
+   */
+  beginReply(length: number): void {
+    if (!this.beginMessage(length)) return;
+    this.pieceBytesLeft = length;
+    this.writePrefix(length);
+    if (length === 0) this.finish(StatusCode.OK, OK_TRAILERS);
+  }
+
+  /**
+   * Writes the next bytes of the response that `beginReply` has begun. They are copied before this returns.
+   * @returns false if the call is over, or if the handler must wait for onDrain before it continues
+   */
+  writePiece(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+    if (this.ended) return false;
+    assert(end - start <= this.pieceBytesLeft, "a reply in pieces is not longer than announced");
+    this.pieceBytesLeft -= end - start;
+    this.writeBytes(bytes, start, end);
+    this.owner.touch();
+    if (this.pieceBytesLeft === 0) this.finish(StatusCode.OK, OK_TRAILERS);
+    return this.hasRoom;
+  }
+
+  /**
+   * Counts a message and sends the response headers. Returns false if the call is over or the message too
+   * large.
+   */
+  private beginMessage(size: number): boolean {
+    if (this.ended) return false;
+    if (size > this.owner.maxSendBytes) {
+      this.failTooLarge(size);
+      return false;
+    }
+    this.countSent(size);
+    this.sendHeaders();
+    return true;
+  }
+
+  private countSent(size: number): void {
+    this.method.stats.messagesSent++;
+    this.owner.group.counters.messageBytesSent += size;
+    this.sentBytes += size;
+    this.meter?.onSent(size);
+  }
+
+  /** False if the handler must wait, in which case onDrain will follow. */
+  private get hasRoom(): boolean {
+    if (this.ended) return false;
+    if (this.queuedBytes < BUDGETS.streamQueueHighBytes) return true;
+    this.owesDrain = true;
+    return false;
+  }
+
+  /** Sends the response headers ahead of the first message. */
+  sendHeaders(): void {
+    if (this.headersSent || this.ended) return;
+    this.headersSent = true;
+    writeHeaders(this.owner.out, this.id, RESPONSE_HEADERS, false);
+    this.owner.touch();
+  }
+
+  /** Ends a streaming call with OK. */
+  end(): void {
+    if (this.ended) return;
+    this.sendHeaders();
+    this.finish(StatusCode.OK, OK_TRAILERS);
+  }
+
+  /** Ends the call with an error. */
+  fail(code: StatusCode, text: string): void {
+    if (this.ended) return;
+    const block = statusBlock(code, text, this.headersSent ? undefined : RESPONSE_HEADERS);
+    this.finish(code, block, text);
+  }
+
+  failWith(error: RpcError): void {
+    this.fail(error.code, error.message);
+  }
+
+  // -- for the transport --------------------------------------------------------------------------------
+
+  /** Calls the handler of a client-streaming method, and delivers the messages that have already arrived. */
+  dispatchOpen(): void {
+    if (this.ended) return;
+    this.dispatched = true;
+    this.callHandler(EMPTY_BYTES);
+    this.armDeadline();
+    const early = this.early;
+    this.early = undefined;
+    for (const message of early ?? []) this.owner.inbox.receive(this, message);
+    if (this.waitingMessages === 0) this.onCaughtUp();
+  }
+
+  onCaughtUp(): void {
+    if (this.remoteClosed && !this.ended) this.notify("onHalfClose");
+  }
+
+  handleMessage(message: Uint8Array): void {
+    if (this.ended) return;
+    const { clock } = this.owner.group;
+    const beganMs = clock.now();
+    this.notify("onMessage", message);
+    this.meter?.onReceived(message.length);
+    this.meter?.onWorked(clock.now() - beganMs);
+  }
+
+  /** Calls the handler with the one message. */
+  dispatch(): void {
+    const message = this.pending!;
+    this.pending = undefined;
+    this.dispatched = true;
+    const isLimited = this.deadline !== Number.POSITIVE_INFINITY;
+    if (isLimited && this.deadline <= this.owner.group.clock.now()) return this.onDeadline();
+    if (this.method.isBounded) {
+      this.isInFlight = true;
+      this.owner.queue.countInFlight(1, this);
+    }
+    this.callHandler(message);
+    if (isLimited) this.armDeadline();
+  }
+
+  /** @param message empty for a client-streaming method */
+  private callHandler(message: Uint8Array): void {
+    try {
+      this.observer = this.method.handler(this, message) ?? this.observer;
+    } catch (error) {
+      this.onHandlerError(error);
+    }
+  }
+
+  /** Calls a callback of the observer that the handler has returned. */
+  private notify(callback: keyof CallObserver, message = EMPTY_BYTES): void {
+    try {
+      this.observer?.[callback]?.(message);
+    } catch (error) {
+      this.onHandlerError(error);
+    }
+  }
+
+  /**
+   * Handles an exception from a handler. A message that cannot be decoded fails the call as in Go's gRPC, and
+   * a Panic goes to `onPanic`. Any other error is a bug in the handler, which is logged and fails the call.
+   */
+  private onHandlerError(error: unknown): void {
+    if (error instanceof Panic) {
+      if (this.owner.onPanic === undefined) throw error;
+      this.owner.onPanic(error);
+      return this.fail(StatusCode.Internal, "internal error");
+    }
+    if (error instanceof WireError) {
+      const what = this.method.kind === "unary" ? UNMARSHAL_UNARY : UNMARSHAL_STREAM;
+      return this.onFault(StatusCode.Internal, `${what}: ${error.message}`);
+    }
+    this.owner.group.logger.error("a handler failed", {
+      method: this.method.path,
+      error: errorStack(error) ?? errorText(error),
+    });
+    this.onFault(StatusCode.Internal, "internal error");
+  }
+
+  /**
+   * A reset is free once half of the call's timeout has passed, because the client's deadline may have
+   * expired: its timer started earlier than the server's, by the network latency and any pause of either
+   * process. Resetting a long-running call is cheap, because the call has occupied a stream, so such resets
+   * cannot be rapid.
+   */
+  override get resetCost(): number {
+    if (this.served) return 0;
+    const waited = this.owner.group.clock.now() - this.beganMs;
+    if (this.dispatched && this.head.timeoutMs >= 0 && waited >= this.head.timeoutMs / 2) return 0;
+    if (waited >= BUDGETS.lateResetMs) return BUDGETS.lateResetCost;
+    return this.dispatched ? 1 : BUDGETS.earlyResetCost;
+  }
+
+  /** Arms the deadline, unless the handler has already responded. */
+  armDeadline(): void {
+    if (this.deadline === Number.POSITIVE_INFINITY || this.ended) return;
+    this.owner.group.deadlines.arm(this, this.deadline);
+  }
+
+  protected override onMessage(message: Uint8Array): void {
+    this.method.stats.messagesReceived++;
+    if (!this.method.takesOneMessage) {
+      if (this.dispatched) return this.owner.inbox.receive(this, message);
+      this.early ??= [];
+      this.early.push(message);
+      return;
+    }
+    // Further messages are ignored, as in Go's gRPC.
+    if (this.dispatched || this.pending !== undefined) return;
+    this.pending = message;
+    this.messageBytes = message.length;
+    // A message with a buffer of its own was accepted when that buffer was allocated.
+    if (isAlone(message) || this.owner.queue.accepts(this)) this.owner.queue.push(this);
+    else this.onCrowded();
+  }
+
+  override receiveEnd(): void {
+    if (this.ended) return this.onSent();
+    if (this.partial !== undefined) return this.onFault(StatusCode.Unknown, "unexpected EOF");
+    if (!this.method.takesOneMessage) {
+      if (this.dispatched && this.waitingMessages === 0) this.notify("onHalfClose");
+    } else if (this.pending === undefined && !this.dispatched) this.fail(StatusCode.Unknown, "EOF");
+  }
+
+  override receiveReset(_code: number | undefined, _reason: string): void {
+    if (!this.localClosed) this.close(StatusCode.Canceled, "");
+    this.cancel();
+  }
+
+  override onForgotten(): void {
+    this.ended = true;
+    if (this.partial !== undefined) this.dropPartial();
+    this.owner.countHead(this.head, -1);
+  }
+
+  override onDeadline(): void {
+    if (this.ended) return;
+    this.fail(StatusCode.DeadlineExceeded, "context deadline exceeded");
+    this.cancelled = true;
+    this.notify("onCancel");
+  }
+
+  override onDrained(): void {
+    this.owner.replenishStreamWindow(this);
+    this.notify("onDrain");
+  }
+
+  /**
+   * Called when the trailers have been sent. RST_STREAM stops a client that is still sending (RFC 9113 §8.1).
+   */
+  override onSent(): void {
+    if (!this.closed && this.localClosed && !this.hasQueued) this.leaveTable();
+  }
+
+  private leaveTable(): void {
+    if (this.remoteClosed) this.owner.forget(this);
+    else this.owner.resetStream(this, ErrorCode.NoError);
+  }
+
+  /** A stream that has begun could not be retried, so its messages are always received. */
+  protected override mayAssemble(bytes: number): boolean {
+    return this.dispatched || this.owner.queue.memory.admits(bytes);
+  }
+
+  /**
+   * The client may have interleaved many large messages, or the server may be short of memory. REFUSED_STREAM
+   * lets the client retry a call that has not begun.
+   */
+  protected override onCrowded(): void {
+    this.owner.group.overloadLog.rejected(this.owner.account, "request memory");
+    if (this.dispatched) return super.onCrowded();
+    this.owner.resetStream(this, ErrorCode.RefusedStream);
+    this.receiveReset(ErrorCode.RefusedStream, "");
+  }
+
+  /** Fails the call without the handler's involvement, and notifies the handler so that it can clean up. */
+  protected override onFault(code: StatusCode, text: string): void {
+    this.fail(code, text);
+    this.cancel();
+  }
+
+  private cancel(): void {
+    if (this.cancelled) return;
+    this.cancelled = true;
+    this.pending = undefined;
+    this.notify("onCancel");
+  }
+
+  /** Records the final status. Nothing can be sent after it. */
+  private close(code: StatusCode, text: string): void {
+    this.localClosed = true;
+    this.ended = true;
+    if (this.isInFlight) {
+      const { queue } = this.owner;
+      this.isInFlight = false;
+      queue.countInFlight(-1, this);
+      if (queue.calls.length > 0) this.owner.awaitTurn();
+    }
+    const { stats, timer } = this.method;
+    stats.handled[code]++;
+    this.audit?.onEnded(code, text);
+    if (timer !== undefined) timer.onHandled(this, code, this.owner.group.clock.now() - this.beganMs, text);
+  }
+
+  private failTooLarge(size: number): void {
+    this.failWith(messageTooLarge(size, this.owner.maxSendBytes));
+  }
+
+  private finish(code: StatusCode, block: Buffer, text = ""): void {
+    this.close(code, text);
+    this.owner.sender.end(this, block);
+    this.owner.touch();
+  }
+}

@@ -1,0 +1,467 @@
+// The server side of an HTTP/2 connection. It opens a gRPC call for each request, decides when the handlers
+// of its calls run, enforces the keepalive policy on the client's pings, and drains the connection on a
+// graceful stop.
+
+import type { Server as HttpServer } from "node:http";
+import type { Socket } from "node:net";
+import type { Panic } from "#base";
+import { type Account, addressOf, Holding, targetOf } from "#fairness";
+import { BUDGETS, DEFAULTS } from "../budgets.js";
+import { CLOSED_BY_US } from "../http2/closed-streams.js";
+import { Http2Connection } from "../http2/connection.js";
+import { type ConnectionGroup, sweeps } from "../http2/connection-group.js";
+import type { FrameReader } from "../http2/frame-reader.js";
+import { writeGoaway, writeHeaders, writePing } from "../http2/frame-writer.js";
+import type { HeaderBlock } from "../http2/hpack-decoder.js";
+import { literalBlock } from "../http2/hpack-encoder.js";
+import { IncomingFrames } from "../http2/incoming-frames.js";
+import { Keepalive } from "../http2/keepalive.js";
+import { ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
+import { QueueWatch, StallWatch } from "../http2/stall-watch.js";
+import type { Http2Stream } from "../http2/stream.js";
+import { commonNameOf } from "../x509/certificate-names.js";
+import type { Attachment, CallOrigin } from "./call-meter.js";
+import { CallQueue } from "./call-queue.js";
+import { HttpBridgeStream, isBridgeable } from "./http-bridge.js";
+import { RequestHead } from "./request-head.js";
+import { type Method, ServerCall } from "./server-call.js";
+import { StreamInbox } from "./stream-inbox.js";
+
+/**
+ * The phases of a graceful stop. While it is only announced, streams that the client opened earlier still
+ * arrive.
+ */
+const DRAIN_NONE = 0;
+const DRAIN_ANNOUNCED = 1;
+const DRAIN_FINAL = 2;
+const DRAIN_PING = Buffer.from("drain...", "latin1");
+
+const BAD_REQUEST = literalBlock([[":status", "400"]]);
+
+export interface ServerConnectionOptions {
+  /** The largest message that a client may send, in bytes. */
+  readonly maxReceiveBytes: number;
+  readonly maxSendBytes: number;
+  /** The limit on concurrent streams per connection. BUDGETS.concurrentStreams caps it, and is used for 0. */
+  readonly maxConcurrentStreams: number;
+  /** The minimum interval between a client's pings, and whether it may ping while no stream is open. */
+  readonly keepaliveMinTimeMs: number;
+  readonly keepalivePermitWithoutStream: boolean;
+  /** The interval and timeout of the server's own pings; 0 disables them. */
+  readonly keepaliveIntervalMs: number;
+  readonly keepaliveTimeoutMs: number;
+  /** Receives a Panic from a handler. Without it, the Panic is thrown from the event that caused it. */
+  readonly onPanic: ((panic: Panic) => void) | undefined;
+}
+
+/** The part of `RpcServer` that a connection uses. */
+interface ConnectionOwner {
+  readonly options: ServerConnectionOptions;
+  readonly group: ConnectionGroup;
+  readonly methods: ReadonlyMap<string, Method>;
+  forget(connection: ServerConnection): void;
+}
+
+export class ServerConnection extends Http2Connection {
+  protected override readonly reader: FrameReader = new IncomingFrames(this, true).reader;
+  readonly maxReceiveBytes: number;
+  readonly maxSendBytes: number;
+  readonly onPanic: ((panic: Panic) => void) | undefined;
+  /**
+   * The streaming calls that were opened in the current chunk. Their handlers are called at the end of the
+   * chunk, so that a reset later in the same chunk is seen first.
+   */
+  private opening: ServerCall[] = [];
+  /** Calls that have their message are dispatched from here at the end of the chunk, for the same reason. */
+  readonly queue: CallQueue;
+  readonly inbox = new StreamInbox();
+  /** True while the connection waits for a turn of the dispatcher. */
+  private awaitsTurn = false;
+  /** The last second in which the queue was full, so that the client could not send its messages. */
+  private fullAt = 0;
+  /** The memory used by the headers of open streams. */
+  private headBytes = 0;
+  /**
+   * Caches the common name of the client certificate. An in-process client has none, and is trusted to set
+   * it.
+   */
+  provedName: string | undefined = undefined;
+  /** Set for an in-process connection. */
+  origin: CallOrigin | undefined = undefined;
+  attachment: Attachment | undefined = undefined;
+  private charged: Account | undefined = undefined;
+  private readonly partial: Holding;
+  private readonly keepalive: Keepalive;
+  private readonly heavyWatch = new StallWatch(BUDGETS.heavyStallMs);
+  private readonly queueWatch = new QueueWatch();
+  private lastPingAt = Number.NEGATIVE_INFINITY;
+  private pingStrikes = 0;
+  private sentAtLastPing = 0;
+  private drain = DRAIN_NONE;
+  private drainAnnouncedAt = 0;
+  /** The highest stream ID that is still served after the final GOAWAY. */
+  private drainLimit: number = STREAM_ID_MAX;
+
+  constructor(
+    socket: Socket,
+    private readonly server: ConnectionOwner,
+    /** Serves requests that are not gRPC. */
+    private readonly http: HttpServer | undefined,
+  ) {
+    super(socket, server.group);
+    this.queue = new CallQueue(server.group, this);
+    this.partial = new Holding(server.group.partial, this);
+    this.maxReceiveBytes = server.options.maxReceiveBytes;
+    this.maxSendBytes = server.options.maxSendBytes;
+    this.onPanic = server.options.onPanic;
+    this.keepalive = new Keepalive(
+      server.options.keepaliveIntervalMs,
+      server.options.keepaliveTimeoutMs,
+      true,
+    );
+    this.introduce(Setting.MaxConcurrentStreams, server.options.maxConcurrentStreams);
+    this.touch();
+  }
+
+  // -- opening calls ------------------------------------------------------------------------------------
+
+  override onHeaders(streamId: number, block: HeaderBlock, endStream: boolean): void {
+    if (streamId <= this.lastStreamId) return this.onLaterHeaders(streamId, block, endStream);
+    if ((streamId & 1) === 0) {
+      return this.connectionError(ErrorCode.ProtocolError, "HEADERS on a stream of the server's");
+    }
+    this.lastStreamId = streamId;
+    // The final GOAWAY has excluded these streams, so the client retries them on another connection.
+    if (streamId > this.drainLimit) return this.closedStreams.note(streamId, CLOSED_BY_US);
+    if (block.oversize)
+      return this.errorOnStream(streamId, ErrorCode.EnhanceYourCalm, "the header list is too large");
+    let head = block.parsed as RequestHead<Method> | undefined;
+    if (head === undefined) {
+      head = new RequestHead(block);
+      head.route = this.server.methods.get(head.path);
+      block.parsed = head;
+    }
+    if (head.malformed !== undefined)
+      return this.errorOnStream(streamId, ErrorCode.ProtocolError, head.malformed);
+    if (endStream && head.contentLength > 0) {
+      return this.errorOnStream(streamId, ErrorCode.ProtocolError, "the body does not match content-length");
+    }
+    if (this.streams.size >= this.server.options.maxConcurrentStreams) {
+      return this.errorOnStream(streamId, ErrorCode.RefusedStream, "too many concurrent streams");
+    }
+    this.group.counters.streamsOpened++;
+    if (this.http !== undefined && !head.isGrpc) return this.openBridge(streamId, head, endStream, this.http);
+    this.open(streamId, head, endStream);
+  }
+
+  private open(streamId: number, head: RequestHead<Method>, endStream: boolean): void {
+    const method = head.route;
+    if (head.refusal !== undefined || method === undefined) {
+      return this.reject(streamId, head.refusal ?? head.unknownMethod(), endStream);
+    }
+    if (!this.holdHead(streamId, head)) return;
+    const call = new ServerCall(this, streamId, method, head);
+    this.streams.add(call);
+    call.remoteClosed = endStream;
+    method.stats.started++;
+    if (!method.takesOneMessage) this.opening.push(call);
+    if (endStream) call.receiveEnd();
+  }
+
+  private openBridge(streamId: number, head: RequestHead, endStream: boolean, http: HttpServer): void {
+    if (!isBridgeable(head)) return this.reject(streamId, BAD_REQUEST, endStream);
+    if (!this.holdHead(streamId, head)) return;
+    const stream = new HttpBridgeStream(this, streamId, head, !endStream, http);
+    this.streams.add(stream);
+    stream.remoteClosed = endStream;
+    if (endStream) stream.receiveEnd();
+  }
+
+  /**
+   * Accounts for the headers of a new stream. If open streams' headers use too much memory, it sends
+   * REFUSED_STREAM and returns false. The client is not charged, because it could not know, and will retry.
+   */
+  private holdHead(streamId: number, head: RequestHead): boolean {
+    const { group } = this;
+    if (this.countHead(head, 1) === 0 || this.headBytes <= BUDGETS.headerListBytes) return true;
+    if (this.headBytes <= BUDGETS.headBytesPerConnection && group.headBytes <= BUDGETS.headBytesTotal)
+      return true;
+    this.countHead(head, -1);
+    this.closedStreams.note(streamId, CLOSED_BY_US);
+    this.sendReset(streamId, ErrorCode.RefusedStream);
+    return false;
+  }
+
+  /**
+   * Counts a stream with these headers as opened (`by` is 1) or closed (-1). Returns the change in memory
+   * use.
+   */
+  countHead(head: RequestHead, by: 1 | -1): number {
+    const bytes = head.countStream(by);
+    this.headBytes += bytes;
+    this.group.headBytes += bytes;
+    return bytes;
+  }
+
+  /** Rejects a request with a response that consists only of a header block. */
+  private reject(streamId: number, block: Uint8Array, endStream: boolean): void {
+    writeHeaders(this.out, streamId, block, true);
+    this.sender.framesSent++;
+    if (endStream) return;
+    this.closedStreams.note(streamId, CLOSED_BY_US);
+    this.sendReset(streamId, ErrorCode.NoError);
+  }
+
+  /** Handles HEADERS on a stream that was opened before, which are either trailers or an error. */
+  private onLaterHeaders(streamId: number, block: HeaderBlock, endStream: boolean): void {
+    const stream = this.streams.get(streamId);
+    if (stream === undefined) return this.onFrameForClosed(streamId, "HEADERS");
+    if (stream.remoteClosed) return this.streamError(stream, ErrorCode.StreamClosed, "HEADERS after the end");
+    if (!endStream) return this.streamError(stream, ErrorCode.ProtocolError, "trailers without END_STREAM");
+    for (const field of block.fields) {
+      if (field.valid && !field.name.startsWith(":")) continue;
+      return this.streamError(stream, ErrorCode.ProtocolError, "malformed trailers");
+    }
+    if (stream.contentLeft > 0) {
+      return this.streamError(stream, ErrorCode.ProtocolError, "the body does not match content-length");
+    }
+    stream.remoteClosed = true;
+    stream.receiveEnd();
+  }
+
+  /**
+   * The common name in the client's verified certificate: "" if it has none, undefined without a certificate.
+   */
+  get commonName(): string | undefined {
+    this.provedName ??= commonNameOf(this.socket);
+    return this.provedName;
+  }
+
+  get account(): Account {
+    this.charged ??= {
+      client: targetOf({
+        user: this.commonName ?? "",
+        address: addressOf(this.origin?.remote ?? this.remote),
+      }),
+    };
+    return this.charged;
+  }
+
+  set account(account: Account) {
+    this.charged = account;
+  }
+
+  override countAssembly(bytes: number): boolean {
+    const isWithinShare = this.holdPartial(bytes);
+    return super.countAssembly(bytes) && isWithinShare;
+  }
+
+  /**
+   * Counts bytes of a request that has not arrived completely, or gives them back.
+   * @returns false if the client now holds more than it may
+   */
+  holdPartial(bytes: number): boolean {
+    this.queue.memory.add(bytes);
+    this.partial.add(bytes);
+    return bytes <= 0 || this.partial.admits(0);
+  }
+
+  override isIdle(streamId: number): boolean {
+    return streamId > this.lastStreamId || (streamId & 1) === 0;
+  }
+
+  // -- dispatch -----------------------------------------------------------------------------------------
+
+  protected override onChunkEnd(): void {
+    if (this.opening.length > 0) this.beginStreams();
+    const { inbox, queue } = this;
+    inbox.onChunkEnd();
+    if (queue.urgent.length > 0) this.dispatchUrgent();
+    if (queue.calls.length + inbox.length === 0) return;
+    // After a large chunk there is more to read, and resets of these calls may be in it.
+    if (this.chunkBytes >= BUDGETS.largeChunkBytes) this.awaitTurn();
+    else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this);
+    if (queue.calls.length > 0) queue.ownMessages();
+  }
+
+  private dispatchUrgent(): void {
+    const { queue } = this;
+    const calls = queue.urgent;
+    queue.urgent = [];
+    for (const call of calls) {
+      if (call.pending === undefined || call.ended) continue;
+      if (this.sender.queuedBytes > BUDGETS.parkCallsBytes) queue.append(call);
+      else call.dispatch();
+    }
+  }
+
+  private beginStreams(): void {
+    const opening = this.opening;
+    this.opening = [];
+    for (const call of opening) call.dispatchOpen();
+  }
+
+  /** Asks the dispatcher for a turn, because more of the queued calls may be dispatched. */
+  awaitTurn(): void {
+    if (this.awaitsTurn) return;
+    this.awaitsTurn = true;
+    this.group.dispatcher.add(this);
+  }
+
+  /** Dispatches queued calls for about one quantum. Returns true if more could be dispatched now. */
+  dispatchFrom(beginMs: number): boolean {
+    const { inbox, queue, sender } = this;
+    const endMs = beginMs + BUDGETS.dispatchQuantumMs;
+    this.awaitsTurn = true;
+    for (let nowMs = beginMs; this.awaitsTurn; ) {
+      // Calls wait while the connection has too much unread output or too many calls in flight, and while
+      // reading is paused, because their resets may not have been read yet.
+      const mayCall = sender.queuedBytes <= BUDGETS.parkCallsBytes && queue.hasRoom && !this.restsFromReading;
+      this.awaitsTurn = !this.stopped && (inbox.length > 0 || (mayCall && queue.calls.length > 0));
+      if (!this.awaitsTurn || nowMs >= endMs) break;
+      if (inbox.length > 0) {
+        inbox.deliverNext();
+        nowMs = this.group.clock.now();
+        continue;
+      }
+      const call = queue.shift();
+      call?.dispatch();
+      const beforeMs = nowMs;
+      nowMs = this.group.clock.now();
+      call?.meter?.onWorked(nowMs - beforeMs);
+    }
+    // The queue may now have space, so the flush may resume reading.
+    this.touch();
+    return this.awaitsTurn;
+  }
+
+  protected override onReadingAgain(): void {
+    if (this.queue.calls.length > 0) this.awaitTurn();
+  }
+
+  /**
+   * False while the client does not read its responses, or while the call queue is full. However, if output
+   * is blocked by flow control, the client's WINDOW_UPDATE must still be read.
+   */
+  protected override get wantsInput(): boolean {
+    if (this.out.blocked || this.inbox.length > 0) return false;
+    return !this.queue.isFull || this.sender.queuedBytes > BUDGETS.parkCallsBytes;
+  }
+
+  /** While the socket is read only for WINDOW_UPDATE, the window and the stream limit bound the new calls. */
+  protected override get wantsData(): boolean {
+    return !this.queue.isFull;
+  }
+
+  // -- pings --------------------------------------------------------------------------------------------
+
+  /**
+   * Enforces the keepalive policy as Go's gRPC does: a ping that comes too soon after the previous one is a
+   * strike, and sending a response resets the strikes.
+   */
+  override onPing(): boolean {
+    const now = this.group.clock.now();
+    const since = now - this.lastPingAt;
+    this.lastPingAt = now;
+    if (this.sender.framesSent !== this.sentAtLastPing) {
+      this.sentAtLastPing = this.sender.framesSent;
+      this.pingStrikes = 0;
+      return true;
+    }
+    const options = this.server.options;
+    const idle = this.streams.size === 0 && !options.keepalivePermitWithoutStream;
+    const minTime = idle ? DEFAULTS.keepaliveIdleMinTimeMs : options.keepaliveMinTimeMs;
+    if (since < minTime) this.pingStrikes++;
+    return this.pingStrikes <= BUDGETS.pingStrikes;
+  }
+
+  override onPingAck(buf: Buffer, start: number): void {
+    this.keepalive.onAck();
+    if (this.drain !== DRAIN_ANNOUNCED || DRAIN_PING.compare(buf, start, start + 8) !== 0) return;
+    this.decideDrain();
+  }
+
+  // -- shutdown and timeouts ----------------------------------------------------------------------------
+
+  /**
+   * Begins a graceful stop (RFC 9113 §6.8) with a GOAWAY that excludes no stream, followed by a PING. When
+   * the PING is acknowledged, all streams that the client opened before it saw the GOAWAY have arrived. A
+   * second GOAWAY then excludes any further ones.
+   */
+  startDrain(): void {
+    if (this.drain !== DRAIN_NONE || this.stopped) return;
+    this.drain = DRAIN_ANNOUNCED;
+    this.drainAnnouncedAt = this.group.second;
+    writeGoaway(this.out, STREAM_ID_MAX, ErrorCode.NoError, "graceful_stop");
+    writePing(this.out, false, DRAIN_PING, 0);
+    this.touch();
+  }
+
+  private decideDrain(): void {
+    this.drain = DRAIN_FINAL;
+    this.drainLimit = this.lastStreamId;
+    if (this.streams.size === 0) return this.shutdown(ErrorCode.NoError, "graceful_stop");
+    writeGoaway(this.out, this.lastStreamId, ErrorCode.NoError, "graceful_stop");
+    this.touch();
+  }
+
+  protected override lastServedStreamId(): number {
+    return Math.min(this.lastStreamId, this.drainLimit);
+  }
+
+  protected override onStreamGone(): void {
+    if (this.streams.size > 0) return;
+    if (this.drain === DRAIN_FINAL || this.peerGone) this.shutdown(ErrorCode.NoError, "");
+  }
+
+  override onGoaway(): void {
+    if (this.streams.size === 0) this.shutdown(ErrorCode.NoError, "");
+  }
+
+  protected override onClosed(): void {
+    this.queue.clear();
+    this.attachment?.onClosed();
+    this.server.forget(this);
+  }
+
+  override get unread(): boolean {
+    return this.queueWatch.unread;
+  }
+
+  protected override onSweep(second: number): void {
+    const { sender, socket, out } = this;
+    const isHeavy = socket.writableLength > 0 && sender.queuedBytes > BUDGETS.heavyQueueBytes;
+    if (this.heavyWatch.isStuck(isHeavy, out.bytesWritten - socket.writableLength, second))
+      return this.cut("socket-stalled", "the peer does not read");
+    this.queueWatch.sample(sender.queuedBytes, sender.bytesSent, second);
+    // Queued calls may be waiting for capacity that other connections have freed in the meantime.
+    if (this.queue.calls.length > 0) this.awaitTurn();
+    if (this.drain === DRAIN_ANNOUNCED && second - this.drainAnnouncedAt > sweeps(BUDGETS.drainPingMs)) {
+      this.decideDrain();
+      if (this.stopped) return;
+    }
+    if (!this.keepalive.sweep(this, second, this.receivedAt)) return;
+    this.cutHalfSent(second);
+  }
+
+  /** Resets the calls whose client has not finished a message within `halfSentCallMs`. */
+  private cutHalfSent(second: number): void {
+    const limit = sweeps(BUDGETS.halfSentCallMs);
+    if (!this.wantsData) this.fullAt = second;
+    if (second - this.fullAt < limit) return;
+    for (const stream of this.streams.all((one) => second - waitsSince(one) >= limit)) {
+      this.streamError(stream, ErrorCode.Cancel, "the request was not finished in time");
+      if (this.stopped) return;
+    }
+  }
+}
+
+/**
+ * Returns the second since which a call has been waiting for (the rest of) a message, or Infinity if it is
+ * not.
+ */
+function waitsSince(stream: Http2Stream): number {
+  if (!(stream instanceof ServerCall) || stream.remoteClosed) return Number.POSITIVE_INFINITY;
+  if (stream.partial !== undefined) return stream.partial.startedAt;
+  return stream.dispatched ? Number.POSITIVE_INFINITY : stream.openedAt;
+}

@@ -1,0 +1,95 @@
+// Shares the event loop between clients, by the time that their handlers take (fairness/DESIGN.md).
+//
+// The calls that one socket read delivers are handled immediately, for up to `dispatchQuantumMs`, while no
+// connection waits and less than `dispatchTurnMs` was spent since the last turn. Light clients may exceed
+// that. All other connections wait here, and are served one quantum at a time, for up to `dispatchTurnMs` per
+// event-loop iteration.
+//
+// Sockets are read between iterations. So a waiting call that its client resets is dropped before its handler
+// runs, and a light client waits for a few milliseconds instead of for all the work of the others.
+
+import type { Clock } from "#base";
+import { type Account, COST_PER_CPU_MS, FairQueue } from "#fairness";
+import { BUDGETS } from "../budgets.js";
+
+/** A connection with calls that wait for their handlers. */
+interface Waiting {
+  readonly account: Account;
+  /** Handles calls for one quantum. @returns whether more could be handled now */
+  dispatchFrom(beginMs: number): boolean;
+  /** Calls `Dispatcher.add`, unless the connection is waiting already. */
+  awaitTurn(): void;
+}
+
+export class Dispatcher {
+  private readonly queue = new FairQueue<Waiting>();
+  private scheduled = false;
+  /** The time spent in this turn, or between two turns since the last one. */
+  private spentMs = 0;
+
+  constructor(
+    private readonly clock: Clock,
+    /** Called after each turn, to write out the responses. */
+    private readonly onTurnEnd: () => void,
+  ) {}
+
+  /** Serves a connection that is not waiting and has just received calls, now or in a later turn. */
+  serveOnArrival(connection: Waiting): void {
+    const { queue, spentMs } = this;
+    if (queue.length === 0 && spentMs < BUDGETS.dispatchTurnMs) queue.forgive(connection.account);
+    else if (spentMs >= queue.reserveFor(connection.account, 0) * BUDGETS.dispatchReserveMs)
+      return connection.awaitTurn();
+    this.serve(connection);
+    if (this.spentMs >= BUDGETS.dispatchTurnMs) this.schedule();
+  }
+
+  /** Adds a connection, which must not be waiting already. */
+  add(connection: Waiting): void {
+    this.queue.push(connection.account, connection);
+    this.schedule();
+  }
+
+  /** Resolves when it is the account's turn for work outside a handler, which takes about `ms`. */
+  turnFor(account: Account, ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const dispatchFrom = (): boolean => {
+        this.charge(account, ms);
+        resolve();
+        return false;
+      };
+      const waiting: Waiting = { account, dispatchFrom, awaitTurn: () => this.add(waiting) };
+      this.serveOnArrival(waiting);
+    });
+  }
+
+  private serve(connection: Waiting): void {
+    const beginMs = this.clock.now();
+    const hasMore = connection.dispatchFrom(beginMs);
+    // The account is read afterwards, because the handlers learn who the client is.
+    this.charge(connection.account, this.clock.now() - beginMs);
+    if (hasMore) this.add(connection);
+  }
+
+  private charge(account: Account, ms: number): void {
+    this.spentMs += ms;
+    this.queue.charge(account, ms * COST_PER_CPU_MS);
+  }
+
+  private schedule(): void {
+    if (this.scheduled) return;
+    this.scheduled = true;
+    this.clock.setNext(this.turn);
+  }
+
+  private readonly turn = (): void => {
+    this.spentMs = 0;
+    try {
+      while (this.queue.length > 0 && this.spentMs < BUDGETS.dispatchTurnMs) this.serve(this.queue.shift());
+    } finally {
+      this.scheduled = false;
+    }
+    this.spentMs = 0;
+    this.onTurnEnd();
+    if (this.queue.length > 0) this.schedule();
+  };
+}

@@ -1,0 +1,134 @@
+// Tests that the same frames are read however the bytes are split into chunks. A payload must also stay
+// unchanged until its chunk has been processed, because unary handlers hold views of it.
+
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { turns } from "#testing";
+import {
+  data,
+  frame,
+  GOAWAY,
+  headers,
+  message,
+  PREFACE,
+  ping,
+  RawClient,
+  settings,
+} from "../../../test/h2/raw-client.js";
+import { RpcServer } from "../grpc/server.js";
+import { RpcListener } from "../net/listener.js";
+import { FrameReader } from "./frame-reader.js";
+
+class Collector {
+  readonly seen: string[] = [];
+  readonly held: { view: Buffer; copy: Buffer }[] = [];
+  unreadable = "";
+
+  onFrame(type: number, flags: number, streamId: number, buf: Buffer, start: number, end: number): void {
+    const view = buf.subarray(start, end);
+    this.seen.push(`${type} ${flags} ${streamId} ${view.toString("hex")}`);
+    this.held.push({ view, copy: Buffer.from(view) });
+  }
+
+  onUnreadable(reason: string): void {
+    this.unreadable = reason;
+  }
+
+  /** The chunk is through: everything held must still be what it was. */
+  chunkEnd(): void {
+    for (const { view, copy } of this.held.splice(0)) expect(view.equals(copy)).toBe(true);
+  }
+}
+
+const anyFrame = fc
+  .record({
+    type: fc.nat(255),
+    flags: fc.nat(255),
+    streamId: fc.nat(0x7fff_ffff),
+    payload: fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ maxLength: 3_000 })),
+  })
+  .map((f) => frame(f.type, f.flags, f.streamId, Buffer.from(f.payload)));
+
+test("any chunking yields the same frames", () => {
+  fc.assert(
+    fc.property(
+      fc.array(anyFrame, { maxLength: 12 }),
+      fc.array(fc.integer({ min: 1, max: 700 })),
+      (frames, sizes) => {
+        const bytes = Buffer.concat([PREFACE, ...frames]);
+        const whole = new Collector();
+        new FrameReader(whole, true).feed(Buffer.from(bytes));
+        const cut = new Collector();
+        const reader = new FrameReader(cut, true);
+        let at = 0;
+        for (let i = 0; at < bytes.length; i++) {
+          const size = sizes.length === 0 ? 1 : sizes[i % sizes.length];
+          reader.feed(Buffer.from(bytes.subarray(at, at + size)));
+          cut.chunkEnd();
+          at += size;
+        }
+        expect(whole.seen).toHaveLength(frames.length);
+        expect(cut.seen).toEqual(whole.seen);
+        expect(reader.partial).toBe(false);
+      },
+    ),
+    { numRuns: 300 },
+  );
+});
+
+test("an invalid preface and an oversized frame are reported", () => {
+  const wrong = new Collector();
+  new FrameReader(wrong, true).feed(Buffer.from("GET / HTTP/1.1\r\n"));
+  expect(wrong.unreadable).toBe("preface");
+  for (const cut of [3, 9, 100]) {
+    const large = new Collector();
+    const reader = new FrameReader(large, false);
+    const bytes = frame(0, 0, 1, Buffer.alloc(16_385));
+    reader.feed(bytes.subarray(0, cut));
+    if (large.unreadable === "") reader.feed(bytes.subarray(cut));
+    expect(large.unreadable).toBe("frame-size");
+    expect(large.seen).toEqual([]);
+  }
+});
+
+test("a request without END_STREAM is served when it is split across chunks next to another frame", async () => {
+  const server = new RpcServer();
+  server.register("test.Service", "Echo", "unary", (call, bytes) => call.reply(bytes));
+  const listener = new RpcListener({ rpc: server });
+  await listener.listen({ host: "127.0.0.1", port: 0 });
+  const client = await RawClient.connect({ host: "127.0.0.1", port: listener.port });
+  client.send(PREFACE, settings(), headers(1));
+  const whole = Buffer.concat([data(1, message("the message")), ping("next one")]);
+  for (const part of [
+    whole.subarray(0, 12),
+    whole.subarray(12, whole.length - 3),
+    whole.subarray(whole.length - 3),
+  ]) {
+    await turns();
+    client.send(part);
+  }
+  const reply = await client.until((f) => f.type === 0);
+  expect(reply?.payload.subarray(5).toString()).toBe("the message");
+  client.destroy();
+  server.close();
+  await listener.close();
+});
+
+test.each([1, 30])(
+  "an HTTP/1 request on an HTTP/2 connection closes it without GOAWAY, split after %i bytes",
+  async (cut) => {
+    const server = new RpcServer();
+    const listener = new RpcListener({ rpc: server });
+    await listener.listen({ host: "127.0.0.1", port: 0 });
+    const client = await RawClient.open({ host: "127.0.0.1", port: listener.port });
+    const answered = client.frames.length;
+    const request = Buffer.from("GET /version HTTP/1.0\r\nHost: a\r\n\r\n");
+    client.send(request.subarray(0, cut));
+    await turns();
+    client.send(request.subarray(cut));
+    expect(await client.untilClosed()).toBe(true);
+    expect(client.frames.slice(answered).filter(({ type }) => type === GOAWAY)).toEqual([]);
+    server.close();
+    await listener.close();
+  },
+);

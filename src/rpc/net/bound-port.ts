@@ -1,0 +1,139 @@
+// A listening socket that is bound before there is anything to serve on it. Accepted connections are held,
+// unread, until `serve` is called, so a client of a member that is still starting waits instead of getting
+// "connection refused".
+
+import { lookup } from "node:dns/promises";
+import { createServer, isIP, type ListenOptions, type Server, type Socket } from "node:net";
+import { errorCode, type Logger, SILENT } from "#base";
+import { BUDGETS } from "../budgets.js";
+
+export type ListenAddress =
+  | {
+      readonly host: string;
+      readonly port: number;
+      /**
+       * Sets SO_REUSEPORT, so that several sockets can listen on the same port and the kernel distributes the
+       * connections. It needs Node 22.12 or 23.1; older versions ignore it.
+       */
+      readonly reusePort?: boolean;
+    }
+  | { readonly path: string };
+
+export class BoundPort {
+  private readonly server: Server;
+  private readonly early = new Set<Socket>();
+  private onConnection: (socket: Socket) => void = (socket) => this.hold(socket);
+
+  private constructor() {
+    this.server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 });
+    this.server.on("connection", (socket: Socket) => this.onConnection(socket));
+  }
+
+  /**
+   * Binds the address, and rejects if that fails.
+   * @param connectionsMax connections beyond this number are closed at once
+   */
+  static async bind(
+    address: ListenAddress,
+    logger: Logger = SILENT,
+    connectionsMax = Number.POSITIVE_INFINITY,
+  ): Promise<BoundPort> {
+    const bound = new BoundPort();
+    bound.server.maxConnections = connectionsMax;
+    await listenOn(bound.server, { ...address, backlog: BUDGETS.listenBacklog });
+    bound.server.on("error", (error) => logger.error("listener failed", { error: error.message }));
+    return bound;
+  }
+
+  /** The actual port, which is useful if port 0 was requested. It is 0 for a Unix socket. */
+  get port(): number {
+    const address = this.server.address();
+    return address !== null && typeof address === "object" ? address.port : 0;
+  }
+
+  /** Passes every connection to `onConnection`, beginning with those that were held. */
+  serve(onConnection: (socket: Socket) => void): void {
+    this.onConnection = onConnection;
+    for (const socket of this.early) {
+      socket.removeListener("error", ignore);
+      onConnection(socket);
+    }
+    this.early.clear();
+  }
+
+  /** Stops listening. Connections that were already passed on stay open. */
+  close(): Promise<void> {
+    for (const socket of this.early) socket.destroy();
+    return new Promise((resolve) => {
+      this.server.close(() => resolve());
+      // The callback of `close` waits for all accepted connections, which their servers close later. Here we
+      // only wait until the socket no longer listens.
+      this.server.unref();
+      if (!this.server.listening) resolve();
+    });
+  }
+
+  private hold(socket: Socket): void {
+    if (this.early.size >= BUDGETS.earlyConnections) {
+      // The oldest client has probably given up, which we cannot see while we do not read.
+      const [oldest] = this.early;
+      this.early.delete(oldest);
+      oldest.destroy();
+    }
+    this.early.add(socket);
+    socket.on("error", ignore);
+    socket.once("close", () => this.early.delete(socket));
+  }
+}
+
+/** A held connection that fails is closed by its socket, and nothing depends on it yet. */
+function ignore(): void {}
+
+// The functions below choose the same addresses as etcd. A host name means its first IPv4 address, because
+// that is where clients look for `localhost`, even if the hosts file lists ::1 first. A wildcard of either
+// family listens on both.
+
+/** Resolves a name to its addresses. */
+export type LookUp = (
+  name: string,
+) => Promise<readonly { readonly address: string; readonly family: number }[]>;
+
+/** Rejects with the system's error if the address cannot be bound. Tests pass `lookUp` to replace DNS. */
+export async function listenOn(server: Server, options: ListenOptions, lookUp?: LookUp): Promise<void> {
+  if (options.path !== undefined) return listen(server, options);
+  const host = options.host ?? "";
+  if (!isWildcard(host)) return listen(server, { ...options, host: await addressOf(host, lookUp) });
+  try {
+    await listen(server, { ...options, host: "::" });
+  } catch (error) {
+    if (!WITHOUT_IPV6.has(errorCode(error) ?? "")) throw error;
+    await listen(server, { ...options, host: "0.0.0.0" });
+  }
+}
+
+/** The errors that a system without IPv6 returns for `::`. */
+const WITHOUT_IPV6: ReadonlySet<string> = new Set(["EAFNOSUPPORT", "EADDRNOTAVAIL", "EINVAL"]);
+
+function isWildcard(host: string): boolean {
+  return host === "0.0.0.0" || /^[0:]*$/.test(host);
+}
+
+async function addressOf(
+  host: string,
+  lookUp: LookUp = (name) => lookup(name, { all: true }),
+): Promise<string> {
+  if (isIP(host) !== 0) return host;
+  const found = await lookUp(host);
+  return (found.find(({ family }) => family === 4) ?? found[0]).address;
+}
+
+/** Listens exclusively. Otherwise `node:cluster` workers would share the port, and get each other's calls. */
+function listen(server: Server, options: ListenOptions): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.once("error", reject);
+    server.listen({ ...options, exclusive: true }, () => {
+      server.removeListener("error", reject);
+      resolve();
+    });
+  });
+}

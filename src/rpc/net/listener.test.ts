@@ -1,0 +1,339 @@
+// Tests that one port serves gRPC, HTTP/1.1 and TLS, depending on a connection's first bytes.
+
+import * as http from "node:http";
+import * as http2 from "node:http2";
+import { connect } from "node:net";
+import { connect as connectTls, type TLSSocket } from "node:tls";
+import { afterEach, expect, test } from "vitest";
+import { ManualClock, turns } from "#testing";
+import { Authority, serverRules } from "../../../test/client/certificates.js";
+import {
+  data,
+  END_HEADERS,
+  END_STREAM,
+  headers,
+  PING,
+  ping,
+  RawClient,
+  RST_STREAM,
+  uint32,
+} from "../../../test/h2/raw-client.js";
+import { BUDGETS, HTTP_LIMITS } from "../budgets.js";
+import { RpcServer, type RpcServerOptions } from "../grpc/server.js";
+import { BoundPort } from "./bound-port.js";
+import { dial } from "./dial.js";
+import { RpcListener } from "./listener.js";
+
+const authority = await Authority.create();
+const tlsServer = serverRules(await authority.issue({ ips: ["127.0.0.1"] }));
+const tlsClient = { ca: authority.cert };
+
+const closers: (() => void | Promise<void>)[] = [];
+
+afterEach(async () => {
+  for (const close of closers.splice(0).reverse()) await close();
+});
+
+function rpcServer(options: Partial<RpcServerOptions> = {}): RpcServer {
+  const server = new RpcServer(options);
+  server.register("t.S", "Echo", "unary", (call, message) => call.reply(message));
+  closers.push(() => server.close());
+  return server;
+}
+
+function httpServer(options: http.ServerOptions = {}): http.Server {
+  const server = http.createServer(options, (request, response) => {
+    let body = "";
+    request.on("data", (chunk) => {
+      body += chunk;
+    });
+    request.on("end", () => response.end(`${request.method} ${request.url} ${body}`));
+  });
+  closers.push(() => server.closeAllConnections());
+  return server;
+}
+
+async function listen(options: ConstructorParameters<typeof RpcListener>[0]): Promise<RpcListener> {
+  const listener = new RpcListener(options);
+  await listener.listen({ host: "127.0.0.1", port: 0 });
+  closers.push(() => listener.close());
+  return listener;
+}
+
+async function echo(port: number, tls = false): Promise<string> {
+  const connection = await dial({
+    address: { host: "127.0.0.1", port },
+    ...(tls ? { tls: tlsClient } : {}),
+  });
+  try {
+    return Buffer.from(await connection.unary("/t.S/Echo", Buffer.from("hello"))).toString();
+  } finally {
+    connection.close();
+  }
+}
+
+/** Sends `text` in pieces and returns everything that comes back until the server closes. */
+function speak(port: number, pieces: string[], alpn?: string[]): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const socket =
+      alpn === undefined
+        ? connect(port, "127.0.0.1")
+        : connectTls({
+            port,
+            host: "127.0.0.1",
+            ...tlsClient,
+            ...(alpn.length > 0 ? { ALPNProtocols: alpn } : {}),
+          });
+    let answer = "";
+    socket.on("data", (chunk) => {
+      answer += chunk.toString("latin1");
+    });
+    socket.on("close", () => resolve(answer));
+    socket.on("error", reject);
+    socket.once(alpn === undefined ? "connect" : "secureConnect", async () => {
+      for (const piece of pieces) {
+        socket.write(piece);
+        await turns();
+      }
+    });
+  });
+}
+
+const GET = ["GET /version HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"];
+
+test("gRPC and HTTP/1.1 share one plaintext port", async () => {
+  const { port } = await listen({ rpc: rpcServer(), http: httpServer() });
+  expect(await echo(port)).toBe("hello");
+  expect(await speak(port, GET)).toContain("GET /version");
+  expect(
+    await speak(port, [
+      "P",
+      "O",
+      "ST /x HTTP/1.1\r\nConnection: close\r\nHost: a\r\nContent-",
+      "Length: 3\r\n\r\nabc",
+    ]),
+  ).toContain("POST /x abc");
+  expect(await speak(port, ["PRI", "NT /x HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"])).toContain(
+    "400",
+  );
+});
+
+test("a preface that arrives in several chunks is accepted", async () => {
+  const { port } = await listen({ rpc: rpcServer(), http: httpServer() });
+  const client = await RawClient.connect({ host: "127.0.0.1", port });
+  for (const piece of ["PRI *", " HTTP/2.0\r", "\n\r\nSM\r\n\r", "\n\0\0\0\x04\0\0\0\0\0"]) {
+    client.send(Buffer.from(piece, "latin1"));
+    await turns();
+  }
+  expect(await client.until((f) => f.type === 4 && f.flags === 1)).toBeDefined();
+  client.destroy();
+});
+
+test("a request whose lines end in a bare line feed is accepted, as by Go's server", async () => {
+  const { port } = await listen({ http: httpServer(), tls: tlsServer, alsoPlain: true });
+  const request = "POST /v3/kv/range HTTP/1.1\nHost: a\nContent-Length: 3\n\n\r\n\n";
+  for (const alpn of [undefined, []])
+    for (const pieces of [[request], request.split(/(?<=\n)/)]) {
+      const answer = await speak(port, pieces, alpn);
+      expect(answer).toMatch(/^HTTP\/1\.1 200 OK\r\n.*POST \/v3\/kv\/range \r\n\n/s);
+      expect(answer).toContain("\r\nConnection: close\r\n");
+    }
+});
+
+test("with TLS, ALPN selects the protocol, and without ALPN the first bytes do", async () => {
+  const { port } = await listen({ rpc: rpcServer(), http: httpServer(), tls: tlsServer });
+  expect(await echo(port, true)).toBe("hello");
+  expect(await speak(port, GET, ["http/1.1"])).toContain("GET /version");
+  expect(await speak(port, GET, [])).toContain("GET /version");
+});
+
+test("TLS and plaintext share one port", async () => {
+  const { port } = await listen({ rpc: rpcServer(), http: httpServer(), tls: tlsServer, alsoPlain: true });
+  expect(await echo(port, true)).toBe("hello");
+  expect(await echo(port)).toBe("hello");
+  expect(await speak(port, GET, ["http/1.1"])).toContain("GET /version");
+  expect(await speak(port, GET)).toContain("GET /version");
+});
+
+test("TLS on a plaintext port is rejected at once with an HTTP response", async () => {
+  const { port } = await listen({ rpc: rpcServer(), http: httpServer() });
+  expect(await speak(port, ["\x16\x03\x01\x02\x00\x01"])).toContain("400 Bad Request");
+});
+
+test("an HTTP/1.1 request that trickles in times out", async () => {
+  const slow = httpServer({ headersTimeout: 300, requestTimeout: 400, connectionsCheckingInterval: 50 });
+  const { port } = await listen({ rpc: rpcServer(), http: slow });
+  expect(await speak(port, ["GET /version HTTP/1.1\r\nHost: a\r\n"])).toContain("408");
+});
+
+/** A request over HTTP/2 by nghttp2. */
+async function get2(session: http2.ClientHttp2Session, path: string, body?: Buffer): Promise<string> {
+  const stream = session.request({
+    ":path": path,
+    ":method": body === undefined ? "GET" : "POST",
+    ...(body === undefined ? {} : { "content-type": "application/json" }),
+  });
+  stream.end(body);
+  const headers = await new Promise<http2.IncomingHttpHeaders & http2.IncomingHttpStatusHeader>(
+    (resolve, reject) => {
+      stream.on("response", resolve);
+      stream.on("error", reject);
+    },
+  );
+  let text = "";
+  for await (const chunk of stream) text += chunk;
+  return `${headers[":status"]} ${text}`;
+}
+
+test("with TLS, HTTP/2 requests other than gRPC reach the HTTP server", async () => {
+  const web = httpServer();
+  web.on("request", (request) => expect(request.socket.remoteAddress).toBe("127.0.0.1"));
+  const { port } = await listen({ rpc: rpcServer(), http: web, tls: tlsServer });
+  const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
+  expect(await get2(session, "/version")).toBe("200 GET /version ");
+  const body = Buffer.alloc(700_000, "b");
+  expect(await get2(session, "/v3/kv/put", body)).toBe(`200 POST /v3/kv/put ${body}`);
+  const many = await Promise.all(Array.from({ length: 50 }, (_, i) => get2(session, `/${i}`)));
+  expect(many).toEqual(Array.from({ length: 50 }, (_, i) => `200 GET /${i} `));
+  session.close();
+});
+
+test("what only HTTP/2 can express does not reach the HTTP server, and no body is taken for a request", async () => {
+  const web = httpServer();
+  const seen: (string | undefined)[] = [];
+  web.on("request", (request) => seen.push(request.url));
+  const { port } = await listen({ rpc: rpcServer(), http: web, tls: tlsServer });
+  const client = await RawClient.open({ host: "127.0.0.1", port, tls: tlsClient });
+  const fields = (method: string, path: string): [string, string][] => [
+    [":method", method],
+    [":scheme", "https"],
+    [":path", path],
+  ];
+  client.send(
+    headers(1, fields("GE T", "/a")),
+    headers(3, fields("GET", "/a b")),
+    headers(5, fields("CONNECT", "/")),
+  );
+  for (const stream of [1, 3, 5])
+    expect(await client.until((f) => f.streamId === stream)).toMatchObject({ type: 1 });
+  client.send(
+    headers(7, fields("GET", "/c")),
+    data(7, Buffer.from("GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n"), 1),
+  );
+  expect(await client.until((f) => f.streamId === 7 && f.type === 0)).toBeDefined();
+  expect(seen).toEqual(["/c"]);
+  client.destroy();
+});
+
+test("an HTTP server that closes the connection causes a bad gateway response", async () => {
+  const web = http.createServer((request) => request.socket.destroy());
+  const { port } = await listen({ rpc: rpcServer(), http: web, tls: tlsServer });
+  const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
+  expect(await get2(session, "/version")).toBe("502 ");
+  session.close();
+});
+
+test("the response to a half-sent body is not followed by an immediate reset", async () => {
+  const web = http.createServer((request, response) => {
+    request.resume();
+    response.writeHead(404).end("not here");
+  });
+  const clock = new ManualClock();
+  const { port } = await listen({ rpc: rpcServer({ clock }), http: web, tls: tlsServer });
+  const client = await RawClient.open({ host: "127.0.0.1", port, tls: tlsClient });
+  const fields: [string, string][] = [
+    [":method", "POST"],
+    [":scheme", "https"],
+    [":path", "/nowhere"],
+  ];
+  const half = Buffer.alloc(16_000);
+  for (const stream of [1, 3]) {
+    client.send(headers(stream, fields, END_HEADERS), data(stream, half));
+    expect(await client.until((f) => f.streamId === stream && (f.flags & END_STREAM) !== 0)).toBeDefined();
+  }
+  client.send(data(1, half, END_STREAM), ping());
+  await client.until((f) => f.type === PING);
+  expect(client.frames.filter((f) => f.type === RST_STREAM)).toEqual([]);
+  clock.advance(BUDGETS.answeredBodyMs + 5);
+  expect(await client.until((f) => f.type === RST_STREAM)).toMatchObject({ streamId: 3, payload: uint32(0) });
+  client.destroy();
+});
+
+test("headers of 60 KB are accepted over HTTP/1.1 and HTTP/2", async () => {
+  const web = httpServer(HTTP_LIMITS);
+  const { port } = await listen({ rpc: rpcServer(), http: web, tls: tlsServer, alsoPlain: true });
+  const cookie = "c".repeat(60_000);
+  const long = `GET /version HTTP/1.1\r\nHost: a\r\nCookie: ${cookie}\r\nConnection: close\r\n\r\n`;
+  expect(await speak(port, [long])).toContain("GET /version");
+  const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
+  const stream = session.request({ ":path": "/version", cookie });
+  expect(await new Promise((resolve) => stream.on("response", resolve).resume())).toMatchObject({
+    ":status": 200,
+  });
+  session.close();
+});
+
+test("a listener for only gRPC or only HTTP does not serve the other", async () => {
+  const rpcOnly = await listen({ rpc: rpcServer() });
+  expect(await speak(rpcOnly.port, GET)).toBe("");
+  const httpOnly = await listen({ http: httpServer() });
+  await expect(echo(httpOnly.port)).rejects.toMatchObject({ code: 14 });
+  expect(await speak(httpOnly.port, GET)).toContain("GET /version");
+});
+
+test("garbage, unknown ALPN and a disconnect during the TLS handshake do no harm", async () => {
+  const { port } = await listen({ rpc: rpcServer(), http: httpServer(), tls: tlsServer });
+  for (let i = 0; i < 50; i++) {
+    const socket = connect(port, "127.0.0.1");
+    socket.on("error", () => {});
+    const garbage = Buffer.alloc(1 + ((i * 37) % 600));
+    for (let at = 0; at < garbage.length; at++) garbage[at] = at * i + i;
+    garbage[0] = 0x16;
+    socket.write(garbage, () => (i % 2 === 0 ? socket.destroy() : socket.end()));
+  }
+  const refused = await new Promise<string>((resolve) => {
+    const socket: TLSSocket = connectTls({
+      port,
+      host: "127.0.0.1",
+      ...tlsClient,
+      ALPNProtocols: ["spdy/3", "x".repeat(200)],
+    });
+    socket.on("error", (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));
+    socket.on("secureConnect", () => resolve("accepted"));
+  });
+  expect(refused).not.toBe("accepted");
+  expect(await echo(port, true)).toBe("hello");
+});
+
+test("a client that connects before the port is served waits for its response", async () => {
+  const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
+  const answer = echo(bound.port);
+  const gone = connect(bound.port, "127.0.0.1");
+  await new Promise((resolve) => gone.once("connect", resolve));
+  gone.destroy();
+  const listener = new RpcListener({ rpc: rpcServer() });
+  closers.push(() => listener.close());
+  listener.serve(bound);
+  expect(await answer).toBe("hello");
+});
+
+test("clients that disconnect before the port is served free their slots", async () => {
+  const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 });
+  for (let i = 0; i < BUDGETS.earlyConnections; i++) {
+    const gone = connect(bound.port, "127.0.0.1");
+    await new Promise((resolve) => gone.once("connect", resolve));
+    gone.end("P");
+  }
+  const answer = echo(bound.port);
+  await turns();
+  const listener = new RpcListener({ rpc: rpcServer() });
+  closers.push(() => listener.close());
+  listener.serve(bound);
+  expect(await answer).toBe("hello");
+});
+
+test("listen fails if the port is in use", async () => {
+  const { port } = await listen({ rpc: rpcServer() });
+  const second = new RpcListener({ rpc: rpcServer() });
+  await expect(second.listen({ host: "127.0.0.1", port })).rejects.toMatchObject({ code: "EADDRINUSE" });
+});

@@ -1,0 +1,182 @@
+// Serves gRPC, HTTP/1.1 and TLS on one port. The first bytes of a connection select the protocol: a TLS
+// record starts a handshake, the HTTP/2 preface goes to the gRPC server, and anything else goes to the
+// HTTP/1.1 server. After a TLS handshake, ALPN selects the protocol, or the first bytes do if the client did
+// not use ALPN. A client that offers h2 need not be a gRPC client, so as in etcd, requests with other content
+// types go to the HTTP server (http-bridge.ts).
+//
+// A connection that does not reveal its protocol or finish its handshake within `handshakeMs` is closed
+// (undecided.ts).
+
+import type { Server as HttpServer } from "node:http";
+import type { Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import { type Clock, errorText, LimitedLog, type Logger, NODE_CLOCK, SILENT } from "#base";
+import type { RpcServer } from "../grpc/server.js";
+import { remoteName } from "../http2/connection.js";
+import { PREFACE } from "../http2/protocol.js";
+import { startHttpTimeouts } from "../node-internals.js";
+import { beginHandshake } from "../tls/handshake.js";
+import type { ServerTls } from "../tls/tls.js";
+import { readableRequest } from "./bare-line-feeds.js";
+import { BoundPort, type ListenAddress } from "./bound-port.js";
+import { goaway, refuse, TLS_EXPECTED } from "./rejection.js";
+import { Undecided } from "./undecided.js";
+
+export interface ListenerOptions {
+  /** Serves HTTP/2 connections. Without it, they are closed. */
+  readonly rpc?: RpcServer;
+  /** Serves HTTP/1.1 connections, and need not listen itself. Without it, they are closed. */
+  readonly http?: HttpServer;
+  /** Enables TLS with these rules. */
+  readonly tls?: ServerTls;
+  /** Also accepts plaintext connections on the same port. This is always the case without `tls`. */
+  readonly alsoPlain?: boolean;
+  /** Who connects to this port, for log messages. */
+  readonly audience?: "client" | "peer";
+  readonly clock?: Clock;
+  readonly logger?: Logger;
+}
+
+/** The first byte of a TLS handshake record. */
+const TLS_HANDSHAKE = 0x16;
+/** The response to a client that speaks TLS to a plaintext port, so that it can report the mismatch. */
+const BAD_REQUEST = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n";
+const HTTP_TO_HTTPS = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
+
+export class RpcListener {
+  private readonly logger: Logger;
+  private bound: BoundPort | undefined;
+  private readonly undecided: Undecided;
+  private tls: ServerTls | undefined;
+  private readonly log: LimitedLog;
+
+  constructor(private readonly options: ListenerOptions) {
+    const { clock = NODE_CLOCK, logger = SILENT } = options;
+    this.logger = logger;
+    this.undecided = new Undecided(clock);
+    this.log = new LimitedLog(logger, clock);
+    this.tls = options.tls;
+    if (options.http !== undefined) startHttpTimeouts(options.http);
+  }
+
+  /**
+   * Replaces the certificate, CAs, revocation list and allowed names for new connections. It has no effect on
+   * a plaintext port.
+   */
+  setTls(rules: ServerTls): void {
+    if (this.tls !== undefined) this.tls = rules;
+  }
+
+  /** Starts listening. Rejects if the address cannot be bound. */
+  async listen(address: ListenAddress): Promise<void> {
+    this.serve(await BoundPort.bind(address, this.logger));
+  }
+
+  /** Serves an address that is already bound. */
+  serve(bound: BoundPort): void {
+    this.bound = bound;
+    bound.serve((socket) => {
+      this.undecided.add(socket);
+      this.sniff(socket, this.tls);
+    });
+  }
+
+  /** The actual port, which is useful if port 0 was requested. It is 0 for a Unix socket. */
+  get port(): number {
+    return this.bound?.port ?? 0;
+  }
+
+  /** Stops listening. Connections that have been handed to a server stay open, and the others are closed. */
+  async close(): Promise<void> {
+    this.undecided.destroyAll();
+    await this.bound?.close();
+  }
+
+  /** Reads until the first bytes reveal the protocol. A silent connection costs only its socket. */
+  private sniff(socket: Socket, tls: ServerTls | undefined): void {
+    const { alsoPlain = false } = this.options;
+    let seen: Buffer = Buffer.alloc(0);
+    const onData = (chunk: Buffer): void => {
+      seen = seen.length === 0 ? chunk : Buffer.concat([seen, chunk]);
+      const isTls = tls !== undefined && seen[0] === TLS_HANDSHAKE;
+      const compared = Math.min(seen.length, PREFACE.length);
+      const mayBeHttp2 = !isTls && PREFACE.compare(seen, 0, compared, 0, compared) === 0;
+      if (mayBeHttp2 && compared < PREFACE.length) return;
+      const isHttp1 = !mayBeHttp2 && seen[0] !== TLS_HANDSHAKE && (tls === undefined || alsoPlain);
+      const request = isHttp1 ? readableRequest(seen) : seen;
+      if (request === undefined) return;
+      socket.removeListener("data", onData);
+      if (tls !== undefined && !isTls && !alsoPlain) return this.rejectPlaintext(socket, mayBeHttp2);
+      if (mayBeHttp2) return this.toRpc(socket, seen);
+      if (!isTls && seen[0] === TLS_HANDSHAKE) {
+        socket.end(BAD_REQUEST);
+        return;
+      }
+      socket.pause();
+      socket.unshift(request);
+      if (isTls) this.startTls(socket, tls);
+      else this.toHttp(socket);
+    };
+    socket.on("data", onData);
+  }
+
+  /** Rejects a client that does not speak TLS, and gives the reason in the client's own protocol. */
+  private rejectPlaintext(socket: Socket, speaksHttp2: boolean): void {
+    this.noteRejected(remoteName(socket), "", "tls: first record does not look like a TLS handshake");
+    socket.end(speaksHttp2 ? goaway(TLS_EXPECTED) : HTTP_TO_HTTPS);
+  }
+
+  private startTls(socket: Socket, rules: ServerTls): void {
+    const remote = remoteName(socket);
+    const protocols = this.options.rpc === undefined ? ["http/1.1"] : ["h2", "http/1.1"];
+    beginHandshake(socket, rules, protocols, {
+      onFailure: (reason) => this.noteRejected(remote, "", reason),
+      onSecure: (secured, fault) => {
+        this.undecided.settle(socket);
+        this.undecided.add(secured);
+        Promise.resolve()
+          .then(() => rules.check(secured, fault))
+          // A malformed certificate must not crash the process.
+          .catch((error: unknown) => `the certificate cannot be checked: ${errorText(error)}`)
+          .then((refusal) => this.onChecked(secured, rules, refusal));
+      },
+    });
+  }
+
+  private onChecked(socket: TLSSocket, rules: ServerTls, refusal: string | undefined): void {
+    if (socket.destroyed) return;
+    if (refusal !== undefined) {
+      this.noteRejected(remoteName(socket), socket.servername || "", refusal);
+      return refuse(socket, refusal);
+    }
+    socket.authorized = rules.clientAuthorities !== undefined;
+    if (socket.alpnProtocol === "h2") this.toRpc(socket, undefined, this.options.http);
+    else if (socket.alpnProtocol === "http/1.1") this.toHttp(socket);
+    else this.sniff(socket, undefined);
+  }
+
+  private toRpc(socket: Socket, first: Buffer | undefined, http?: HttpServer): void {
+    this.undecided.settle(socket);
+    if (this.options.rpc === undefined) socket.destroy();
+    else this.options.rpc.accept(socket, first, http);
+  }
+
+  private toHttp(socket: Socket): void {
+    this.undecided.settle(socket);
+    if (this.options.http === undefined) {
+      socket.destroy();
+      return;
+    }
+    this.options.http.emit("connection", socket);
+    socket.resume();
+  }
+
+  private noteRejected(remote: string, serverName: string, error: string): void {
+    const { audience = "client" } = this.options;
+    this.log.warn(`rejected connection on ${audience} endpoint`, () => ({
+      "remote-addr": remote,
+      "server-name": serverName,
+      error,
+    }));
+  }
+}

@@ -1,0 +1,9 @@
+// The undo module reads the past of a prefix from a cluster and its backups, and plans and writes an undo. It
+// is the engine of `etcdctl history`, `undo`, `export` and `diff`. Start reading at plan.ts.
+
+export type { Change, Gap } from "./cluster-history.js";
+export { type Checked, Past, type Point, readingBackups } from "./past.js";
+export type { Plan, Step } from "./plan.js";
+export { type Prepared, prepare, type Request } from "./prepare.js";
+export { prefixSelection, type Selection } from "./selection.js";
+export { UndoWriter } from "./writer.js";

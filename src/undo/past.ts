@@ -1,0 +1,237 @@
+// The past of some keys, for `history`, `undo`, `export` and `diff`. It comes from the cluster if that still
+// has it, and otherwise from the backups of --from, which the cluster continues with the newest changes.
+// Backups are opened only when they are needed. Their history ID must be the cluster's or an ancestor's. A
+// restore or a cloned disk continues a history with other writes, so their keys are compared as well.
+
+import type { BackupReader, ResolvedPoint, RestorePoint, RunningCluster } from "#backup";
+import {
+  ExitCode,
+  ExitError,
+  errorText,
+  formatTime,
+  hexId,
+  isInFuture,
+  markAt,
+  orExit,
+  quoteBytes,
+} from "#base";
+import type { CallOptions, Client } from "#client";
+import type { KeyValue } from "#proto";
+import { type Change, ClusterHistory, type Gap } from "./cluster-history.js";
+import { timeOfChange } from "./marks.js";
+import { type Keys, nameOf } from "./plan.js";
+import { contradiction } from "./same-history.js";
+import type { Selection } from "./selection.js";
+
+export type Point = Exclude<RestorePoint, "newest">;
+
+/** Where the past is read. */
+export interface Sources {
+  readonly client: Client;
+  readonly timeout: CallOptions;
+  /** The location of the backups, or "" if there are none. */
+  readonly location: string;
+  /** Opens those of the backups that can be of this cluster. */
+  openBackups(running: RunningCluster): Promise<BackupReader>;
+  warn(message: string): void;
+}
+
+/** A point that a source has. */
+export interface Found {
+  readonly revision: number;
+  /** When the cluster had this revision, if that is known. */
+  readonly timeMs: number | undefined;
+  /** The backups that have it; undefined if the cluster does. */
+  readonly backups: Checked | undefined;
+}
+
+/** Backups that are of the cluster's history, and the last revision up to which they have its changes. */
+export interface Checked {
+  readonly reader: BackupReader;
+  readonly end: number;
+}
+
+export class Past {
+  readonly cluster: ClusterHistory;
+  private readonly location: string;
+  private reader: Promise<BackupReader> | undefined;
+
+  constructor(
+    private readonly sources: Sources,
+    private readonly selection: Selection,
+  ) {
+    this.cluster = new ClusterHistory(sources.client, selection, sources.timeout);
+    this.location = sources.location;
+  }
+
+  /** @param point "newest" is the newest state in the backups */
+  async find(point: RestorePoint): Promise<Found> {
+    const known = point === "newest" ? undefined : await this.inCluster(point);
+    if (known !== undefined && (await this.cluster.has(known.revision))) return known;
+    if (known !== undefined && this.location === "") {
+      throw new ExitError(
+        ExitCode.Error,
+        `revision ${known.revision} has been compacted in the cluster: name its backups with --from`,
+      );
+    }
+    const found = await this.inBackups(known === undefined ? point : { revision: known.revision });
+    return { ...found, timeMs: known?.timeMs ?? found.timeMs };
+  }
+
+  /** Returns the revision of a point, whose keys need not be available. */
+  async revisionOf(point: Point): Promise<number> {
+    return ((await this.inCluster(point)) ?? (await this.inBackups(point))).revision;
+  }
+
+  /**
+   * Returns the revision after which the changes since a point begin.
+   * @throws ExitError for a time that only an ancestor has, whose revisions this cluster may have used again
+   */
+  async startOf(point: Point): Promise<number> {
+    const { revision, backups } = (await this.inCluster(point)) ?? (await this.inBackups(point));
+    if (backups === undefined) return revision;
+    const historyId = await orExit(ExitCode.IO, () => backups.reader.historyIdAt({ revision }));
+    const [, ...ancestors] = await this.cluster.historyIds();
+    if (!ancestors.some((id) => id === historyId)) return revision;
+    throw new ExitError(
+      ExitCode.Error,
+      `only the backups of the earlier history ${historyId} have that time, and the cluster may have used their revisions again`,
+    );
+  }
+
+  /** Yields the selected keys in ascending order. */
+  async *keysAt({ revision, backups }: Omit<Found, "timeMs">): AsyncGenerator<KeyValue, void> {
+    const keys = backups
+      ? readingBackups(backups.reader.keysAt(this.selection, { revision }))
+      : this.cluster.keysAt(revision);
+    for await (const kv of keys) if (this.selection.has(kv.key)) yield kv;
+  }
+
+  /**
+   * Yields the changes of the selected keys up to `upTo`, oldest first, and the gaps that no source has.
+   * @param after undefined for as far back as the sources reach
+   */
+  async *changes(
+    after: number | undefined,
+    upTo: number,
+    backups: Checked | undefined,
+  ): AsyncGenerator<Change | Gap, void> {
+    const end = Math.min(backups?.end ?? 0, upTo);
+    if (backups !== undefined && (after ?? 0) < end) {
+      const from = after === undefined ? undefined : { revision: after };
+      const changes = backups.reader.changes(this.selection, from, { revision: end });
+      for await (const change of readingBackups(changes)) if (this.selection.has(change.key)) yield change;
+    }
+    for await (const one of this.cluster.changes(Math.max(after ?? 1, end), upTo))
+      if (!("key" in one) || this.selection.has(one.key)) yield one;
+  }
+
+  /** Finds a point in the backups, and checks that they are of this cluster's history. */
+  async inBackups(point: RestorePoint): Promise<Found> {
+    const all = await this.open();
+    const found = await orExit(ExitCode.IO, () => all.resolve(point));
+    const reader = all.within(found.history ?? found.backup);
+    const result = ({ revision: end }: ResolvedPoint): Found => ({
+      revision: found.revision,
+      timeMs: found.timeMs,
+      backups: { reader, end },
+    });
+    let cause: string | undefined;
+    if (point !== "newest") {
+      // Without history IDs, two histories can have this revision. The reader then asks the operator to choose.
+      if (found.history !== undefined && found.historyId === undefined)
+        await orExit(ExitCode.IO, () => all.resolve({ revision: found.revision }));
+      try {
+        const end = await orExit(ExitCode.IO, () => reader.resolve("newest"));
+        await this.checkSameHistory(reader, end);
+        return result(end);
+      } catch (error) {
+        // The point can be good although a later file is not, or although the cluster left this history later.
+        const [, ...ancestors] = await this.cluster.historyIds();
+        const mayHaveLeft = found.history === undefined || ancestors.some((id) => id === found.historyId);
+        if (!(error instanceof ExitError) || (error.code !== ExitCode.IO && !mayHaveLeft)) throw error;
+        cause = error.code === ExitCode.IO ? error.message : "the cluster was restored since";
+      }
+    }
+    await this.checkSameHistory(reader, found);
+    if (cause !== undefined)
+      this.sources.warn(`the backups are read only up to revision ${found.revision}: ${cause}`);
+    return result(found);
+  }
+
+  private open(): Promise<BackupReader> {
+    this.reader ??= Promise.all([this.cluster.header(), this.cluster.historyIds()]).then(
+      ([header, historyIds]) => this.sources.openBackups({ clusterId: hexId(header.clusterId), historyIds }),
+    );
+    return this.reader;
+  }
+
+  /** Converts a point to a revision. Returns undefined for a time that only the backups may know. */
+  private async inCluster(point: Point): Promise<Found | undefined> {
+    const now = (await this.cluster.header()).revision;
+    const marks = await this.cluster.marks();
+    if ("revision" in point) {
+      const { revision } = point;
+      if (revision <= now) return { revision, timeMs: timeOfChange(marks, revision), backups: undefined };
+      throw new ExitError(ExitCode.Error, `revision ${revision} is in the future: the cluster is at ${now}`);
+    }
+    const mark = markAt(marks, point.timeMs);
+    const next = marks.find(({ timeMs }) => timeMs > point.timeMs);
+    if (mark !== undefined && next !== undefined && isInFuture(next.timeMs, Date.now())) {
+      throw new ExitError(
+        ExitCode.Error,
+        `the revision at ${formatTime(point.timeMs)} is not known: the cluster has dated revision ${next.revision} to ${formatTime(next.timeMs)}, so a clock is wrong. Give a revision instead`,
+      );
+    }
+    if (mark !== undefined || this.location !== "") return mark && { ...mark, backups: undefined };
+    const cause =
+      marks.length === 0
+        ? "no endpoint reports the times of revisions, which the Go etcd does not record"
+        : `the members have recorded the times of revisions only since ${formatTime(marks[0].timeMs)}`;
+    throw new ExitError(ExitCode.Error, `${cause}: give a revision instead, or name the backups with --from`);
+  }
+
+  private async checkSameHistory(reader: BackupReader, { revision }: ResolvedPoint): Promise<void> {
+    const foreign = (evidence: string): ExitError =>
+      new ExitError(
+        ExitCode.InvalidInput,
+        `the backups in ${this.location} are not of this cluster's history: ${evidence}. They are of another cluster, or from before a restore. "etcdctl backup list" shows the histories that --history selects; to copy keys from another one, use "etcdctl export --from" and "etcdctl import"`,
+      );
+    const ids = await this.cluster.historyIds();
+    const historyId = await orExit(ExitCode.IO, () => reader.historyIdAt({ revision }));
+    if (historyId !== undefined && ids.length > 0 && !ids.includes(historyId))
+      throw foreign(`they have the history ID ${historyId}, and the cluster has ${ids[0]}`);
+    const now = (await this.cluster.header()).revision;
+    if (revision > now) throw foreign(`they reach revision ${revision}, but the cluster is at ${now}`);
+    const liveRevision = (await this.cluster.has(revision)) ? revision : now;
+    const live = await collect(this.keysAt({ revision: liveRevision, backups: undefined }));
+    const backedUp = await collect(this.keysAt({ revision, backups: { reader, end: revision } }));
+    const kv = contradiction(backedUp, revision, live, liveRevision);
+    if (kv !== undefined) throw foreign(`they disagree about ${quoteBytes(kv.key)} at revision ${revision}`);
+    const generation = ids.indexOf(historyId ?? "");
+    // An ancestor may have gone on after the state that was restored, and older keys do not show that.
+    const isWitness = (one: KeyValue): boolean =>
+      generation > 0 && liveRevision > revision
+        ? one.modRevision === revision
+        : one.createRevision <= revision;
+    if (generation === 0 || [...live.values()].some(isWitness)) return;
+    this.sources.warn(
+      `neither a history ID nor the selected keys show that revision ${revision} in ${this.location} is one that this cluster had.`,
+    );
+  }
+}
+
+/** Turns an error of the backups, whose message names the file and the cause, into an exit. */
+export async function* readingBackups<T>(items: AsyncIterable<T>): AsyncGenerator<T, void> {
+  try {
+    yield* items;
+  } catch (error) {
+    throw new ExitError(ExitCode.IO, errorText(error), error);
+  }
+}
+
+export async function collect(kvs: AsyncIterable<KeyValue>): Promise<Keys> {
+  const keys = new Map<string, KeyValue>();
+  for await (const kv of kvs) keys.set(nameOf(kv.key), kv);
+  return keys;
+}

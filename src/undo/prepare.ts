@@ -1,0 +1,118 @@
+// Collects the facts for an undo from the cluster and the backups, and makes the plan (plan.ts).
+
+import type { RestorePoint } from "#backup";
+import { badArgs } from "#base";
+import type { CallOptions, Client } from "#client";
+import { NO_LEASE } from "#proto";
+import type { Change, Gap } from "./cluster-history.js";
+import { collect, type Found, type Past, type Point } from "./past.js";
+import { type Facts, type Keys, nameOf, type Plan, planUndo } from "./plan.js";
+
+/** How many leases are looked up at a time. */
+const LOOKUPS = 32;
+
+export interface Request {
+  readonly to: RestorePoint;
+  readonly until: Point | undefined;
+  readonly overwritesConflicts: boolean;
+}
+
+export interface Prepared {
+  readonly asked: RestorePoint;
+  readonly target: Found;
+  /** The last revision of the mistake. */
+  readonly until: number;
+  /** Whether `until` is the first change after the target, because the operator has named no end. */
+  readonly isAssumed: boolean;
+  /** The revision at which the current keys were read. */
+  readonly revision: number;
+  /** The gaps in the history that have affected the plan. */
+  readonly gaps: readonly Gap[];
+  readonly plan: Plan;
+}
+
+type Mistake = Pick<Facts, "until" | "deletedAt" | "includesLaterDeletions"> & { readonly gaps: Gap[] };
+
+export async function prepare(
+  past: Past,
+  client: Client,
+  options: CallOptions,
+  request: Request,
+): Promise<Prepared> {
+  const target = await past.find(request.to);
+  const given = request.until && (await past.revisionOf(request.until));
+  if (given !== undefined && given < target.revision)
+    throw badArgs(
+      `the mistake cannot end at revision ${given}, before the target, revision ${target.revision}`,
+    );
+  const atTarget = await collect(past.keysAt(target));
+  const { revision } = await past.cluster.header();
+  const current = await collect(past.keysAt({ revision, backups: undefined }));
+  const mistakeAfter = (after: number): Promise<Mistake> =>
+    mistakeOf(past.changes(after, revision, target.backups), { atTarget, current }, target.revision, given);
+  let mistake = await mistakeAfter(given ?? target.revision);
+  // Whether a key was deleted in a gap shows only if the deletions before the gap are known.
+  if (given !== undefined && mistake.gaps.length > 0) mistake = await mistakeAfter(target.revision);
+  const liveLeases = await liveLeasesOf(atTarget, current, client, options);
+  const { overwritesConflicts } = request;
+  const plan = planUndo({ ...mistake, atTarget, current, liveLeases, overwritesConflicts });
+  const { until, gaps } = mistake;
+  const isAssumed = given === undefined && until > target.revision;
+  return { asked: request.to, target, until, isAssumed, revision, gaps, plan };
+}
+
+/** Finds the end of the mistake, unless it is given, and the deletions after it. */
+async function mistakeOf(
+  changes: AsyncIterable<Change | Gap>,
+  { atTarget, current }: Pick<Facts, "atTarget" | "current">,
+  target: number,
+  given: number | undefined,
+): Promise<Mistake> {
+  const deletedAt = new Map<string, number>();
+  const gaps: Gap[] = [];
+  const firstKeys = new Set<string>();
+  let isDeletion = false;
+  let until = given;
+  for await (const change of changes) {
+    if ("key" in change) {
+      const name = nameOf(change.key);
+      until ??= change.revision;
+      if (!atTarget.has(name)) continue;
+      if (change.revision === until) firstKeys.add(name);
+      if (change.after === undefined) deletedAt.set(name, change.revision);
+      else deletedAt.delete(name);
+      // A deletion can begin with a write, as when Kubernetes marks an object as terminating.
+      isDeletion ||= change.after === undefined && firstKeys.has(name);
+    } else {
+      gaps.push(change);
+      // The first change may be in the gap, so no write can be assumed to be the mistake.
+      until ??= target;
+    }
+  }
+  until ??= target;
+  if (gaps.length > 0 && target < until && until <= gaps[0].after) {
+    for (const name of atTarget.keys()) {
+      if (current.has(name) || deletedAt.has(name)) continue;
+      deletedAt.set(name, gaps[0].upTo);
+      isDeletion ||= firstKeys.has(name);
+    }
+  }
+  const includesLaterDeletions = given === undefined && (until === target || isDeletion);
+  return { until, deletedAt, includesLaterDeletions, gaps };
+}
+
+async function liveLeasesOf(
+  atTarget: Keys,
+  current: Keys,
+  client: Client,
+  options: CallOptions,
+): Promise<Set<bigint>> {
+  const live = new Set([...current.values()].map(({ lease }) => lease));
+  const wanted = new Set([...atTarget.values()].map(({ lease }) => lease));
+  const unknown = [...wanted].filter((lease) => lease !== NO_LEASE && !live.has(lease));
+  for (let at = 0; at < unknown.length; at += LOOKUPS) {
+    const lookups = unknown.slice(at, at + LOOKUPS).map((lease) => client.lease.timeToLive(lease, options));
+    for (const { id, ttl } of await Promise.all(lookups)) if (ttl >= 0) live.add(id);
+  }
+  return live;
+}
