@@ -1,35 +1,43 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** Suites with a command of their own: they take minutes, or need clusters, browsers or other languages. */
-const LONG = ["attack", "clients", "console", "diagnosis", "mixed", "trial", "world"];
+const LONG = [
+  "test/compatibility/mixed",
+  "test/e2e/console",
+  "test/e2e/diagnosis",
+  "test/e2e/trial",
+  "test/ecosystem/applications",
+  "test/ecosystem/languages",
+  "test/security/attack",
+];
 
 /** Files of the suite `main` that take ten seconds of processor time or more, most of it in processes that they start. `npm test` leaves
  *  them to CI, to stay below five minutes on two cores; `CI=1 npm test` runs them too. */
 const HEAVY = [
-  "test/cli/restore-point.test.ts",
-  "test/client/examples.test.ts",
-  "test/differential/bad-input.test.ts",
-  "test/e2e/as-root.test.ts",
-  "test/e2e/auto-join-volumes.test.ts",
-  "test/e2e/auto-join.test.ts",
-  "test/e2e/damage.test.ts",
-  "test/e2e/flags-raft.test.ts",
-  "test/e2e/flags-tls.test.ts",
-  "test/e2e/hung-disk.test.ts",
-  "test/e2e/life.test.ts",
-  "test/e2e/operating.test.ts",
-  "test/e2e/pages.test.ts",
-  "test/e2e/secrets.test.ts",
-  "test/interop/backup-encodings.test.ts",
-  "test/interop/bbolt-engine.test.ts",
-  "test/interop/certificate-path.test.ts",
-  "test/interop/v2-keys.test.ts",
-  "test/package/package.test.ts",
-  "test/releases/backups.test.ts",
+  "test/e2e/cli/restore-point.test.ts",
+  "test/e2e/client/examples.test.ts",
+  "test/compatibility/differential/bad-input.test.ts",
+  "test/e2e/server/as-root.test.ts",
+  "test/e2e/server/auto-join-volumes.test.ts",
+  "test/e2e/server/auto-join.test.ts",
+  "test/e2e/server/damage.test.ts",
+  "test/e2e/server/flags-raft.test.ts",
+  "test/e2e/server/flags-tls.test.ts",
+  "test/e2e/server/hung-disk.test.ts",
+  "test/e2e/server/life.test.ts",
+  "test/e2e/server/operating.test.ts",
+  "test/e2e/server/pages.test.ts",
+  "test/e2e/server/secrets.test.ts",
+  "test/compatibility/interop/backup-encodings.test.ts",
+  "test/compatibility/interop/bbolt-engine.test.ts",
+  "test/compatibility/interop/certificate-path.test.ts",
+  "test/compatibility/interop/v2-keys.test.ts",
+  "test/packaging/package/package.test.ts",
+  "test/compatibility/releases/backups.test.ts",
 ];
 
 /** Test files that replace a module. They get a process each; the others share those of the workers, and load the sources once. */
@@ -40,17 +48,17 @@ const REPLACING = readdirSync("src", { recursive: true, encoding: "utf8" })
 
 /** Files that take longest. They start first, so that no core waits for the last one. */
 const LONGEST = [
-  "test/e2e/auto-join.test.ts",
+  "test/e2e/server/auto-join.test.ts",
   "src/test-cluster/cluster.test.ts",
-  "test/contract/contract.test.ts",
+  "test/compatibility/contract/contract.test.ts",
   "src/sim/sim.test.ts",
-  "test/client/examples.test.ts",
-  "test/client/cluster.test.ts",
-  "test/differential/bad-input.test.ts",
-  "test/e2e/damage.test.ts",
-  "test/package/package.test.ts",
-  "test/e2e/flags.test.ts",
-  "test/e2e/operating.test.ts",
+  "test/e2e/client/examples.test.ts",
+  "test/e2e/client/cluster.test.ts",
+  "test/compatibility/differential/bad-input.test.ts",
+  "test/e2e/server/damage.test.ts",
+  "test/packaging/package/package.test.ts",
+  "test/e2e/server/flags.test.ts",
+  "test/e2e/server/operating.test.ts",
 ];
 
 class LongestFirst extends BaseSequencer {
@@ -88,7 +96,11 @@ export default defineConfig({
           name: "main",
           isolate: false,
           include: ["src/**/*.test.ts", "test/**/*.test.ts"],
-          exclude: [...LONG.map((name) => `test/${name}/**`), ...REPLACING, ...(process.env.CI ? [] : HEAVY)],
+          exclude: [
+            ...LONG.map((directory) => `${directory}/**`),
+            ...REPLACING,
+            ...(process.env.CI ? [] : HEAVY),
+          ],
         },
       },
       {
@@ -96,10 +108,10 @@ export default defineConfig({
         ssr: { resolve },
         test: { ...common, name: "main-replacing", include: REPLACING, globalSetup: [] },
       },
-      ...LONG.map((name) => ({
+      ...LONG.map((directory) => ({
         resolve,
         ssr: { resolve },
-        test: { ...common, name, include: [`test/${name}/**/*.test.ts`] },
+        test: { ...common, name: basename(directory), include: [`${directory}/**/*.test.ts`] },
       })),
     ],
   },

@@ -17,8 +17,9 @@
 // archive is read in place, so nothing is unpacked at startup. release/macos.mjs explains why macOS differs,
 // and release/needs.mjs lists the tools that a release needs.
 //
-// Two builds of one commit with the same BUILDINFO are byte-identical (test/package/reproducible.mjs), so no
-// time, path, random number or file mode of this machine may get into a file.
+// Two builds of one commit with the same BUILDINFO are byte-identical
+// (test/packaging/package/reproducible.mjs), so no time, path, random number or file mode of this machine may
+// get into a file.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";

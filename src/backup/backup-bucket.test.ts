@@ -1,4 +1,5 @@
-// Tests backups in a bucket with a fake S3 client. test/world/s3 tests them against a server.
+// Tests backups in a bucket with a fake S3 client. test/ecosystem/applications/s3 tests them against a
+// server.
 
 import { createHash } from "node:crypto";
 import { buffer } from "node:stream/consumers";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Authority } from "../../test/client/certificates.js";
+import { Authority } from "../../test/e2e/client/certificates.js";
 import { expiryOf } from "./certificate-expiry.js";
 
 const DAY_MS = 86_400_000;

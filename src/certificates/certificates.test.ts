@@ -8,7 +8,7 @@ import { afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { ConfigError, defaultConfig, type TransportSecurity } from "#config";
 import { Etcd } from "#embed";
 import { ZapShapedLogger } from "#observability";
-import { Authority, type Identity } from "../../test/client/certificates.js";
+import { Authority, type Identity } from "../../test/e2e/client/certificates.js";
 import { Certificates, readPem } from "./certificates.js";
 
 const DAY_MS = 86_400_000;

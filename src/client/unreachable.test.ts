@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { StatusCode } from "#proto";
 import { RpcListener, RpcServer, TlsRules } from "#rpc";
 import { until } from "#testing";
-import { Authority } from "../../test/client/certificates.js";
+import { Authority } from "../../test/e2e/client/certificates.js";
 import { Client } from "./client.js";
 import type { HoldOptions } from "./recipes/hold.js";
 import { FakeCluster } from "./testkit.js";

@@ -1,5 +1,5 @@
 // Generates contrib/prometheus/alerts.yml from the table of alerts (`npx vitest run src/diagnosis -u`). The
-// tests in test/diagnosis evaluate that file with Prometheus.
+// tests in test/e2e/diagnosis evaluate that file with Prometheus.
 
 import { resolve } from "node:path";
 import { expect, test } from "vitest";

@@ -1,4 +1,5 @@
-// The settings of --auto-join, and one member while it waits. test/e2e/auto-join.test.ts runs whole clusters.
+// The settings of --auto-join, and one member while it waits. test/e2e/server/auto-join.test.ts runs whole
+// clusters.
 
 import { once } from "node:events";
 import { createServer } from "node:http";

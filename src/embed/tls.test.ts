@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Client } from "#client";
 import { defaultConfig, type TransportSecurity } from "#config";
 import { ZapShapedLogger } from "#observability";
-import { Authority } from "../../test/client/certificates.js";
+import { Authority } from "../../test/e2e/client/certificates.js";
 import { freePort } from "../../test/support/ports.js";
 import { Etcd } from "./etcd.js";
 

@@ -1,4 +1,5 @@
-// Tests the offline operations on our own data directories. test/interop compares them with the Go etcd's.
+// Tests the offline operations on our own data directories. test/compatibility/interop compares them with the
+// Go etcd's.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ADDRESSES } from "#rpc";
-import { Authority } from "../../test/client/certificates.js";
+import { Authority } from "../../test/e2e/client/certificates.js";
 import { PeerHttpClient } from "./http-client.js";
 
 const REQUEST = { path: "/raft", headers: { "X-Raft-To": "2" }, silenceMs: 10_000 };

@@ -4,7 +4,7 @@ import type { TLSSocket } from "node:tls";
 import { expect, test } from "vitest";
 import { MessageType, RaftMessage } from "#proto";
 import { until } from "#testing";
-import { Authority, serverRules } from "../../test/client/certificates.js";
+import { Authority, serverRules } from "../../test/e2e/client/certificates.js";
 import { PeerHttpClient } from "./http-client.js";
 import { connected, startMembers, TestMember } from "./testkit.js";
 

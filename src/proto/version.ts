@@ -1,5 +1,5 @@
 // The etcd version whose behavior this project implements. Every place that reports a version takes it from
-// here, and test/reference-3.7/go.mod names the same release.
+// here, and test/compatibility/reference-3.7/go.mod names the same release.
 
 export const ETCD_VERSION: string = "3.7.5";
 /** The cluster version of that release. */

@@ -7,7 +7,7 @@ import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type Logger, WireError } from "#base";
 import { ManualClock, turns } from "#testing";
-import { ENHANCE_YOUR_CALM, FLOW_CONTROL_ERROR } from "../../test/h2/case.js";
+import { ENHANCE_YOUR_CALM, FLOW_CONTROL_ERROR } from "../../test/compatibility/http2/case.js";
 import {
   block,
   CONTINUATION,
@@ -33,7 +33,7 @@ import {
   settings,
   uint32,
   windowUpdate,
-} from "../../test/h2/raw-client.js";
+} from "../../test/compatibility/http2/raw-client.js";
 import { BUDGETS } from "./budgets.js";
 import { RpcServer } from "./grpc/server.js";
 import type { ServerCall } from "./grpc/server-call.js";

@@ -33,7 +33,7 @@ import {
   settingsAck,
   uint32,
   windowUpdate,
-} from "../../test/h2/raw-client.js";
+} from "../../test/compatibility/http2/raw-client.js";
 import { ClientConnection } from "./grpc/client-connection.js";
 import { RpcServer } from "./grpc/server.js";
 import { ConnectionGroup } from "./http2/connection-group.js";

@@ -13,7 +13,7 @@ import { defaultConfig, type EtcdConfig } from "#config";
 import { ZapShapedLogger } from "#observability";
 import { sha1 } from "#server";
 import { freePort, until } from "#testing";
-import { Authority } from "../../test/client/certificates.js";
+import { Authority } from "../../test/e2e/client/certificates.js";
 import { Etcd } from "../embed/etcd.js";
 
 const open: { close(): Promise<void> | void }[] = [];

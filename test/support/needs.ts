@@ -129,7 +129,7 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
   patroni: {
     what: "Patroni and PostgreSQL",
     get: "apt install patroni postgresql, and run as root",
-    projects: ["world"],
+    projects: ["applications"],
     isThere: () => runs("patroni", ["--version"]) && runs("id", ["postgres"]) && process.getuid?.() === 0,
   },
   prometheus: {
@@ -141,7 +141,7 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
   systemd: {
     what: "systemd's tools",
     get: "apt install systemd, and run as root",
-    projects: ["world"],
+    projects: ["applications"],
     isThere: () =>
       process.getuid?.() === 0 &&
       runs("systemd-analyze", ["--version"]) &&
@@ -150,19 +150,19 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
   debootstrap: {
     what: "debootstrap",
     get: "apt install debootstrap, and run as root",
-    projects: ["world"],
+    projects: ["applications"],
     isThere: () => process.getuid?.() === 0 && runs("debootstrap", ["--version"]),
   },
   s3: {
     what: "an S3 server and client",
     get: "scripts/s3",
-    projects: ["world"],
+    projects: ["applications"],
     isThere: () => existsSync(join(S3_MODULES, "s3rver")),
   },
   seaweedfs: {
     what: "SeaweedFS, the AWS SDK and openssl",
     get: "scripts/s3",
-    projects: ["world"],
+    projects: ["applications"],
     isThere: () => existsSync(SEAWEEDFS) && existsSync(S3_MODULES) && runs("openssl", ["version"]),
   },
   strace: {
@@ -180,19 +180,19 @@ const NEEDS: Readonly<Record<NeedName, Need>> = {
   go: {
     what: "Go",
     get: "https://go.dev/dl",
-    projects: ["main", "clients", "world"],
+    projects: ["main", "languages", "applications"],
     isThere: () => runs("go", ["version"]),
   },
   rust: {
     what: "Rust and protoc",
     get: "https://rustup.rs, apt install protobuf-compiler",
-    projects: ["clients"],
+    projects: ["languages"],
     isThere: () => runs("cargo", ["--version"]) && runs("protoc", ["--version"]),
   },
   java: {
     what: "Java and Maven",
     get: "apt install maven",
-    projects: ["clients"],
+    projects: ["languages"],
     isThere: () => runs("mvn", ["--version"]),
   },
   chromium: {

@@ -8,7 +8,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { MemoryCgroup } from "../../test/memory/cgroup.mjs";
+import { MemoryCgroup } from "../../test/reliability/memory/cgroup.mjs";
 import { BurstingClient } from "./bursts.mjs";
 import { bodyFile } from "./load.mjs";
 import { Members } from "./members.mjs";

@@ -1,5 +1,5 @@
-// Tests compression, encryption and key files. test/interop/backup-encodings.test.ts compares them with the
-// programs age and gzip.
+// Tests compression, encryption and key files. test/compatibility/interop/backup-encodings.test.ts compares
+// them with the programs age and gzip.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

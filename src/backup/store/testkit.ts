@@ -1,4 +1,5 @@
-// A fake of the S3 SDK, whose bucket is in memory. test/world/s3 tests the real SDK against a server.
+// A fake of the S3 SDK, whose bucket is in memory. test/ecosystem/applications/s3 tests the real SDK against
+// a server.
 
 import { createHash } from "node:crypto";
 import { once } from "node:events";

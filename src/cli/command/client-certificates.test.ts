@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Authority, type Identity } from "../../../test/client/certificates.js";
+import { Authority, type Identity } from "../../../test/e2e/client/certificates.js";
 import { renewedCertificates } from "./client-certificates.js";
 
 const nameOf = (cert: Buffer | undefined): string => new X509Certificate(cert ?? "").subject;

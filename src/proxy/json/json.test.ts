@@ -1,5 +1,5 @@
-// Tests the gateway's JSON parsing and output. test/differential/json-requests.txt has many more requests,
-// which are compared with etcd.
+// Tests the gateway's JSON parsing and output. test/compatibility/differential/json-requests.txt has many
+// more requests, which are compared with etcd.
 
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";

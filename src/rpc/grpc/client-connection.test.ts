@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { StatusCode } from "#proto";
 import { ManualClock, turns } from "#testing";
-import { frame, GOAWAY, rstStream, settings, uint32 } from "../../../test/h2/raw-client.js";
+import { frame, GOAWAY, rstStream, settings, uint32 } from "../../../test/compatibility/http2/raw-client.js";
 import { ADDRESSES } from "../dns/addresses.js";
 import { ErrorCode } from "../http2/protocol.js";
 import { BoundPort } from "../net/bound-port.js";

@@ -15,7 +15,7 @@ import {
   requestFields,
   rstStream,
   windowUpdate,
-} from "../../../test/h2/raw-client.js";
+} from "../../../test/compatibility/http2/raw-client.js";
 import { BUDGETS } from "../budgets.js";
 import { RpcListener } from "../net/listener.js";
 import { RpcServer } from "./server.js";

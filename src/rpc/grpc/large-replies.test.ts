@@ -3,7 +3,14 @@
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ManualClock } from "#testing";
-import { data, END_STREAM, headers, message, RawClient, requestFields } from "../../../test/h2/raw-client.js";
+import {
+  data,
+  END_STREAM,
+  headers,
+  message,
+  RawClient,
+  requestFields,
+} from "../../../test/compatibility/http2/raw-client.js";
 import { BUDGETS } from "../budgets.js";
 import { dial } from "../net/dial.js";
 import { RpcListener } from "../net/listener.js";

@@ -14,7 +14,7 @@ import {
   ping,
   RawClient,
   settings,
-} from "../../../test/h2/raw-client.js";
+} from "../../../test/compatibility/http2/raw-client.js";
 import { RpcServer } from "../grpc/server.js";
 import { RpcListener } from "../net/listener.js";
 import { FrameReader } from "./frame-reader.js";

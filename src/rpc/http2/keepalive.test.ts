@@ -18,7 +18,7 @@ import {
   SETTINGS,
   settings,
   windowUpdate,
-} from "../../../test/h2/raw-client.js";
+} from "../../../test/compatibility/http2/raw-client.js";
 import { RpcServer, type RpcServerOptions } from "../grpc/server.js";
 import type { ServerCall } from "../grpc/server-call.js";
 import { dial } from "../net/dial.js";

@@ -6,7 +6,6 @@ import { connect } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { afterEach, expect, test } from "vitest";
 import { ManualClock, turns } from "#testing";
-import { Authority, serverRules } from "../../../test/client/certificates.js";
 import {
   data,
   END_HEADERS,
@@ -17,7 +16,8 @@ import {
   RawClient,
   RST_STREAM,
   uint32,
-} from "../../../test/h2/raw-client.js";
+} from "../../../test/compatibility/http2/raw-client.js";
+import { Authority, serverRules } from "../../../test/e2e/client/certificates.js";
 import { BUDGETS, HTTP_LIMITS } from "../budgets.js";
 import { RpcServer, type RpcServerOptions } from "../grpc/server.js";
 import { BoundPort } from "./bound-port.js";

@@ -3,7 +3,7 @@
 import { connect, type Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ManualClock, turns } from "#testing";
-import { Authority, type Identity } from "../../../test/client/certificates.js";
+import { Authority, type Identity } from "../../../test/e2e/client/certificates.js";
 import { BUDGETS } from "../budgets.js";
 import { RpcServer } from "../grpc/server.js";
 import { TlsRules } from "../tls/tls.js";

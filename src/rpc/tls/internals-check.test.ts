@@ -5,7 +5,7 @@ import { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { afterEach, expect, test, vi } from "vitest";
 import { SILENT } from "#base";
-import { Authority, serverRules } from "../../../test/client/certificates.js";
+import { Authority, serverRules } from "../../../test/e2e/client/certificates.js";
 import { checkTlsInternals } from "./internals-check.js";
 import { handshakeInMemory } from "./memory-handshake.js";
 import { TlsRules } from "./tls.js";

@@ -16,7 +16,7 @@ import { takeOverLmdb } from "./take-over.js";
 const OLD = "/snap/db.lmdb";
 const CURRENT = "/snap/db";
 const IMAGE = "/snap/0000000000000007.snap.db";
-const RELEASES = join(import.meta.dirname, "../../../test/releases");
+const RELEASES = join(import.meta.dirname, "../../../test/compatibility/releases");
 
 describe.each([
   ["4bf73d9", "one", 1],

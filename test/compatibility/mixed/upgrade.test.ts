@@ -1,0 +1,165 @@
+// A rolling upgrade from a real build of the last release, the way back, and the upgrade again, while clients
+// write. After every step each member has every acknowledged write. In the end the continuous backup restores
+// the state after every step.
+
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { utf8, utf8Text } from "#base";
+import { rpcpb } from "#proto";
+import { runOurUtl } from "../../e2e/cli/in-process.js";
+import { ownBin, type ProcessMember, TestClient, TestCluster } from "../../support/index.js";
+import { runTool } from "../interop/tool.js";
+import { buildRelease } from "../releases/checkout.js";
+
+const RELEASE = "97b6ed83";
+const { KV, Lease, Cluster, Maintenance } = rpcpb;
+const EVERYTHING = { key: utf8("\0"), rangeEnd: utf8("\0") };
+const WAIT = { timeout: 100_000, interval: 200 };
+
+const root = mkdtempSync(join(tmpdir(), "etcd-test-upgrade-"));
+const [oldBin, newBin] = [join(root, RELEASE, "bin"), ownBin()];
+
+beforeAll(() => buildRelease(RELEASE, join(root, RELEASE)));
+afterAll(() => {
+  vi.unstubAllEnvs();
+  rmSync(root, { recursive: true });
+});
+
+interface Point {
+  readonly revision: bigint;
+  readonly hash: number;
+}
+
+// With so few entries kept, a restarted member needs a snapshot, which the other version may send.
+const SNAPSHOTS = ["--snapshot-count=20", "--snapshot-catchup-entries=5"];
+
+test.each([
+  ["continuous backup", []],
+  ["--auto-join and snapshots too", ["--auto-join", ...SNAPSHOTS]],
+])("an upgrade, a rollback and another upgrade lose nothing, with %s", async (_, flags) => {
+  const location = join(mkdtempSync(join(root, "run-")), "backups");
+  mkdirSync(location);
+  vi.stubEnv("OWN_ETCD_BIN", oldBin);
+  const backup = [`--backup-dir=${location}`, "--backup-continuous"];
+  const cluster = await TestCluster.start(["process", "process", "process"], [...backup, ...flags]);
+  const writers = new Writers(cluster);
+  onTestFinished(() => writers.stop().finally(() => cluster.destroy()));
+  const members = await memberIds(cluster.members[0]);
+  await expect.poll(() => readdirSync(location).some((name) => name.endsWith(".db")), WAIT).toBe(true);
+  await writers.start();
+
+  const points: Point[] = [];
+  for (const bin of [newBin, oldBin, newBin]) {
+    vi.stubEnv("OWN_ETCD_BIN", bin);
+    for (const index of [0, 1, 2]) {
+      await cluster.exchange(index, "process");
+      points.push(await expectWhole(cluster, await writers.afterMore(20)));
+      expect(await memberIds(cluster.members[index])).toEqual(members);
+    }
+    // An operator who has gone back has only the old tools.
+    const last = points[points.length - 1];
+    if (bin === oldBin)
+      await expect.poll(() => restoredHash(location, last, runOldUtl), WAIT).toBe(last.hash);
+  }
+
+  await writers.stop();
+  points.push(await expectWhole(cluster, writers.acknowledged));
+  for (const point of points) await expect.poll(() => restoredHash(location, point), WAIT).toBe(point.hash);
+  for (const member of cluster.members) await member.stop();
+  const { code, stderr } = await runOurUtl("snapshot", "verify", location);
+  expect(code, stderr).toBe(0);
+});
+
+/** Puts new keys with one lease, through every member in turn. */
+class Writers {
+  /** Each acknowledged put, as `key@revision`. */
+  readonly acknowledged: string[] = [];
+  private readonly clients = new Map<ProcessMember, TestClient>();
+  private readonly puts: Promise<void>[] = [];
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(private readonly cluster: TestCluster) {}
+
+  async start(): Promise<void> {
+    const { ID } = await this.clientOf(this.cluster.members[0]).must(Lease.method.leaseGrant, { TTL: 3600n });
+    // A fixed rate leaves CPU time for the member that is starting.
+    this.timer = setInterval(() => this.puts.push(this.put(ID)), 20);
+  }
+
+  /** Waits for more writes, and returns all that have been acknowledged. */
+  async afterMore(count: number): Promise<string[]> {
+    const wanted = this.acknowledged.length + count;
+    await expect.poll(() => this.acknowledged.length).toBeGreaterThanOrEqual(wanted);
+    return [...this.acknowledged];
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.timer);
+    await Promise.all(this.puts);
+    for (const client of this.clients.values()) client.close();
+  }
+
+  private async put(lease: bigint): Promise<void> {
+    const key = `key${this.puts.length}`;
+    const client = this.clientOf(this.cluster.members[this.puts.length % 3]);
+    const outcome = await client.unary(KV.method.put, { key: utf8(key), lease }, { timeoutMs: 10_000 });
+    if ("response" in outcome) this.acknowledged.push(`${key}@${outcome.response.header?.revision}`);
+  }
+
+  private clientOf(member: ProcessMember): TestClient {
+    // A member that is being started has no port yet.
+    if (member.pid === 0) member = this.cluster.members.find(({ pid }) => pid !== 0) ?? member;
+    if (!this.clients.has(member)) this.clients.set(member, new TestClient(member.endpoint));
+    return this.clients.get(member)!;
+  }
+}
+
+/** Checks that every member has the writes and the same hash, and returns the point that was compared. */
+async function expectWhole(cluster: TestCluster, acknowledged: readonly string[]): Promise<Point> {
+  let point: Point | undefined;
+  for (const member of cluster.members) {
+    const client = new TestClient(member.endpoint);
+    const { header, kvs } = await client.must(KV.method.range, EVERYTHING);
+    const present = new Set(kvs.map(({ key, modRevision }) => `${utf8Text(key)}@${modRevision}`));
+    expect(acknowledged.filter((write) => !present.has(write))).toEqual([]);
+    const revision = point?.revision ?? header!.revision;
+    const { hash } = await client.must(Maintenance.method.hashKV, { revision });
+    client.close();
+    point ??= { revision, hash };
+    expect(hash).toBe(point.hash);
+  }
+  return point!;
+}
+
+/** A member that auto-join had replaced would have a new ID. */
+async function memberIds({ endpoint }: ProcessMember): Promise<bigint[]> {
+  const client = new TestClient(endpoint);
+  const { members } = await client.must(Cluster.method.memberList, { linearizable: true });
+  client.close();
+  return members.map(({ ID }) => ID).sort();
+}
+
+type Etcdutl = (...args: string[]) => Promise<{ stdout: string; stderr: string }>;
+
+const runOldUtl: Etcdutl = (...args) => runTool(process.execPath, [join(oldBin, "etcdutl"), ...args]);
+
+/** Returns the hash of a restored revision, or the error that the restore printed. */
+async function restoredHash(
+  location: string,
+  { revision }: Point,
+  etcdutl: Etcdutl = runOurUtl,
+): Promise<number | string> {
+  const dataDir = join(location, "../restored");
+  rmSync(dataDir, { recursive: true, force: true });
+  const restore = await etcdutl(
+    "snapshot",
+    "restore",
+    location,
+    `--at-revision=${revision}`,
+    `--data-dir=${dataDir}`,
+  );
+  const { stdout } = await runOurUtl("hashkv", join(dataDir, "member/snap/db"), "-w", "json");
+  return stdout === "" ? restore.stderr : JSON.parse(stdout).hash;
+}

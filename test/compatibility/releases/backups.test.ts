@@ -1,0 +1,45 @@
+// The full backups and archives that a release wrote (`makeBackups` in make.mjs) restore to the states that
+// it served, with their users, roles and leases.
+
+import { readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { runOurUtl } from "../../e2e/cli/in-process.js";
+import { expectAnswers, memberIn, UNUSED_PEER_URL, unpack } from "./answers.js";
+
+const { folder, answers } = unpack("97b6ed83.tar.gz");
+afterAll(() => rmSync(folder, { recursive: true }));
+
+describe.each(["plain", "gzip", "encrypted"])("%s backups of release 97b6ed83", (encoding) => {
+  const location = join(folder, "backups", encoding);
+  const identity = encoding === "encrypted" ? ["--identity", join(folder, "backups/identity")] : [];
+
+  async function expectRestored(point: string, ...source: string[]): Promise<void> {
+    const name = `${encoding}-${point}`;
+    // biome-ignore format: one flag a line
+    const outcome = await runOurUtl(
+      "snapshot", "restore", ...source, ...identity,
+      "--name", name,
+      "--data-dir", join(folder, name),
+      "--initial-cluster", `${name}=${UNUSED_PEER_URL}`,
+      "--initial-advertise-peer-urls", UNUSED_PEER_URL,
+    );
+    expect(outcome.code, outcome.stderr).toBe(0);
+    await expectAnswers(await memberIn(folder, name), answers[`${encoding} ${point}`]);
+  }
+
+  test("pass verification", async () => {
+    const { code, stderr } = await runOurUtl("snapshot", "verify", location, ...identity);
+    expect(code, stderr).toBe(0);
+  });
+
+  test("restore from the newest full backup alone", () => {
+    const files = readdirSync(location).filter((name) => name.startsWith("etcd-"));
+    return expectRestored("full", join(location, files.sort().at(-1)!));
+  });
+
+  test("restore to the end of the archive", () => expectRestored("newest", location));
+
+  test("restore to a revision of an earlier history that only the archive has", () =>
+    expectRestored("early", location, "--at-revision", "5"));
+});

@@ -1,0 +1,261 @@
+// Creates the archives beside this file: data directories that a release wrote, and its responses about them.
+//
+//   git worktree add /tmp/old COMMIT && (cd /tmp/old && npm install && npm run build)
+//   node test/compatibility/releases/make.mjs /tmp/old test/compatibility/releases/COMMIT.tar.gz
+//
+// A release writes its restart caches only for large databases. To get them in a small archive, lower two
+// thresholds before the build, where the release has them: `KEPT_INDEX_KEYS_MIN` in src/server/limits.ts to
+// 1, and `BYTES_MIN` in src/storage/kept-heads.ts to 32 KiB. Neither affects a file format.
+//
+// An archive contains:
+//
+//   one            a single member that was stopped gracefully
+//   m1, m2, m3     a cluster of three that was killed
+//   queue          a single member with a work queue, if the release has one (`fillQueue`)
+//   joined         a single member of --auto-join with rate limits, if the release has those
+//   backups        full backups and archives in each encoding, if the release has those (`makeBackups`)
+//   answers.json   for each cluster or point of a backup, the arguments of etcdctl and its output
+
+import { execFileSync, spawn } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
+
+const [release, archive] = process.argv.slice(2);
+const folder = mkdtempSync(join(tmpdir(), "release-"));
+const bin = (name) => join(resolve(release), "bin", name);
+
+function freePort() {
+  return new Promise((done) => {
+    const server = createServer().listen(0, "127.0.0.1", () => {
+      const { port } = server.address();
+      server.close(() => done(port));
+    });
+  });
+}
+
+async function startCluster(names, flags = []) {
+  const members = [];
+  for (const name of names) {
+    members.push({
+      name,
+      client: `http://127.0.0.1:${await freePort()}`,
+      peer: `http://127.0.0.1:${await freePort()}`,
+    });
+  }
+  const initial = members.map(({ name, peer }) => `${name}=${peer}`).join(",");
+  return Promise.all(members.map((member) => startMember({ ...member, flags }, initial)));
+}
+
+/** Starts a single member whose data does not depend on a port, because nobody connects to its peer URL. */
+async function startAlone(name, flags, nodeFlags = []) {
+  const [client, listen] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
+  const peer = "http://127.0.0.1:1";
+  const all = [...flags, "--bcrypt-cost", "4", "--listen-peer-urls", listen];
+  return startMember({ name, client, peer, flags: all, nodeFlags }, `${name}=${peer}`);
+}
+
+function startMember({ name, client, peer, flags, nodeFlags = [] }, initial) {
+  // biome-ignore format: one flag a line
+  const child = spawn(process.execPath, [
+    ...nodeFlags,
+    bin("etcd"),
+    "--name", name,
+    "--data-dir", join(folder, name),
+    "--listen-client-urls", client,
+    "--advertise-client-urls", client,
+    "--listen-peer-urls", peer,
+    "--initial-advertise-peer-urls", peer,
+    "--initial-cluster", initial,
+    "--snapshot-count", "20",
+    ...flags,
+  ], { stdio: ["ignore", "ignore", "pipe"] });
+  let log = "";
+  return new Promise((done, fail) => {
+    child.once("close", () => fail(new Error(`${name} ended before it was ready:\n${log}`)));
+    child.stderr.on("data", (text) => {
+      log += text;
+      if (log.includes("ready to serve client requests")) done({ child, client });
+    });
+  });
+}
+
+async function stop({ child }, signal) {
+  const closed = new Promise((done) => child.once("close", done));
+  child.kill(signal);
+  await closed;
+}
+
+function ctl(endpoint, args, input = "") {
+  const patience = ["--command-timeout", "60s", "--dial-timeout", "60s"];
+  return execFileSync(process.execPath, [bin("etcdctl"), "--endpoints", endpoint, ...patience, ...args], {
+    encoding: "utf8",
+    input,
+  });
+}
+
+/** Release 4bf73d9 has no users, and runs clusters of one only. */
+const IS_FIRST = !ctl("", ["--help"]).includes("\n  user ");
+/**
+ * The database cuts keys at 1024 bytes, and the revision log has keys of its own: only names of users and
+ * roles can be that long.
+ */
+const LONG = "u".repeat(1100);
+
+function fill(endpoint) {
+  const run = (...args) => ctl(endpoint, args);
+  const txn = (puts) => ctl(endpoint, ["txn"], `\n${puts.map((put) => `put ${put}\n`).join("")}\n\n`);
+  const lease = run("lease", "grant", "1000000000").split(" ")[1];
+  run("put", "leased", "value", "--lease", lease);
+  run("put", "k".repeat(3000), "of a long key");
+  run("put", "large", "0123456789abcdef".repeat(600));
+  for (let i = 0; i < 8; i++)
+    txn([0, 1, 2, 3, 4].map((n) => `key${(i + n) % 7} ${`value-${i}-`.repeat(9 * i * n)}.`));
+  // keys.heads has content only for leaves with large values.
+  for (let i = 0; i < 24; i++) run("put", `blob${i % 16}`, `${i}.`.repeat(3000));
+  run("del", "key1");
+  run("compaction", "8");
+  run("put", "last", "value");
+  if (IS_FIRST) return;
+  for (const name of ["root", "alice", `${LONG}2`, `${LONG}1`]) run("user", "add", `${name}:secret`);
+  run("role", "add", "reader");
+  run("role", "grant-permission", "reader", "read", "key", "kez");
+  for (const name of ["alice", `${LONG}1`]) run("user", "grant-role", name, "reader");
+  run("user", "grant-role", "root", "root");
+  run("auth", "enable");
+}
+
+/** Leaves a job in every state. Each job's value names that state. */
+async function fillQueue(client) {
+  const runOne = async (job, options, handler) => {
+    const stop = new AbortController();
+    await client.enqueue("jobs/", job, { key: job });
+    await client.work("jobs/", { ...options, signal: stop.signal, onFailure: () => stop.abort() }, handler);
+  };
+  const fail = () => {
+    throw new Error("no such customer");
+  };
+  await runOne("given up", { retries: 0 }, fail);
+  await runOne("failed once", { retryAfterMs: () => 5000 }, fail);
+  await client.enqueue("jobs/", "interrupted");
+  await new Promise((started) => {
+    const hang = () => new Promise(() => started());
+    // The worker fails when its client is closed, and leaves its claim behind as a crash would.
+    client.work("jobs/", { ttl: 2 }, hang).catch(() => {});
+  });
+  await client.enqueue("jobs/", "waiting", { priority: 7 });
+  await client.enqueue("jobs/", "urgent", { priority: 0, key: "with/slashes" });
+  await client.enqueue("jobs/", "due", { delayMs: 5000 });
+  await client.enqueue("jobs/", "in a thousand years", { delayMs: 1000 * 365 * 86_400_000, key: "later" });
+}
+
+function questions(endpoint) {
+  const asked = [
+    ["get", "", "--prefix", "-w", "json"],
+    ["get", "", "--prefix", "--rev", "10", "-w", "json"],
+    ["lease", "list"],
+    ["endpoint", "hashkv", "-w", "json"],
+  ];
+  if (!IS_FIRST) {
+    asked.push(
+      ["user", "list"],
+      ["user", "get", "alice"],
+      ["user", "get", `${LONG}1`],
+      ["role", "get", "reader"],
+    );
+  }
+  return asked.map((args) => {
+    const all = IS_FIRST ? args : ["--user", "root:secret", ...args];
+    return { args: all, output: ctl(endpoint, all) };
+  });
+}
+
+/** Rate limits last for at most 30 days, so this member's clock is a century ahead. */
+async function makeJoined() {
+  const ahead = "data:text/javascript,const now = Date.now; Date.now = () => now() + 100 * 365 * 86400e3";
+  const member = await startAlone("joined", ["--auto-join"], ["--import", ahead]);
+  ctl(member.client, ["throttle", "user", "alice", "--requests", "100", "--for", "1h"]);
+  ctl(member.client, ["throttle", "address", "192.0.2.7", "--bytes", "2MB", "--for", "1h"]);
+  ctl(member.client, ["put", "key", "value"]);
+  answers.joined = [
+    ["throttle", "list", "-w", "json"],
+    ["get", "key", "-w", "json"],
+    ["member", "list", "-w", "json"],
+  ].map((args) => ({ args, output: ctl(member.client, args) }));
+  await stop(member, "SIGTERM");
+}
+
+/**
+ * Leaves two histories in `backups/NAME`, and the answers for three points:
+ *
+ *   NAME early    revision 5, which only the archive has, because it was compacted before the next full backup
+ *   NAME full     the newest full backup, with which --force-new-cluster began the second history
+ *   NAME newest   the end of the archive, with a key, a user and a lease that no full backup has
+ */
+async function makeBackups(name, encoding) {
+  const location = join(folder, "backups", name);
+  mkdirSync(location, { recursive: true });
+  const flags = ["--backup-dir", location, "--backup-continuous", ...encoding];
+  const untilBackups = async (count) => {
+    const isBase = (file) => /^etcd-.*\.db(\.gz)?(\.age)?$/.test(file);
+    while (readdirSync(location).filter(isBase).length < count) await sleep(100);
+  };
+  let member = await startAlone(name, flags);
+  await untilBackups(1);
+  for (const n of [2, 3, 4, 5]) ctl(member.client, ["put", `early${n % 3}`, `at revision ${n}`]);
+  const args = ["get", "", "--prefix", "-w", "json"];
+  answers[`${name} early`] = [{ args, output: ctl(member.client, args) }];
+  fill(member.client);
+  await stop(member, "SIGTERM");
+  member = await startAlone(name, [...flags, "--force-new-cluster"]);
+  await untilBackups(2);
+  answers[`${name} full`] = questions(member.client);
+  for (const change of ["put newest value", "del key2", "user add bob:secret", "lease grant 1000000000"])
+    ctl(member.client, ["--user", "root:secret", ...change.split(" ")]);
+  answers[`${name} newest`] = questions(member.client);
+  await stop(member, "SIGTERM");
+  rmSync(join(folder, name), { recursive: true });
+}
+
+const HAS_AUTO_JOIN = existsSync(join(release, "src/server/auto-join"));
+const clusters = [["one", ["one"], "SIGTERM"]];
+if (!IS_FIRST) clusters.push(["three", ["m1", "m2", "m3"], "SIGKILL"]);
+const answers = {};
+for (const [cluster, names, signal] of clusters) {
+  const members = await startCluster(names, HAS_AUTO_JOIN && cluster === "three" ? ["--auto-join"] : []);
+  fill(members[0].client);
+  answers[cluster] = questions(members[0].client);
+  // Each member has applied everything before it answers.
+  for (const { client } of members) ctl(client, answers[cluster][0].args);
+  if (existsSync(join(release, "src/storage/kept-heads.ts")))
+    while (!names.every((name) => existsSync(join(folder, name, "member/keys.heads")))) await sleep(100);
+  for (const member of members) await stop(member, signal);
+}
+const { Client } = await import(resolve(release, "dist/client/index.js"));
+if ("enqueue" in Client.prototype) {
+  const [member] = await startCluster(["queue"]);
+  const client = new Client({ endpoints: [member.client] });
+  await fillQueue(client);
+  await stop(member, "SIGKILL");
+  client.close();
+}
+if (HAS_AUTO_JOIN) await makeJoined();
+if (existsSync(join(release, "src/backup/archive"))) {
+  const identity = await generateX25519Identity();
+  const gzip = ["--backup-compression", "gzip"];
+  await makeBackups("plain", []);
+  await makeBackups("gzip", gzip);
+  await makeBackups("encrypted", [...gzip, "--backup-recipients", await identityToRecipient(identity)]);
+  writeFileSync(join(folder, "backups/identity"), `${identity}\n`);
+}
+writeFileSync(join(folder, "answers.json"), JSON.stringify(answers));
+mkdirSync(join(archive, ".."), { recursive: true });
+// Segments of the log end in megabytes of zeros, which tar leaves out where the file has holes.
+const sparse = `${folder}-sparse`;
+execFileSync("cp", ["-r", "--sparse=always", folder, sparse]);
+const left = ["--exclude=*.tmp", "--exclude=.lock", "--exclude=db.lmdb-lock", "--owner=0", "--group=0"];
+execFileSync("tar", ["--sparse", ...left, "-czf", resolve(archive), "-C", sparse, "."]);
+for (const made of [folder, sparse]) rmSync(made, { recursive: true });

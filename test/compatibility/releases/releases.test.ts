@@ -1,0 +1,107 @@
+// Data directories that earlier releases wrote (make.mjs) open without loss: today's member responds as the
+// release did, and today's workers finish its jobs.
+
+import { copyFileSync, existsSync, readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { Client } from "#client";
+import { runOurUtl } from "../../e2e/cli/in-process.js";
+import { type Answer, type Answers, expectAnswers, memberIn, unpack } from "./answers.js";
+
+const ARCHIVES = readdirSync(import.meta.dirname).filter((name) => name.endsWith(".tar.gz"));
+
+/**
+ * The restart caches in each archive. Whether a member uses or ignores them, its responses must be the same.
+ */
+const CACHES: Readonly<Record<string, readonly string[]>> = {
+  "fafbd25b.tar.gz": ["one/member/keys.index"],
+  "8d5462df.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
+  "97b6ed83.tar.gz": ["one/member/keys.index", "one/member/keys.heads", "m2/member/keys.heads"],
+};
+
+describe.each(ARCHIVES)("%s", (archive) => {
+  let folder = "";
+  let answers: Answers = {};
+  beforeEach(() => {
+    ({ folder, answers } = unpack(archive));
+    expect((CACHES[archive] ?? []).filter((path) => !existsSync(join(folder, path)))).toEqual([]);
+  });
+  afterEach(() => rmSync(folder, { recursive: true, force: true }));
+
+  test("the data of a cluster of one opens completely", async () =>
+    expectAnswers(await memberIn(folder, "one"), answers.one));
+
+  // The others of its cluster are gone: it goes on alone.
+  test.runIf(archive !== "4bf73d9.tar.gz")(
+    "the data of a killed member of three opens completely",
+    async () => expectAnswers(await memberIn(folder, "m2", ["--force-new-cluster"]), answers.three),
+  );
+
+  test.runIf(archive === "97b6ed83.tar.gz")(
+    "a member of --auto-join keeps its ID and its rate limits",
+    async () => {
+      expect(existsSync(join(folder, "joined/member/auto-join.json"))).toBe(true);
+      await expectAnswers(await memberIn(folder, "joined", ["--auto-join"]), answers.joined);
+    },
+  );
+
+  test("a copy of its database alone can be restored", async () => {
+    const [copy, dataDir] = [join(folder, "copy.db"), join(folder, "restored")];
+    const databases = ["db.lmdb", "db"].map((name) => join(folder, "one/member/snap", name));
+    copyFileSync(databases.find(existsSync)!, copy);
+    const options = ["--skip-hash-check", "--data-dir", dataDir, "--name", "restored"];
+    const urls = [
+      "--initial-cluster",
+      "restored=http://localhost:1",
+      "--initial-advertise-peer-urls",
+      "http://localhost:1",
+    ];
+    expect(await runOurUtl("snapshot", "restore", copy, ...options, ...urls)).toMatchObject({ code: 0 });
+    // The log may have had later writes.
+    const isOld = ({ args }: Answer): boolean => args.includes("--rev");
+    await expectAnswers(
+      await memberIn(folder, "restored", ["--force-new-cluster"]),
+      answers.one.filter(isOld),
+    );
+  });
+
+  test.runIf(["8d5462df.tar.gz", "97b6ed83.tar.gz"].includes(archive))(
+    "the jobs of a work queue with a job in every state still run",
+    async () => {
+      const member = await memberIn(folder, "queue");
+      try {
+        await member.start();
+        await using client = new Client({ endpoints: [member.endpoint] });
+        await expectJobsToRun(client);
+      } finally {
+        await member.stop();
+      }
+    },
+  );
+});
+
+/** The jobs are those of `fillQueue` in make.mjs. */
+async function expectJobsToRun(client: Client): Promise<void> {
+  for (const key of ["with/slashes", "later"])
+    expect(await client.enqueue("jobs/", "twin", { key })).toBe(false);
+  for await (const failed of client.failedJobs("jobs/")) {
+    expect(failed).toMatchObject({ id: "given up", error: expect.stringContaining("no such customer") });
+    expect(await failed.retry()).toBe(true);
+  }
+  const starts: string[] = [];
+  const stop = new AbortController();
+  await client.work("jobs/", { signal: stop.signal }, async (job, { attempt, finish }) => {
+    await finish([]);
+    if (starts.push(`${job}, attempt ${attempt}`) === 6) stop.abort();
+  });
+  expect(starts[0]).toBe("urgent, attempt 1");
+  expect(starts.slice(1).sort()).toEqual([
+    "due, attempt 1",
+    "failed once, attempt 2",
+    "given up, attempt 1",
+    "interrupted, attempt 2",
+    "waiting, attempt 1",
+  ]);
+  const { kvs } = await client.kv.get("jobs/delayed/", { prefix: true });
+  expect(kvs.map(({ value }) => JSON.parse(Buffer.from(value).toString()))).toEqual(["in a thousand years"]);
+}

@@ -1,0 +1,45 @@
+// Races in released client tests that one replacement removes, so that the tests need be neither excluded nor
+// retried. A replacement changes only how a test feeds its programs, never the programs or an assertion.
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+interface Repair {
+  readonly release: string;
+  /** In the release's test/client. */
+  readonly file: string;
+  readonly replacements: readonly (readonly [old: string, replacement: string])[];
+}
+
+const REPAIRS: readonly Repair[] = [
+  // The test expects each job to run once, but retries the transaction that creates it while members are
+  // killed and frozen. If both attempts take effect, a finished job is created again.
+  {
+    release: "fafbd25b",
+    file: "examples.test.ts",
+    replacements: [
+      ["import { Client, type", "import { Client, compare, type"],
+      ["const success = [", 'const once = "written/" + written; const success = [op.put(once, ""),'],
+      ["txn({ success },", 'txn({ compare: [compare.version(once, "=", 0)], success },'],
+    ],
+  },
+  // The same race: if an election outlasts the timeout, the test adds the job with a second call.
+  {
+    release: "8d5462df",
+    file: "examples.test.ts",
+    replacements: [["written}`, timeoutMs: 3000 }", "written}` }"]],
+  },
+];
+
+/** Repairs the tests of a release that has been unpacked into `directory`. */
+export function repairTests(release: string, directory: string): void {
+  for (const { file, replacements } of REPAIRS.filter((repair) => repair.release === release)) {
+    const path = join(directory, "test/client", file);
+    let source = readFileSync(path, "utf8");
+    for (const [old, replacement] of replacements) {
+      if (source.split(old).length !== 2) throw new Error(`${file} of ${release} must contain ${old} once`);
+      source = source.replace(old, () => replacement);
+    }
+    writeFileSync(path, source);
+  }
+}

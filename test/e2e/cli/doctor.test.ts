@@ -1,0 +1,245 @@
+// Tests `etcdctl doctor` on 15 faults, which are injected into three clusters. src/diagnosis/findings.test.ts
+// tests its other rules.
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { create } from "@bufbuild/protobuf";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { Etcd, type EtcdSettings } from "#embed";
+import { PutRequest, rpcpb } from "#proto";
+import { NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
+import { freePort } from "../../support/index.js";
+import { Authority } from "../client/certificates.js";
+import { runOurs } from "./in-process.js";
+
+interface Finding {
+  readonly severity: string;
+  readonly check: string;
+  readonly member: string;
+  readonly cause: string;
+  readonly risk: string;
+  readonly remedy: string;
+  readonly command: string;
+}
+
+let folder: string;
+
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), "etcdctl-doctor-"));
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+async function findingsAt(endpoint: string, ...flags: string[]): Promise<Finding[]> {
+  const { stdout, stderr } = await runOurs({
+    args: ["doctor", "-w", "json", "--patience=0s", `--endpoints=${endpoint}`, ...flags],
+  });
+  expect(stdout, stderr).toMatch(/^\{/);
+  const { findings } = JSON.parse(stdout) as { findings: Finding[] };
+  for (const { cause, risk, remedy } of findings) expect([cause, risk, remedy]).not.toContain("");
+  return findings;
+}
+
+/** The findings as `check: member`, in alphabetical order. */
+function namesOf(findings: readonly Finding[]): string[] {
+  return findings
+    .map(({ check, member }) => (member === "" ? check : `${check}: ${member.split(" ")[0]}`))
+    .sort();
+}
+
+test("a healthy cluster has no findings, and a lost quorum is one finding that names the survivor", async () => {
+  await using cluster = await Etcd.cluster(3, { memory: true });
+  const [endpoint] = cluster.endpoints;
+  expect(await runOurs({ args: ["doctor", "--endpoints", endpoint] })).toEqual({
+    code: 0,
+    stdout: "nothing found (members: 3)\n",
+    stderr: "",
+  });
+  await Promise.all([cluster.kill(1), cluster.kill(2)]);
+  const found = () => findingsAt(endpoint, "--command-timeout=2s");
+  // The survivor takes an election timeout to notice it.
+  await expect.poll(async () => namesOf(await found())).toEqual(["quorum"]);
+  const findings = await found();
+  expect(findings[0].cause).toMatch(/m1 \(.*m2 \(/);
+  expect(findings[0].remedy).toContain("recover from m0, which has the highest Raft index");
+});
+
+test("a lost quorum and unresponsive endpoints are diagnosed even when no user can log in", async () => {
+  await using cluster = await Etcd.cluster(3, { memory: true });
+  const run = (args: string) =>
+    runOurs({ args: [...args.split(" "), "--endpoints", cluster.endpoints.join()] });
+  for (const command of ["user add root:x", "user grant-role root root", "auth enable"])
+    expect(await run(command)).toMatchObject({ code: 0 });
+  await Promise.all([cluster.kill(1), cluster.kill(2)]);
+  const doctor = () => run("doctor --user root:x --patience=0s --command-timeout=2s --dial-timeout=500ms");
+  const lost =
+    /^critical: the cluster has lost quorum, because these members do not respond: 127\S+ \(.*\), 127\S+ \(.*\)\n/;
+  await expect.poll(doctor).toMatchObject({ code: 2, stdout: expect.stringMatching(lost) });
+  await cluster.kill(0);
+  const { stdout, code } = await doctor();
+  expect({ stdout, code }).toMatchObject({ code: 2, stdout: expect.stringMatching(lost) });
+  expect(stdout).toContain("remedy:  restart the members that are down. ");
+});
+
+test("a wrong password and an invalid endpoint are not reported as faults of the cluster", async () => {
+  await using cluster = await Etcd.cluster(1, { memory: true });
+  const [endpoint] = cluster.endpoints;
+  const run = (args: string) => runOurs({ args: [...args.split(" "), "--endpoints", endpoint] });
+  for (const command of ["user add root:x", "user grant-role root root", "auth enable"])
+    expect(await run(command)).toMatchObject({ code: 0 });
+  expect(await run("doctor --user root:y")).toMatchObject({
+    stdout: "",
+    stderr: expect.stringContaining("authentication failed"),
+  });
+  expect(await runOurs({ args: ["doctor", "--endpoints=http://a:b"] })).toMatchObject({
+    stdout: "",
+    code: 2,
+  });
+});
+
+test("a user who may not compare the data is told so, also by the exit code", async () => {
+  await using cluster = await Etcd.cluster(1, { memory: true });
+  const run = (args: string) => runOurs({ args: [...args.split(" "), "--endpoints", cluster.endpoints[0]] });
+  const users = ["user add root:x", "user grant-role root root", "user add monitor:x", "auth enable"];
+  for (const command of users) expect(await run(command)).toMatchObject({ code: 0 });
+  const refused = await run("doctor --quiet --user monitor:x");
+  expect(refused).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/^not examined: m0 .*pass --user root/m),
+  });
+  expect(await run("doctor --quiet --user monitor:x --compare-data=false")).toMatchObject({
+    code: 0,
+    stdout: "",
+  });
+  expect(await run("doctor --quiet --user root:x")).toMatchObject({ code: 0, stdout: "" });
+});
+
+test("a member that serves its metrics at another URL passes, and is examined fully if the doctor is given that URL", async () => {
+  const metricsUrl = `http://127.0.0.1:${await freePort()}`;
+  const urls = {
+    listenPeerUrls: [],
+    listenClientUrls: ["http://127.0.0.1:0"],
+    listenClientHttpUrls: [metricsUrl],
+  };
+  await using member = await Etcd.start(urls, { memory: true });
+  // A compaction at the current revision must not keep the data from being compared.
+  const { header } = await member.client().kv.put("k", "v");
+  await member.client().kv.compact(header.revision);
+  const doctor = (...flags: string[]) =>
+    runOurs({ args: ["doctor", `--endpoints=127.0.0.1:${member.clientPort()}`, ...flags] });
+  const incomplete = /^incomplete: .*\nnot examined: default .*--metrics-endpoints\)\n$/;
+  expect(await doctor()).toEqual({ code: 0, stdout: expect.stringMatching(incomplete), stderr: "" });
+  expect(await doctor("--quiet")).toEqual({ code: 0, stdout: "", stderr: "" });
+  expect(await doctor("--quiet", `--metrics-endpoints=127.0.0.1:${member.clientPort()}`)).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(incomplete),
+  });
+  expect(await doctor(`--metrics-endpoints=${metricsUrl}`)).toEqual({
+    code: 0,
+    stdout: "nothing found (members: 1)\n",
+    stderr: "",
+  });
+});
+
+test("mismatched members, diverged data and alarms are found, and the command for the learner works as printed", async () => {
+  const members: Etcd[] = [];
+  const peers: string[] = [];
+  const start = async (settings: EtcdSettings): Promise<Etcd> => {
+    const name = `m${peers.push(`http://127.0.0.1:${await freePort()}`)}`;
+    const url = [peers[peers.length - 1]];
+    if (members.length > 0) await members[0].client().cluster.add(url, { learner: name === "m3" });
+    const initialCluster = peers.map((peer, i) => `m${i + 1}=${peer}`).join(",");
+    const own = {
+      name,
+      initialCluster,
+      listenPeerUrls: url,
+      initialAdvertisePeerUrls: url,
+      maxLearners: 2,
+      strictReconfigCheck: false,
+    };
+    const joining = members.length > 0 ? { initialClusterState: "existing" as const } : {};
+    const member = await Etcd.start(
+      { ...own, ...joining, listenClientUrls: ["http://127.0.0.1:0"], ...settings },
+      { memory: true },
+    );
+    members.push(member);
+    return member;
+  };
+  try {
+    const first = await start({});
+    const second = await start({ quotaBackendBytes: 1e9 });
+    await start({});
+    const client = first.client();
+    await client.cluster.add([`http://127.0.0.1:${await freePort()}`], { learner: true });
+    // A write that only one member has, and one behind it that all have.
+    const lost = new PutRequest();
+    lost.key = Buffer.from("only here");
+    second.member.store.applyPut(lost, undefined);
+    await client.kv.put("everywhere", "1");
+    const { header } = await client.maintenance.status();
+    for (const alarm of [rpcpb.AlarmType.NOSPACE, rpcpb.AlarmType.CORRUPT]) {
+      const request = { action: rpcpb.AlarmRequest_AlarmAction.ACTIVATE, memberID: header.memberId, alarm };
+      await client.call(rpcpb.Maintenance.method.alarm, create(rpcpb.AlarmRequestSchema, request));
+    }
+    const endpoint = `127.0.0.1:${first.clientPort()}`;
+    const findings = await findingsAt(endpoint);
+    const { member: unstarted } = findings.find(({ check }) => check === "unstarted")!;
+    const cluster = ["learner: m3", "quotas", `unstarted: ${unstarted}`];
+    expect(namesOf(findings)).toEqual(["alarm: m1", "alarm: m1", ...cluster]);
+
+    const { command } = findings.find(({ check }) => check === "learner")!;
+    const promotion = await runOurs({ args: [...command.split(" ").slice(1), "--endpoints", endpoint] });
+    expect(promotion).toMatchObject({ code: 0, stderr: "" });
+    expect(namesOf(await findingsAt(endpoint))).not.toContain("learner: m3");
+  } finally {
+    await Promise.all(members.map((member) => member.stop()));
+  }
+});
+
+/** A data directory with a long history: nothing was compacted since its first revision. */
+async function longHistory(): Promise<string> {
+  const dataDir = join(folder, "long");
+  // For doctor the peer URL is one of a network. It is never used, as there is no other member.
+  const peer = "http://[::ffff:127.0.0.1]:1";
+  const urls = { initialAdvertisePeerUrls: [peer], initialCluster: `default=${peer}`, listenPeerUrls: [] };
+  const member = await Etcd.start({ ...urls, listenClientUrls: [], dataDir });
+  await member.client().kv.put("first", "1");
+  await member.stop();
+  const path = join(dataDir, "member/snap/db");
+  const source = openDatabaseFile(path);
+  await rewriteDatabase(new NodeDisk(), source.records(), path, { emptyRevision: 2_000_000 });
+  source.close();
+  return dataDir;
+}
+
+test("an expiring certificate, a nearly full quota, a long history, missing backups and a useless address are found", async () => {
+  const dataDir = await longHistory();
+  const authority = await Authority.create();
+  const { cert, key } = await authority.issue({ ips: ["127.0.0.1"], days: 5 });
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
+  const quotaBackendBytes = 1_000_000;
+  const member = await Etcd.start({
+    dataDir,
+    quotaBackendBytes,
+    listenPeerUrls: [],
+    listenClientUrls: ["https://127.0.0.1:0"],
+    clientTls: { certFile: file("cert.pem", cert), keyFile: file("key.pem", key) },
+    backupDir: join(folder, "missing"),
+  });
+  try {
+    const client = member.client();
+    for (let i = 0; (await client.maintenance.status()).dbSize < 0.85 * quotaBackendBytes; i++)
+      await client.kv.put(`k${i}`, Buffer.alloc(20_000));
+    const endpoint = `https://127.0.0.1:${member.clientPort()}`;
+    const found = async (): Promise<string[]> =>
+      namesOf(await findingsAt(endpoint, "--cacert", file("ca.pem", authority.cert)));
+    await expect
+      .poll(found)
+      .toEqual(["addresses: default", "backup", "certificate: default", "history", "quota: default"]);
+  } finally {
+    await member.stop();
+  }
+});

@@ -1,0 +1,379 @@
+// Tests that a restore, a verification and a history claim only what the backups prove: which time was reached,
+// whose data it is, and what was left out.
+
+import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
+import { inventoryOf, openBackups } from "#backup";
+import { formatTime, utf8, utf8Text } from "#base";
+import { Operation } from "#proto";
+import { HISTORY_KEY, parseHistory } from "#server";
+import { openDatabaseFile } from "#storage";
+import { LABELS_DIRECTORY } from "../../../src/backup/labels.js";
+import { Recording, type RecordingOptions, START_MS } from "../../../src/backup/replay/testkit.js";
+import { DirectoryStore } from "../../../src/backup/store/directory-store.js";
+import { type Outcome, runOurUtl } from "./in-process.js";
+
+const HOUR_MS = 3_600_000;
+const [A, B, C] = ["a", "b", "c"].map((digit) => digit.repeat(16));
+const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+
+const root = mkdtempSync(join(tmpdir(), "restore-evidence-"));
+let count = 0;
+const newPath = (): string => join(root, String(++count));
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+afterEach(() => void vi.restoreAllMocks());
+
+async function restore(...args: string[]): Promise<Outcome> {
+  const dataDir = newPath();
+  const outcome = await runOurUtl("snapshot", "restore", ...args, "--data-dir", dataDir);
+  expect(existsSync(dataDir)).toBe(outcome.code === 0);
+  return outcome;
+}
+
+function put(recording: Recording): void {
+  recording.apply(Operation.Put, { key: utf8("k") });
+}
+
+async function flush(recording: Recording): Promise<string> {
+  recording.mark();
+  await recording.archive(false);
+  return formatTime(recording.marks.at(-1)!.timeMs);
+}
+
+/** Returns a cluster with a full backup at `revision`, and one archived write after it. */
+async function begin(location: string, options: RecordingOptions = {}, revision = 2): Promise<Recording> {
+  const recording = await Recording.open(location, 1, options);
+  while (recording.revision < revision) put(recording);
+  await recording.begin();
+  put(recording);
+  await flush(recording);
+  return recording;
+}
+
+describe("a restore to a time", () => {
+  const asked = formatTime(START_MS + HOUR_MS / 2);
+  const reached = formatTime(START_MS + 2000);
+  const restart = (recording: Recording): void =>
+    recording.apply(Operation.ClusterMemberAttrSet, { memberID: 1n });
+
+  test("prints the time that is certain, also if the cluster was idle or restarted", async () => {
+    const recording = await begin(newPath());
+    recording.timeMs += HOUR_MS;
+    restart(recording);
+    put(recording);
+    const next = await flush(recording);
+    const { stdout } = await restore(recording.location, "--at", asked);
+    expect(stdout).toContain(`Restored revision 3, the state at ${reached}, from`);
+    expect(stdout).toContain(`The next entry in the archive was recorded at ${next}.`);
+    expect(stdout).not.toContain(asked);
+  });
+
+  const LATE_MARKS: Record<string, (recording: Recording) => Promise<unknown>> = {
+    "only after a restart": async (recording) => {
+      restart(recording);
+      await flush(recording);
+    },
+    "a restart, which lost their times": async (recording) => {
+      // The only voter starts: one mark covers the old writes and its election, in two segments.
+      await flush(recording);
+      recording.timeMs -= 1000;
+      recording.elect();
+      recording.mark();
+      put(recording);
+      await flush(recording);
+    },
+    "archived late": async (recording) => {
+      put(recording);
+      recording.mark();
+      recording.timeMs += HOUR_MS;
+      put(recording);
+      await flush(recording);
+    },
+  };
+
+  test.each(Object.keys(LATE_MARKS))(
+    'is rejected if the next writes are dated too late: "%s"',
+    async (cause) => {
+      const recording = await begin(newPath());
+      put(recording);
+      recording.timeMs += HOUR_MS;
+      await LATE_MARKS[cause](recording);
+      const { code, stderr } = await restore(recording.location, "--at", asked);
+      expect([code, stderr]).toEqual([1, expect.stringContaining(cause)]);
+      expect(stderr).toContain(`to be earlier is revision 3 at ${reached}. The next one`);
+      expect((await restore(recording.location, "--at", reached)).stdout).toContain("Restored revision 3,");
+    },
+  );
+
+  test("is rejected if the clock was ahead, and a time in the future is never printed as reached", async () => {
+    const startMs = Date.now() - HOUR_MS;
+    const recording = await begin(newPath(), { startMs });
+    recording.timeMs += 24 * HOUR_MS;
+    put(recording);
+    await flush(recording);
+    expect((await restore(recording.location, "--at", "10m")).stderr).toContain("a clock that was ahead");
+    const newest = await restore(recording.location);
+    expect(newest.stdout).toContain("Restored revision 4 from");
+    expect(newest.stderr).toContain("so a clock is wrong");
+  });
+
+  test("is rejected if later files show that the clock was ahead", async () => {
+    const recording = await begin(newPath());
+    for (const stepMs of [24 * HOUR_MS, -23 * HOUR_MS]) {
+      recording.timeMs += stepMs;
+      put(recording);
+      await flush(recording);
+    }
+    expect((await restore(recording.location, "--at", asked)).code).toBe(1);
+  });
+
+  test("is rejected if a later full backup is ahead of the segments", async () => {
+    const recording = await begin(newPath());
+    put(recording);
+    recording.timeMs += HOUR_MS;
+    recording.mark();
+    await recording.backUp();
+    expect((await restore(recording.location, "--at", asked)).stderr).toContain("it is in a gap");
+  });
+});
+
+describe("at a location with several clusters", () => {
+  const later = (hours: number, digits: string): RecordingOptions => ({
+    history: `00000${hours + 1}-new-${digits.slice(0, 8)}`,
+    startMs: START_MS + hours * HOUR_MS,
+  });
+
+  test("a time or revision that only one of two concurrent clusters has needs --cluster-id", async () => {
+    const { location } = await begin(newPath());
+    const staging = await begin(location, { clusterId: "c2" });
+    put(staging);
+    for (const point of [`--at=${await flush(staging)}`, "--at-revision=4"]) {
+      expect((await restore(location, point)).stderr).toMatch(
+        /choose --cluster-id c2 .* or --cluster-id c1 /,
+      );
+      expect((await restore(location, point, "--cluster-id=c2")).code).toBe(0);
+    }
+  });
+
+  test("an empty cluster that replaced the real one is not taken for it", async () => {
+    const real = await begin(newPath(), later(0, A));
+    const { location } = real;
+    real.label(A, "bootstrap");
+    const empty = await begin(location, later(1, B), 5);
+    empty.label(B, "bootstrap");
+    for (const point of [[], ["--at-revision=6"], [`--at=${formatTime(empty.timeMs)}`]]) {
+      expect((await restore(location, ...point)).stderr).toMatch(
+        /ambiguous.*--history 000002-new-bbbbbbbb .* or --history 000001-new-aaaaaaaa /,
+      );
+    }
+    expect((await restore(location, `--at=${formatTime(real.timeMs)}`)).code).toBe(0);
+    expect((await restore(location, "--history", A)).stdout).toContain(`--history ${A} --at-revision 3`);
+    (await begin(location, later(2, C), 3)).label(C, "restore", A);
+    expect((await restore(location)).stdout).toContain(`--history ${C} --at-revision 4`);
+  });
+
+  test("an empty cluster is recognized without history IDs, and without an archive", async () => {
+    const { location } = await begin(newPath());
+    await begin(location, later(1, B), 1);
+    expect((await restore(location)).stderr).toContain("is ambiguous");
+
+    const plain = newPath();
+    const old = await Recording.open(plain, 1);
+    const empty = await Recording.open(plain, 1, later(1, B));
+    for (const recording of [old, empty]) {
+      recording.mark();
+      await recording.backUp(false);
+    }
+    expect((await restore(plain)).code).toBe(0);
+    empty.label(B, "bootstrap");
+    expect((await restore(plain)).stderr).toMatch(`--history ${B} (cluster c1,`);
+    expect((await restore(plain, "--history", B)).stdout).toContain(empty.backups[0]);
+  });
+
+  test.each([
+    ["bootstrap", 1],
+    ["upgrade", 0],
+  ])(
+    "after backups that are labeled without an ID, a restore of a later %s exits with %i",
+    async (cause, code) => {
+      const location = newPath();
+      const [mixed, next] = [
+        await Recording.open(location, 1),
+        await Recording.open(location, 1, later(1, B)),
+      ];
+      for (const recording of [mixed, next]) {
+        recording.mark();
+        await recording.backUp(false);
+      }
+      mixed.labelWithoutId();
+      next.label(B, cause);
+      expect((await restore(location)).code).toBe(code);
+      // The cluster has labeled those backups again, so they are its own.
+      mixed.label(B, cause);
+      expect((await restore(location)).code).toBe(0);
+    },
+  );
+
+  test.each([true, false])(
+    "a restore records the history that only the labels know as its parent (archive: %s)",
+    async (isArchived) => {
+      const recording = await Recording.open(newPath(), 1, later(0, B));
+      recording.mark();
+      await (isArchived ? recording.begin() : recording.backUp(false));
+      put(recording);
+      if (isArchived) await flush(recording);
+      recording.label(B, "restore", A);
+      const dataDir = newPath();
+      await runOurUtl("snapshot", "restore", recording.location, "--data-dir", dataDir);
+      const file = openDatabaseFile(join(dataDir, "member/snap/db"));
+      const found: unknown[] = [];
+      file.scan("meta", (key, value) => {
+        if (utf8Text(key) === HISTORY_KEY) found.push(parseHistory(value));
+      });
+      file.close();
+      expect(found).toEqual([{ id: B, ancestors: [A], cause: "restore", createdMs: START_MS }]);
+    },
+  );
+
+  test("--bump-revision must pass the revisions of a restore whose parent is unknown", async () => {
+    const upgraded = await begin(newPath(), later(0, A));
+    const { location } = upgraded;
+    upgraded.label(A, "upgrade");
+    (await begin(location, { ...later(1, B), clusterId: "c2" }, 13)).label(B, "restore");
+    const { stderr } = await restore(location, "--cluster-id=c1", "--bump-revision=10", "--mark-compacted");
+    expect(stderr).toContain("have seen revision 14");
+  });
+
+  /** Saves a full backup without an archive, of the history `id`, which was restored from A. */
+  async function saveAlone(location: string, id: string, hours: number, revision: number): Promise<string> {
+    const recording = await Recording.open(location, 1, later(hours, id));
+    while (recording.revision < revision) put(recording);
+    recording.mark();
+    await recording.backUp(false);
+    if (id === A) recording.label(A, "bootstrap");
+    else recording.label(id, "restore", A);
+    return recording.backups[0];
+  }
+
+  test("without an archive, a revision is searched in each history, and two of them need --history", async () => {
+    const location = newPath();
+    const parent = await saveAlone(location, A, 0, 6);
+    const child = await saveAlone(location, B, 1, 4);
+    expect((await restore(location, "--at-revision=4")).stderr).toMatch(`ambiguous`);
+    expect((await restore(location, "--at-revision=4", "--history", B)).stdout).toContain(child);
+    expect((await restore(location, "--at-revision=5")).stdout).toContain(parent);
+    expect((await restore(location)).stdout).toContain(child);
+  });
+
+  test("without an archive, the newest state is ambiguous if a restored copy ran beside the original", async () => {
+    const location = newPath();
+    for (const [hours, id] of [A, B, A, B].entries()) await saveAlone(location, id, hours, 2);
+    expect((await restore(location)).stderr).toMatch(
+      new RegExp(`ambiguous.*--history ${B} .* or --history ${A} `),
+    );
+  });
+
+  test("a full backup that is dated in the future is not taken for the newest", async () => {
+    const location = newPath();
+    const ahead = await saveAlone(location, A, (Date.now() - START_MS) / HOUR_MS + 24, 2);
+    expect((await restore(location)).code).toBe(0);
+    const current = await saveAlone(location, A, 0, 3);
+    expect((await restore(location)).stderr).toContain(`Choose the file ${ahead} or the file ${current}`);
+  });
+
+  test("a running cluster gets its own history, then its parent's, and never an unrelated one", async () => {
+    const parent = await begin(newPath(), later(0, A));
+    const { location } = parent;
+    parent.label(A, "bootstrap");
+    (await begin(location, { ...later(1, B), clusterId: "c2" }, 3)).label(B, "restore", A);
+    const reader = await openBackups(location, { running: { clusterId: "c2", historyIds: [B, A] } });
+    const found = [await reader.resolve({ revision: 3 }), await reader.resolve({ revision: 2 })];
+    await reader.close();
+    expect(found.map(({ historyId }) => historyId)).toEqual([B, A]);
+    await expect(openBackups(location, { running: { clusterId: "c1", historyIds: [C] } })).rejects.toThrow(
+      "not of this cluster's history",
+    );
+  });
+
+  test("labels that cannot be listed cause a warning", async () => {
+    const { location } = await begin(newPath());
+    writeFileSync(join(location, LABELS_DIRECTORY), "");
+    const { code, stderr } = await restore(location);
+    expect([code, stderr]).toEqual([0, expect.stringContaining("unrelated histories cannot be told apart")]);
+  });
+
+  test("--bump-revision must pass the revisions of an earlier restore", async () => {
+    const { location } = await begin(newPath(), later(0, A));
+    await begin(location, { ...later(1, B), clusterId: "c2" }, 13);
+    const bump = (amount: number): Promise<Outcome> =>
+      restore(location, "--cluster-id=c1", `--bump-revision=${amount}`, "--mark-compacted");
+    expect((await bump(10)).stderr).toContain(
+      "have seen revision 14: restore every member with --bump-revision 21",
+    );
+    expect((await bump(21)).code).toBe(0);
+  });
+});
+
+test("the printed arguments give the same entries in another member's directory, or fail", async () => {
+  const recording = await begin(newPath(), { history: `000001-new-${A.slice(0, 8)}` });
+  recording.label(A, "bootstrap");
+  const copy = (): string => {
+    const path = newPath();
+    cpSync(recording.location, path, { recursive: true });
+    return path;
+  };
+  const grant = (ID: bigint): Promise<string> => {
+    recording.apply(Operation.LeaseGrant, { ID, TTL: 600n });
+    return flush(recording);
+  };
+  const behind = copy();
+  await grant(1n);
+  const first = copy();
+  await grant(2n);
+  const argumentsIn = ({ stdout }: Outcome): string[] =>
+    /restore \S+ (.*) \.\.\.$/m.exec(stdout)![1].split(" ");
+  const restored = await restore(first);
+  expect(restored.stdout).toContain(`do not share ${first}, copy it to them`);
+  const pinned = argumentsIn(restored);
+  expect(argumentsIn(await restore(recording.location, ...pinned))).toEqual(pinned);
+  expect((await restore(behind, ...pinned)).stderr).toContain("copy the backup directory from which");
+});
+
+describe("verify, while the members delete files", () => {
+  /** Deletes the files right after the first listing, which ends with the labels. */
+  async function verifyWithout(location: string, names: readonly string[]): Promise<Outcome> {
+    const { list } = DirectoryStore.prototype;
+    vi.spyOn(DirectoryStore.prototype, "list").mockImplementation(function (this: DirectoryStore, ...args) {
+      if (args[0] === LABELS_DIRECTORY)
+        for (const name of names) rmSync(join(location, name), { force: true });
+      return list.apply(this, args);
+    });
+    return runOurUtl("snapshot", "verify", location);
+  }
+
+  test("succeeds after retention, and counts only what is left", async () => {
+    const { location, backups, segments } = await (await Recording.open(newPath(), 1)).record(2);
+    const outcome = await verifyWithout(location, [backups[0], ...segments.slice(0, 2)]);
+    expect(outcome).toMatchObject({ code: 0, stdout: "1, 4, 1, 0\n" });
+  });
+
+  test("fails if a deletion leaves a gap", async () => {
+    const { location, segments } = await (await Recording.open(newPath(), 1)).record(1);
+    const { code, stderr } = await verifyWithout(location, [segments[1]]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining(`are missing before ${segments[2]}`)]);
+  });
+});
+
+test("a reader reads each segment once, through the store", async () => {
+  const recording = await (await Recording.open(newPath(), 1)).record(2);
+  const [{ bases }] = (await inventoryOf(recording.location)).histories;
+  const read = vi.spyOn(DirectoryStore.prototype, "read");
+  const reader = await openBackups(recording.location);
+  for await (const _ of reader.keysAt(ALL, "newest"));
+  for await (const _ of reader.keysAt(ALL, { revision: bases[0].revision + 3 }));
+  for await (const _ of reader.within(recording.segments[0].split("/")[1]).changes(ALL));
+  await reader.close();
+  expect(read.mock.calls.map(([name]) => name).sort()).toEqual(recording.segments);
+});

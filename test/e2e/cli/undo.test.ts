@@ -1,0 +1,420 @@
+// Tests `etcdctl history` and `undo`, and the past in `export` and `diff`, as an operator uses them.
+
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { afterAll, describe, expect, onTestFinished, test } from "vitest";
+import { inventoryOf } from "#backup";
+import { rawBytes } from "#base";
+import { Client, op } from "#client";
+import { Etcd } from "#embed";
+import { Operation, timelinepb } from "#proto";
+import { Recording } from "../../../src/backup/replay/testkit.js";
+import { LineReader } from "../../../src/cli/etcdctl/line-reader.js";
+import { runEtcdctl } from "../../../src/cli/etcdctl/run.js";
+import { shellWord } from "../../../src/cli/etcdctl/undo-report.js";
+import { have, newMember } from "../../support/index.js";
+import { type Outcome, runOurs, runOurUtl } from "./in-process.js";
+
+const directory = mkdtempSync(join(tmpdir(), "etcdctl-undo-"));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+function connect(endpoint: string) {
+  const client = new Client({ endpoints: [endpoint] });
+  onTestFinished(() => client.close());
+  const ctl = (...args: string[]): Promise<Outcome> =>
+    runOurs({ args, env: { ETCDCTL_ENDPOINTS: endpoint } });
+  const keys = async (): Promise<string[]> =>
+    (await client.kv.get("/app/", { prefix: true })).kvs.map(
+      (kv) => `${Buffer.from(kv.key)}=${Buffer.from(kv.value)}`,
+    );
+  return { endpoint, client, kv: client.kv, ctl, keys };
+}
+
+async function start(settings: Parameters<typeof Etcd.start>[0] = {}) {
+  const server = await Etcd.start(
+    { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error", ...settings },
+    { memory: settings.dataDir === undefined },
+  );
+  onTestFinished(() => server.stop());
+  return { server, ...connect(`127.0.0.1:${server.clientPort()}`) };
+}
+
+async function hasHistoryId(client: Client): Promise<boolean> {
+  return (await client.call(timelinepb.Timeline.method.marks, {})).historyIds.length > 0;
+}
+
+/** Revision 5 is good, revision 6 is the mistake, and revision 7 is a legitimate write. */
+async function undoesMistake({ client, kv, ctl, keys }: ReturnType<typeof connect>): Promise<void> {
+  await client.lease.grant(3600, { id: 0xabn });
+  await client.lease.grant(3600, { id: 0xcdn });
+  await kv.txn({ success: [op.put("/app/b", "1"), op.put("/app/c", "1")] });
+  await kv.put("/app/a\x1b[2J", "1");
+  await kv.put("/app/live", "1", { lease: 0xabn });
+  await kv.put("/app/gone", "1", { lease: 0xcdn });
+  const deletes = [op.delete("/app/a\x1b[2J"), op.delete("/app/live"), op.delete("/app/gone")];
+  await kv.txn({
+    success: [...deletes, op.put("/app/b", "2"), op.put("/app/c", "2"), op.put("/app/d", "2")],
+  });
+  await kv.put("/app/c", "3");
+  await client.lease.revoke(0xcdn);
+  await kv.put("/other", "");
+
+  const history = await ctl("history", "/app/", "--since-revision=5", "--match=/[ac][^/]*$");
+  expect(history.stdout.split("\n").map((line) => line.split(/ +/).slice(1).join(" "))).toEqual([
+    "REVISION USER CHANGE KEY",
+    '6 - deleted "/app/a\\x1b[2J"',
+    '6 - changed "/app/c"',
+    '7 - changed "/app/c"',
+    "",
+  ]);
+  const plan = await ctl("undo", "/app/", "--to-revision=5", "--dry-run");
+  expect(
+    plan.stdout.replace(/ \(\d{4}-.*Z\)/, ""),
+  ).toBe(`Going back to revision 5, from the cluster's history.
+The cluster is at revision 8. A key that was written after revision 6 is a conflict.
+Revision 6 is taken as the mistake, because it is the first to change these keys.
+
+change    "/app/b"
+create    "/app/a\\x1b[2J"
+create    "/app/live"
+delete    "/app/d"
+conflict  "/app/c"  (changed at revision 7)
+left out  "/app/gone"  (its lease cd is gone)
+Plan: 2 to create, 1 to change, 1 to delete; 1 in conflict, 1 whose lease is gone.
+Conflicts stay as they are. --until-revision 7 includes all of them.
+`);
+  expect(await ctl("undo", "/app/", "--to-revision=5", "--yes")).toEqual({
+    code: 0,
+    stdout: `${plan.stdout}Wrote 4 of 4 keys.\nTo undo this undo: etcdctl undo --to-revision 8 --until-revision 9 /app/\n`,
+    stderr: "",
+  });
+  expect(await keys()).toEqual(["/app/a\x1b[2J=1", "/app/b=1", "/app/c=3", "/app/live=1"]);
+  expect((await kv.get("/app/live")).kvs[0].lease).toBe(0xabn);
+  await ctl("undo", "/app/c", "--exact", "--to-revision=5", "--overwrite-conflicts", "--yes");
+  expect(await keys()).toContain("/app/c=1");
+
+  await kv.compact(6);
+  expect((await ctl("undo", "/app/", "--to-revision=5", "--yes")).stderr).toContain("has been compacted");
+  const rest = await ctl("history", "/app/c", "-w", "json");
+  expect(rest.stderr).toContain("revisions 2 to 6 are compacted");
+  expect(
+    rest.stdout
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line)),
+  ).toMatchObject([
+    { revision: 7, change: "changed", key: "/app/c", value: "3" },
+    { revision: 10, value: "1" },
+  ]);
+}
+
+test("a mistake is undone from the cluster's history", async () => {
+  await undoesMistake(await start());
+});
+
+test.runIf(have("reference"))("a mistake is undone on the Go etcd too, by revision", async () => {
+  const member = newMember("reference");
+  onTestFinished(() => member.destroy());
+  await member.start();
+  const cluster = connect(member.endpoint);
+  await undoesMistake(cluster);
+  expect((await cluster.ctl("undo", "/app/", "--to=1s", "--yes")).stderr).toContain(
+    "give a revision instead",
+  );
+});
+
+test("a time is converted with the member's timeline", async () => {
+  const { client, kv, ctl, keys } = await start();
+  await client.call(timelinepb.Timeline.method.marks, {});
+  await kv.put("/app/a", "1");
+  const { marks } = await client.call(timelinepb.Timeline.method.marks, {});
+  // Marks move by a few milliseconds when the timeline corrects its offset to the wall clock.
+  const time = new Date(Number(marks.at(-1)!.timeMs) + 100);
+  await expect.poll(() => Date.now()).toBeGreaterThan(time.getTime() + 100);
+  await kv.delete("/app/a");
+  expect((await ctl("export", "--at", time.toISOString())).stdout).toContain('"value":"1"');
+  expect((await ctl("diff", "/app/", "--at", time.toISOString())).stdout).toBe('- "a"\n');
+  const { stdout } = await ctl("undo", "/app/", "--to", time.toISOString(), "--yes");
+  expect(stdout).toMatch(/^Going back to 2\S+Z, which is revision 2 \(2\S+Z\), from the cluster's history/);
+  expect(await keys()).toEqual(["/app/a=1"]);
+  expect((await ctl("undo", "/app/", "--to=100d", "--yes")).stderr).toContain(
+    "times of revisions only since",
+  );
+  const all = await ctl("history", "/app/", "--since=100d");
+  expect(all.stderr).toContain("all known changes are listed");
+  expect(all.stdout.match(/created|deleted/g)).toEqual(["created", "deleted", "created"]);
+});
+
+test("nothing is written without a confirmation, or with bad arguments", async () => {
+  const { endpoint, kv, ctl, keys } = await start();
+  await kv.put("/app/a", "1");
+  const rejections = [
+    [["--to-revision=1"], "without a terminal"],
+    [["--yes"], "needs --to or --to-revision"],
+    [["--yes", "--to=1"], "a bare number is ambiguous: write --to-revision 1"],
+    [["--yes", "--to=1m", "--to-revision=1"], "mutually exclusive"],
+    [["--yes", "--to-revision=0"], "must be 1 or higher"],
+    [["--yes", "--to-revision=9"], "in the future: the cluster is at 2"],
+    [["--yes", "--to-revision=2", "--until-revision=1"], "before the target"],
+    [["--yes", "--to-revision=1", "--match=("], "--match: Invalid regular expression"],
+    [["--yes", "--from", join(directory, "missing")], "missing"],
+  ] as const;
+  for (const [args, cause] of rejections) {
+    const { code, stderr } = await ctl("undo", "/app/", ...args);
+    expect([code > 0, stderr]).toEqual([true, expect.stringContaining(cause)]);
+  }
+  const reply = (text: string): Promise<number> =>
+    runEtcdctl({
+      argv: ["undo", "/app/", "--to-revision=1", `--endpoints=${endpoint}`],
+      streams: { out: () => {}, err: () => {} },
+      stdin: new LineReader(Readable.from([Buffer.from(text)])),
+      terminal: {} as NodeJS.ReadStream,
+      env: {},
+      interrupted: () => new AbortController().signal,
+    });
+  expect([await reply("\n"), await reply(""), await keys()]).toEqual([1, 1, ["/app/a=1"]]);
+  expect([await reply("Yes\r\n"), await keys()]).toEqual([0, []]);
+});
+
+test("a deletion after a wrong write is a conflict", async () => {
+  const { kv, ctl, keys } = await start();
+  await kv.txn({ success: [op.put("/app/config", "good"), op.put("/app/token", "secret")] });
+  await kv.put("/app/config", "wrong");
+  await kv.delete("/app/token");
+  const { stdout } = await ctl("undo", "/app/", "--to-revision=2", "--yes");
+  expect(stdout).toContain('conflict  "/app/token"  (deleted at revision 4)');
+  expect(await keys()).toEqual(["/app/config=good"]);
+});
+
+test("a deletion that takes several revisions is undone, and the plan marks the later ones", async () => {
+  const { kv, ctl, keys } = await start();
+  await kv.txn({ success: [op.put("/app/owner", "active"), op.put("/app/part", "1")] });
+  await kv.put("/app/owner", "terminating");
+  await kv.delete("/app/part");
+  await kv.delete("/app/owner");
+  const { stdout } = await ctl("undo", "/app/", "--to-revision=2", "--yes");
+  expect(stdout).toContain('create    "/app/part"  (deleted later, at revision 4)');
+  expect(stdout).toContain("this plan creates 2 of them again. With --until-revision 3, they are conflicts");
+  expect(await keys()).toEqual(["/app/owner=active", "/app/part=1"]);
+});
+
+test("a user needs permissions only for the prefix, and a denied key does not stop the others", async () => {
+  const { client, kv, ctl } = await start({ bcryptCost: 4 });
+  const lease = (await client.lease.grant(3600)).id;
+  const leased = [op.put("/app/leased", "1", { lease }), op.put("/other", "1", { lease })];
+  await kv.txn({ success: [op.put("/app/a", "1"), ...leased, op.put("/app/z", "1")] });
+  await kv.delete("/app/", { prefix: true });
+  const commands = ["user add root:r", "user grant-role root root", "user add ann:a", "role add app"];
+  commands.push(
+    "role grant-permission app readwrite /app/ --prefix",
+    "user grant-role ann app",
+    "auth enable",
+  );
+  for (const command of commands) expect((await ctl(...command.split(" "))).code).toBe(0);
+  expect((await ctl("undo", "/", "--to-revision=2", "--yes", "--user=ann:a")).stderr).toContain(
+    "permission denied",
+  );
+  expect((await ctl("history", "/", "--user=ann:a")).stderr).toContain("permission denied");
+  const { code, stdout, stderr } = await ctl("undo", "/app/", "--to-revision=2", "--yes", "--user=ann:a");
+  expect(stdout).toMatch(/left out {2}"\/app\/leased" .*permission denied.*its lease\)\nWrote 2 of 3 keys/);
+  expect([code, stderr]).toEqual([1, expect.stringContaining("the cluster rejected them")]);
+  await expect(kv.get("/app/a")).rejects.toThrow("user name is empty");
+});
+
+test("values that exceed the server's request limit together are written in several transactions", async () => {
+  const { kv, ctl, keys } = await start({ maxRequestBytes: 3000 });
+  for (let i = 0; i < 5; i++) await kv.put(`/app/${i}`, "x".repeat(2000));
+  const before = await keys();
+  await kv.delete("/app/", { prefix: true });
+  expect((await ctl("undo", "/app/", "--to-revision=6", "--yes")).code).toBe(0);
+  expect(await keys()).toEqual(before);
+});
+
+test.runIf(have("bash"))("a printed command is safe to paste", () => {
+  for (const word of ["", "a b", "$(id)`id`", "it's!", "\\\n\x1b[2J", "ü\u202e", "\udcff", "~", "=ls", "*"]) {
+    expect(shellWord(word)).toMatch(/^[ -~]+$/);
+    expect(execFileSync("bash", ["-c", `printf %s ${shellWord(word)}`])).toEqual(Buffer.from(rawBytes(word)));
+  }
+});
+
+describe("from backups", () => {
+  test("the archive has what was compacted, and the cluster the newest changes", async () => {
+    const backupDir = join(directory, "archive");
+    mkdirSync(backupDir);
+    const dataDir = join(directory, "data");
+    const first = await start({ dataDir, backupDir, backupContinuous: true });
+    await expect.poll(() => hasHistoryId(first.client)).toBe(true);
+    await expect.poll(async () => (await first.ctl("export", "--from", backupDir)).code).toBe(0);
+    await first.kv.txn({ success: [op.put("/app/a", "1"), op.put("/app/b", "1"), op.put("/app/c", "1")] });
+    await first.kv.txn({ success: [op.delete("/app/a"), op.put("/app/b", "2"), op.put("/app/c", "2")] });
+    const archived = async (): Promise<string> => (await first.ctl("export", "--from", backupDir)).stdout;
+    await expect.poll(archived, { interval: 500 }).toContain('"mod_revision":3');
+    await first.server.stop();
+    const { kv, ctl, keys } = await start({ dataDir });
+    await kv.compact(3);
+    await kv.put("/app/c", "3");
+
+    const history = await ctl("history", "/app/c", "--from", backupDir);
+    expect(history.stdout.match(/\d+ +- +\w+/g)?.map((row) => row.replace(/ +- +/, " "))).toEqual([
+      "2 created",
+      "3 changed",
+      "4 changed",
+    ]);
+    expect((await ctl("export", "/app/a", "--rev=2", "--from", backupDir)).stdout).toContain('"value":"1"');
+    expect((await ctl("diff", "/app/", "--rev=2", "--from", backupDir)).stdout).toBe('- "a"\n! "b"\n! "c"\n');
+    expect((await ctl("diff", "/app/", "--from", backupDir)).stdout).toBe('! "c"\n');
+    const undone = await ctl("undo", "/app/", "--to-revision=2", "--from", backupDir, "--yes");
+    expect(undone).toMatchObject({
+      code: 0,
+      stderr: "",
+      stdout: expect.stringContaining("from the backups in"),
+    });
+    expect(await keys()).toEqual(["/app/a=1", "/app/b=1", "/app/c=3"]);
+
+    // This cluster has the same cluster ID, and nothing that contradicts the backups.
+    const twin = await start();
+    for (let i = 0; i < 3; i++) await twin.kv.put("/other", "");
+    await expect.poll(() => hasHistoryId(twin.client)).toBe(true);
+    expect((await twin.ctl("undo", "/app/", "--from", backupDir, "--yes")).stderr).toMatch(
+      /not of this cluster's history: they have the history ID \w{16}, and the cluster has/,
+    );
+    const [{ id }] = (await inventoryOf(backupDir)).histories;
+    const foreign = await twin.ctl("history", "/app/c", "--from", backupDir, "--history", id);
+    expect(foreign.stdout.match(/created|changed/g)).toEqual(["created", "changed"]);
+    expect(foreign.stderr).toContain("the cluster does not continue this history");
+    const stranger = await start({ initialClusterToken: "other" });
+    expect((await stranger.ctl("undo", "/app/", "--from", backupDir, "--yes")).stderr).toContain(
+      "no backups of cluster",
+    );
+  });
+
+  test("backups without a history ID are checked against the cluster's keys", async () => {
+    const recording = await Recording.open(join(directory, "without-id"), 1);
+    for (const key of ["/app/b", "/app/c"]) recording.apply(Operation.Put, { key: Buffer.from(key) });
+    await recording.begin();
+    const { kv, ctl } = await start();
+    const undo = () => ctl("undo", "/app/", "--from", recording.location, "--cluster-id=c1", "--dry-run");
+    expect((await undo()).stderr).toContain("they reach revision 3, but the cluster is at 1");
+    await kv.put("/other", "");
+    for (let i = 0; i < 3; i++) await kv.put("/app/b", "twin");
+    expect((await undo()).stderr).toContain("not of this cluster's history: they disagree about");
+    await kv.compact(5);
+    expect((await undo()).stderr).toContain('they disagree about "/app/b"');
+    await kv.delete("/app/b");
+    expect(await undo()).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("neither a history ID nor"),
+    });
+  });
+
+  test("history names the earlier histories, with arguments that list them", async () => {
+    const location = join(directory, "two-histories");
+    for (const number of [1, 2]) {
+      const options = { history: `00000${number}-new-00000000`, startMs: number * 3_600_000 };
+      const recording = await Recording.open(location, 1, options);
+      recording.apply(Operation.Put, { key: Buffer.from("/app/a") });
+      if (number === 1) await recording.begin();
+      recording.apply(Operation.DeleteRange, { key: Buffer.from("/app/a") });
+      recording.apply(Operation.Compaction, { revision: 3n });
+      recording.mark();
+      await (number === 1 ? recording.archive() : recording.begin());
+    }
+    const { kv, ctl } = await start();
+    for (let i = 0; i < 2; i++) await kv.put("/other", "");
+    const args = ["history", "/app/", "--from", location, "--cluster-id=c1"];
+    const { stdout, stderr } = await ctl(...args);
+    expect(stdout).not.toContain("deleted");
+    expect(stderr).toContain("The list begins after revision 3.\nThe backups have earlier changes");
+    const words = /--history \S+ --until-revision \d+/.exec(stderr)![0].split(" ");
+    expect((await ctl(...args, ...words)).stdout).toContain("deleted");
+  });
+
+  test("deletions after the mistake are conflicts, whether a full backup has them or they are in a gap", async () => {
+    const { client, kv, ctl, keys } = await start();
+    await expect.poll(() => hasHistoryId(client)).toBe(true);
+    await kv.txn({ success: ["a", "b", "c", "d"].map((key) => op.put(`/app/${key}`, "1")) });
+    await kv.txn({ success: [op.put("/app/a", "wrong"), op.delete("/app/b")] });
+    await kv.delete("/app/c");
+    const location = join(directory, "full-backups");
+    const file = join(location, "etcd-c1-20260101T000000Z.db");
+    mkdirSync(location);
+    await ctl("snapshot", "save", file);
+    await kv.delete("/app/d");
+    await kv.put("/other", "");
+    await kv.compact(6);
+    const undo = (...args: string[]) => ctl("undo", "/app/", "--to-revision=2", ...args);
+    const plan = await undo("--from", location, "--cluster-id=c1", "--dry-run");
+    expect(plan.stdout).toContain('create    "/app/d"  (deleted later, by revision 6)');
+    const { stdout } = await undo("--from", file, "--until-revision=3", "--yes");
+    expect(stdout).toContain("The single changes of revisions 5 to 6 are unknown.\n");
+    expect(stdout).toContain('conflict  "/app/c"  (deleted at revision 4)');
+    expect(stdout).toContain('conflict  "/app/d"  (deleted by revision 6)');
+    expect(await keys()).toEqual(["/app/a=1", "/app/b=1"]);
+  });
+
+  test("a revision that the cluster's parent may have written after the restored state causes a warning", async () => {
+    const parent = await start();
+    await expect.poll(() => hasHistoryId(parent.client)).toBe(true);
+    const [restored, abandoned, dataDir] = ["restored.db", "abandoned.db", "child"].map((name) =>
+      join(directory, name),
+    );
+    await parent.kv.put("/app/old", "1");
+    await parent.ctl("snapshot", "save", restored);
+    await parent.kv.put("/app/abandoned", "1");
+    await parent.ctl("snapshot", "save", abandoned);
+    await runOurUtl("snapshot", "restore", restored, "--data-dir", dataDir);
+    const { client, kv, ctl } = await start({ dataDir });
+    await expect.poll(() => hasHistoryId(client)).toBe(true);
+    for (let i = 0; i < 2; i++) await kv.put("/other", "");
+    await kv.compact(4);
+    const warningOf = async (file: string) =>
+      (await ctl("undo", "/app/", "--from", file, "--dry-run")).stderr;
+    expect(await warningOf(abandoned)).toContain(
+      "neither a history ID nor the selected keys show that revision 3",
+    );
+    expect(await warningOf(restored)).toBe("");
+  });
+
+  test("--since with a time that only the parent history has omits none of the cluster's changes", async () => {
+    const [location, dataDir] = ["parent-archive", "since-child"].map((name) => join(directory, name));
+    const parent = await Recording.open(location, 1, { history: "000001-new-aaaaaaaa" });
+    parent.apply(Operation.Put, { key: Buffer.from("/app/a") });
+    await parent.begin();
+    for (let i = 0; i < 2; i++) parent.apply(Operation.Put, { key: Buffer.from("/abandoned") });
+    parent.mark();
+    await parent.archive(false);
+    parent.label("a".repeat(16), "bootstrap");
+    await runOurUtl("snapshot", "restore", location, "--at-revision=2", "--data-dir", dataDir);
+    const { kv, ctl } = await start({ dataDir, backupDir: location, backupContinuous: true });
+    await expect.poll(async () => (await inventoryOf(location)).backups.length).toBe(2);
+    await kv.delete("/app/a");
+    for (let i = 0; i < 2; i++) await kv.put("/other", "");
+    await kv.compact(5);
+    const since = `--since=${new Date(parent.timeMs).toISOString()}`;
+    await expect
+      .poll(() => ctl("history", "/app/", since, "--from", location), { interval: 500 })
+      .toMatchObject({
+        stdout: expect.stringContaining("deleted"),
+        stderr: expect.stringContaining("--since cannot be applied: only the backups of the earlier history"),
+      });
+  });
+
+  test("after a snapshot file and a gap, only missing keys come back by default", async () => {
+    const { client, kv, ctl, keys } = await start();
+    await expect.poll(() => hasHistoryId(client)).toBe(true);
+    await kv.txn({ success: [op.put("/app/a", "1"), op.put("/app/b", "1")] });
+    const file = join(directory, "snapshot");
+    await ctl("snapshot", "save", file);
+    await kv.put("/app/b", "2");
+    await kv.delete("/app/a");
+    await kv.compact(4);
+    const { stdout } = await ctl("undo", "/app/", "--from", file, "--yes");
+    expect(stdout).toContain("The single changes of revisions 3 to 4 are unknown.");
+    expect(await keys()).toEqual(["/app/a=1", "/app/b=2"]);
+    // No selected key is left to compare, so the proof is the file's history ID.
+    expect(await ctl("undo", "/app/a", "--from", file, "--dry-run")).toMatchObject({ code: 0, stderr: "" });
+  });
+});

@@ -1,0 +1,42 @@
+// A browser for the tests of a file, and a fresh page for each test.
+
+import { type Browser, type BrowserContext, chromium, type Page } from "playwright-core";
+import { afterAll, afterEach, beforeAll } from "vitest";
+import { CHROMIUM, have } from "../../support/index.js";
+
+const WAIT_MS = 30_000;
+
+let browser: Browser;
+let context: BrowserContext;
+/** What the browser complains about: scripts that fail, and what the page's own rules forbid. */
+export let complaints: string[] = [];
+
+beforeAll(async () => {
+  if (have("chromium")) browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+});
+afterAll(() => browser?.close());
+afterEach(() => context?.close());
+
+/** @param view the part of the address that begins with # */
+export async function open(endpoint: string, view = ""): Promise<Page> {
+  context = await browser.newContext();
+  context.setDefaultTimeout(WAIT_MS);
+  const page = await context.newPage();
+  complaints = [];
+  page.on("pageerror", (error) => complaints.push(String(error)));
+  page.on("console", (message) => {
+    if (/Content.Security.Policy|TrustedHTML/.test(message.text())) complaints.push(message.text());
+  });
+  page.on("request", (request) => {
+    if (!request.url().startsWith(`http://${endpoint}/`) && !request.url().startsWith("data:"))
+      complaints.push(`request to ${request.url()}`);
+  });
+  await page.goto(`http://${endpoint}/console/${view}`);
+  return page;
+}
+
+export async function signIn(page: Page, user: string, password = `${user}-password`): Promise<void> {
+  await page.getByLabel("User", { exact: true }).fill(user);
+  await page.getByLabel("Password").fill(password);
+  await page.getByRole("button", { name: "Sign in" }).click();
+}

@@ -1,0 +1,292 @@
+// Three members with TLS and users, each a process, in which faults can be planted. What they send each other
+// passes through proxies.
+
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Client } from "#client";
+import { ClusterNetwork } from "../../../src/test-cluster/cluster-network.js";
+import { eventually, Program } from "../../ecosystem/applications/support.js";
+import { freePort, ownBin } from "../../support/index.js";
+import { Authority } from "../client/certificates.js";
+
+export const USER = { username: "root", password: "secret" };
+const HOST = "127.0.0.1";
+const DAYS = 90;
+
+type Flags = Readonly<Record<string, string | number>>;
+
+interface Member {
+  readonly clientPort: number;
+  readonly peerPort: number;
+  readonly peerUrl: string;
+  program?: Program;
+}
+
+export interface FaultClusterOptions {
+  /** Of every member. */
+  readonly flags?: Flags;
+  /** An etcd executable that all members run instead of ours. */
+  readonly executable?: string;
+  /** Works on the members' disks before they start. */
+  readonly prepare?: (cluster: FaultCluster) => void;
+}
+
+export interface RunOptions {
+  /** Besides those of every start. */
+  readonly flags?: Flags;
+  /** A command that starts the rest of its arguments. */
+  readonly wrapper?: readonly string[];
+  /** Folder of the programs. */
+  readonly bin?: string;
+}
+
+export class FaultCluster {
+  readonly folder = mkdtempSync(join(tmpdir(), "etcd-fault-"));
+  readonly network = new ClusterNetwork((port) => this.dialer(port));
+  private readonly members: Member[] = [];
+  /** Where others reach the member that has a place. */
+  private readonly peerPorts: number[] = [];
+  private readonly ends: (() => unknown)[] = [];
+
+  private constructor(
+    readonly authority: Authority,
+    private readonly options: FaultClusterOptions,
+  ) {}
+
+  static async start(options: FaultClusterOptions): Promise<FaultCluster> {
+    const cluster = new FaultCluster(await Authority.create("faults", 400), options);
+    try {
+      await cluster.begin(options);
+      return cluster;
+    } catch (error) {
+      await cluster.destroy();
+      throw error;
+    }
+  }
+
+  private async begin({ prepare }: FaultClusterOptions): Promise<void> {
+    writeFileSync(this.file("ca.pem"), this.authority.cert);
+    for (let i = 0; i < 3; i++) await this.addPlace();
+    prepare?.(this);
+    await Promise.all([0, 1, 2].map((place) => this.run(place)));
+    const client = this.client({});
+    await client.auth.addUser(USER.username, USER.password);
+    await client.auth.grantRole(USER.username, "root");
+    await client.auth.enable();
+    client.close();
+  }
+
+  file(name: string): string {
+    return join(this.folder, name);
+  }
+
+  /** Folder of a member's data. */
+  diskOf(place: number): string {
+    return this.file(`disk${place}`);
+  }
+
+  /** Where clients find the members that have a place. */
+  get endpoints(): string[] {
+    return this.members.map(({ clientPort }) => `https://${HOST}:${clientPort}`);
+  }
+
+  client(user: object = USER): Client {
+    return new Client({ endpoints: this.endpoints, tls: { ca: this.authority.cert }, ...user });
+  }
+
+  /** What a member needs to start. */
+  private async addPlace(): Promise<{ readonly place: number; readonly peerUrl: string }> {
+    const place = this.members.length;
+    mkdirSync(this.file(`m${place}`));
+    mkdirSync(this.diskOf(place));
+    await this.renew(place, "server", DAYS);
+    await this.renew(place, "peer", DAYS);
+    const [clientPort, peerPort] = [await freePort(), await freePort()];
+    this.peerPorts[place] ??= await this.network.add();
+    this.network.lead(place, peerPort);
+    const peerUrl = `https://${HOST}:${this.peerPorts[place]}`;
+    this.members.push({ clientPort, peerPort, peerUrl });
+    return { place, peerUrl };
+  }
+
+  /** Adds a member that does not run yet. @returns its place */
+  async add(options: { readonly learner?: boolean } = {}): Promise<number> {
+    const { place, peerUrl } = await this.addPlace();
+    await this.announce(peerUrl, options);
+    return place;
+  }
+
+  /** Starts a member that was removed, without its data, as a new one. */
+  async replace(place: number): Promise<void> {
+    await this.stop(place);
+    rmSync(join(this.diskOf(place), "data"), { recursive: true });
+    await this.announce(this.members[place].peerUrl, {});
+    await this.run(place, { flags: { "initial-cluster-state": "existing" } });
+  }
+
+  /** The cluster refuses changes of its members until they have been connected for some time. */
+  private async announce(peerUrl: string, options: { readonly learner?: boolean }): Promise<void> {
+    const client = this.client();
+    await eventually("a member is added", () => client.cluster.add([peerUrl], options));
+    client.close();
+  }
+
+  async idOf(place: number): Promise<bigint> {
+    const client = this.client();
+    const { members } = await client.cluster.list();
+    client.close();
+    return members.find(({ name }) => name === `m${place}`)!.id;
+  }
+
+  /** Forgets the last member. */
+  async removePlace(): Promise<void> {
+    const place = this.members.length - 1;
+    await this.stop(place);
+    this.network.lead(place, 0);
+    this.members.pop();
+    for (const folder of [this.file(`m${place}`), this.diskOf(place)]) rmSync(folder, { recursive: true });
+  }
+
+  /** Writes another certificate over that of a side. @param days until it ends */
+  async renew(place: number, side: "server" | "peer", days: number = DAYS): Promise<void> {
+    const { cert, key } = await this.authority.issue({ commonName: `m${place}`, ips: [HOST], days });
+    writeFileSync(this.file(`m${place}/${side}.key`), key);
+    writeFileSync(this.file(`m${place}/${side}.pem`), cert);
+  }
+
+  /** Starts or restarts a member, without waiting until it serves clients. */
+  async launch(place: number, { flags, wrapper = [], bin = ownBin() }: RunOptions = {}): Promise<Program> {
+    await this.stop(place);
+    const member = this.members[place];
+    const folder = this.file(`m${place}`);
+    const all: Flags = {
+      name: `m${place}`,
+      "data-dir": join(this.diskOf(place), "data"),
+      "listen-client-urls": this.endpoints[place],
+      "advertise-client-urls": this.endpoints[place],
+      "listen-peer-urls": `https://${HOST}:${member.peerPort}`,
+      "initial-advertise-peer-urls": member.peerUrl,
+      "initial-cluster": this.members.map(({ peerUrl }, i) => `m${i}=${peerUrl}`).join(","),
+      "initial-cluster-state": place < 3 ? "new" : "existing",
+      "cert-file": join(folder, "server.pem"),
+      "key-file": join(folder, "server.key"),
+      "peer-cert-file": join(folder, "peer.pem"),
+      "peer-key-file": join(folder, "peer.key"),
+      "peer-trusted-ca-file": this.file("ca.pem"),
+      "peer-client-cert-auth": "true",
+      "bcrypt-cost": 4,
+      ...this.options.flags,
+      ...flags,
+    };
+    const args = Object.entries(all).map(([name, value]) => `--${name}=${value}`);
+    const { executable } = this.options;
+    const command = executable === undefined ? [process.execPath, join(bin, "etcd")] : [executable];
+    member.program = new Program([...wrapper, ...command, ...args]);
+    return member.program;
+  }
+
+  /** Starts or restarts a member, and waits until it serves clients. */
+  async run(place: number, options: RunOptions = {}): Promise<void> {
+    const program = await this.launch(place, options);
+    const serves = async (): Promise<boolean> =>
+      program.hasEnded || program.log.includes("ready to serve client requests");
+    await eventually("it serves", serves).catch(() => {});
+    if (program.hasEnded || !(await serves()))
+      throw new Error(`member ${place} does not serve: ${program.log}`);
+  }
+
+  pidOf(place: number): number {
+    return this.members[place].program?.pid ?? 0;
+  }
+
+  async stop(place: number, signal?: NodeJS.Signals): Promise<void> {
+    await this.members[place].program?.end(signal);
+  }
+
+  /** Place of the member that leads. */
+  async leader(): Promise<number> {
+    const client = this.client();
+    try {
+      const { leader } = await client.maintenance.status();
+      const { members } = await client.cluster.list();
+      return Number(members.find(({ id }) => id === leader)?.name.slice(1));
+    } finally {
+      client.close();
+    }
+  }
+
+  /** Cuts members off from the others, in both directions. */
+  cutOff(...places: readonly number[]): void {
+    this.network.cutOnly((from, to) => from !== to && (places.includes(from) || places.includes(to)));
+  }
+
+  /** Another build of the programs: the same with another name. */
+  otherBuild(): string {
+    const [root, copy] = [join(ownBin(), ".."), this.file("other")];
+    for (const part of ["bin", "package.json", "dist/bundle"])
+      cpSync(join(root, part), join(copy, part), { recursive: true });
+    symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
+    for (const name of readdirSync(join(copy, "dist/bundle")).filter((one) => one.endsWith(".js"))) {
+      const path = join(copy, "dist/bundle", name);
+      const code = readFileSync(path, "utf8");
+      const build = readFileSync(join(root, "dist/.built"), "utf8").trim();
+      if (code.includes(build)) writeFileSync(path, code.replaceAll(build, "0.0.9+other"));
+    }
+    return join(copy, "bin");
+  }
+
+  /**
+   * Place of the member whose process has opened a connection from a port; -1: none. A connection of no
+   * member passes a cut.
+   */
+  private dialer(port: number): number {
+    const address = (one: number): string => `0100007F:${one.toString(16).toUpperCase().padStart(4, "0")}`;
+    const pairs = this.peerPorts.map((proxy) => `: ${address(port)} ${address(proxy)} `);
+    // Other connections may have the same port, also closed ones.
+    const sockets = readFileSync("/proc/net/tcp", "utf8")
+      .split("\n")
+      .filter((line) => pairs.some((pair) => line.includes(pair)))
+      .map((line) => `socket:[${line.trim().split(/\s+/)[9]}]`);
+    return this.members.findIndex(
+      ({ program }) => program !== undefined && sockets.some((socket) => hasOpen(program.pid, socket)),
+    );
+  }
+
+  /** Ends something else with the cluster. */
+  onEnd(end: () => unknown): void {
+    this.ends.push(end);
+  }
+
+  async destroy(): Promise<void> {
+    await Promise.all(this.members.map(({ program }) => program?.end("SIGKILL")));
+    for (const end of this.ends.reverse()) await end();
+    await this.network.close();
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
+
+function hasOpen(pid: number, file: string): boolean {
+  const folder = `/proc/${pid}/fd`;
+  try {
+    return readdirSync(folder).some((name) => {
+      try {
+        return readlinkSync(join(folder, name)) === file;
+      } catch {
+        return false; // closed meanwhile
+      }
+    });
+  } catch {
+    return false; // it has ended
+  }
+}

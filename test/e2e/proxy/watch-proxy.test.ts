@@ -1,0 +1,139 @@
+// Tests watches through the gRPC proxy during rare events in the cluster. The cluster is a fake.
+
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { Client, type WatchResponse } from "#client";
+import { ErrCompacted, ErrFutureRev, ResponseHeader, rpcpb, StatusCode } from "#proto";
+import { inProcessConnector } from "#proxy";
+import { RpcServer } from "#rpc";
+import { turns, until } from "#testing";
+import { FakeCluster } from "../../../src/client/testkit.js";
+import { CallFailure } from "../../../src/client/transport.js";
+import { Topic } from "../../../src/proxy/grpc-proxy/broadcast.js";
+import { Namespace } from "../../../src/proxy/grpc-proxy/namespace.js";
+import { type ProxyWatcher, WatchProxy } from "../../../src/proxy/grpc-proxy/watch.js";
+
+let cluster: FakeCluster;
+let revision: bigint;
+let server: RpcServer;
+let backend: Client;
+let proxy: WatchProxy;
+let caller: Client;
+
+beforeEach(() => {
+  cluster = new FakeCluster();
+  revision = 60n;
+  cluster.handler = answerRange;
+  server = new RpcServer();
+  backend = cluster.client();
+  proxy = new WatchProxy(backend, new Namespace(""));
+  proxy.registerOn(server);
+  server.register("etcdserverpb.KV", "Range", "unary", (call) => call.reply(answerRange()));
+  caller = new Client({ endpoints: ["127.0.0.1:1"], connector: inProcessConnector(server) });
+});
+
+afterEach(() => {
+  for (const client of [caller, backend]) client.close();
+  server.close();
+});
+
+function answerRange(): Uint8Array {
+  return toBinary(rpcpb.RangeResponseSchema, create(rpcpb.RangeResponseSchema, { header: { revision } }));
+}
+
+/** The start revisions of the watches that the proxy has created at the cluster. */
+function starts(): bigint[] {
+  return cluster.streams.flatMap(({ creations }) => creations.map(({ startRevision }) => startRevision));
+}
+
+function next(watcher: AsyncIterable<WatchResponse>): Promise<IteratorResult<WatchResponse>> {
+  return watcher[Symbol.asyncIterator]().next();
+}
+
+test("a watch that fails to be created while an earlier one is pending closes only its own stream", async () => {
+  const unhandled: unknown[] = [];
+  const note = (error: unknown): void => void unhandled.push(error);
+  process.on("unhandledRejection", note);
+  let release = (_answer: Uint8Array): void => {};
+  cluster.handler = (_port, _path, _settings, request) => {
+    if (String(fromBinary(rpcpb.RangeRequestSchema, request).key) === String(Buffer.from("b")))
+      return new CallFailure(StatusCode.PermissionDenied, "broken");
+    return new Promise((resolve) => {
+      release = resolve;
+    });
+  };
+  const watchers = ["a", "b"].map((key) => caller.watch.create(key));
+  await until(() => cluster.calls.length === 2);
+  await turns();
+  release(answerRange());
+  await expect(next(watchers[1])).rejects.toThrow("broken");
+  process.off("unhandledRejection", note);
+  expect(unhandled).toEqual([]);
+});
+
+test("a watch is cancelled once when its cluster has older data than before", async () => {
+  const watcher = caller.watch.create("k");
+  await until(() => starts().length === 1);
+  cluster.streams[0].answer({ created: true, watchId: 0n, header: { revision } });
+  revision = 20n;
+  cluster.streams[0].observer.onEnd(new CallFailure(StatusCode.Unavailable, "gone"));
+  await until(() => starts().length === 2);
+  cluster.streams[1].answer({ created: true, watchId: 0n, header: { revision } });
+  await expect(next(watcher)).rejects.toMatchObject({ row: ErrFutureRev });
+  expect(starts()).toEqual([61n, 61n]);
+});
+
+test("watchers that survive a compaction keep sharing their watch", async () => {
+  const early = caller.watch.create("k", { startRevision: 5 });
+  await until(() => starts().length === 1);
+  cluster.streams[0].answer({ created: true, watchId: 0n, header: { revision } });
+  const late = caller.watch.create("k", { startRevision: 100 });
+  await until(() => proxy.watchers === 2);
+  cluster.streams[0].answer({ watchId: 0n, canceled: true, compactRevision: 50n, header: { revision } });
+  await expect(next(early)).rejects.toMatchObject({ row: ErrCompacted });
+  await until(() => starts().includes(100n));
+  expect([late.isClosed, proxy.broadcasts]).toEqual([false, 1]);
+});
+
+test("a response in flight does not bring back a watcher that has left its broadcasts", async () => {
+  const header = Object.assign(new ResponseHeader(), { revision: 60 });
+  const response = (...revisions: number[]): WatchResponse => ({
+    header,
+    events: revisions.map((modRevision) => ({ kv: { modRevision } }) as WatchResponse["events"][number]),
+    created: revisions.length === 0,
+    progress: false,
+  });
+  let more = (): void => {};
+  const responses = [[response()], [response(), response(9), response(10)]];
+  async function* answers(): AsyncGenerator<WatchResponse, void> {
+    const isFirst = responses.length === 2;
+    yield* responses.shift()!;
+    if (!isFirst) return;
+    await new Promise<void>((resolve) => {
+      more = resolve;
+    });
+    yield response(10);
+    yield response(11);
+  }
+  const watch = { create: () => Object.assign(answers(), { close: () => {} }) };
+  const subject = { key: Buffer.from("k"), rangeEnd: new Uint8Array(0), metadata: {} };
+  const topic = new Topic({ watch } as unknown as Client, subject, () => {});
+  const seen: string[] = [];
+  const listener = (name: string, nextRevision: number, isSlow: boolean): ProxyWatcher => {
+    const self = {
+      nextRevision,
+      onEvents: ({ events }: WatchResponse) => {
+        seen.push(`${name} ${events[0].kv.modRevision}`);
+        if (isSlow && events[0].kv.modRevision === 10) topic.leave(self);
+      },
+    } as unknown as ProxyWatcher;
+    return self;
+  };
+  topic.join(listener("fast", 10, false));
+  await new Promise(setImmediate);
+  topic.join(listener("slow", 5, true));
+  await new Promise(setImmediate);
+  more();
+  await new Promise(setImmediate);
+  expect(seen).toEqual(["slow 9", "fast 10", "slow 10", "fast 11"]);
+});

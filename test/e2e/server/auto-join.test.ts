@@ -1,0 +1,243 @@
+// `etcd --auto-join` with real processes, mTLS and RBAC. No test calls `member add`, `remove` or `promote`.
+
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { get } from "node:https";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { expect, test } from "vitest";
+import { Client } from "#client";
+import { freePort, ownBin } from "../../support/index.js";
+import { Authority, type Identity } from "../client/certificates.js";
+import { EtcdProcess } from "./etcd-process.js";
+import { useScratch } from "./scratch.js";
+
+const THREE = [0, 1, 2];
+const FIVE = [0, 1, 2, 3, 4];
+const scratch = useScratch();
+
+/** Five machines, on which members can be started with any list. */
+class Machines {
+  readonly processes: EtcdProcess[] = [];
+
+  private constructor(
+    private readonly urls: readonly Record<"peer" | "client" | "metrics", string>[],
+    private readonly tls: Identity & { readonly ca: string },
+  ) {}
+
+  static async create(): Promise<Machines> {
+    const authority = await Authority.create();
+    const tls = { ...(await authority.issue({ ips: ["127.0.0.1"] })), ca: authority.cert };
+    for (const [name, pem] of Object.entries(tls)) writeFileSync(join(scratch.root, name), pem);
+    const url = async (scheme: string): Promise<string> => `${scheme}://127.0.0.1:${await freePort()}`;
+    const urls = [];
+    for (const _ of FIVE)
+      urls.push({ peer: await url("https"), client: await url("https"), metrics: await url("http") });
+    return new Machines(urls, tls);
+  }
+
+  dataDir(n: number): string {
+    return join(scratch.root, `m${n}`);
+  }
+
+  start(n: number, list: readonly number[], ...more: string[]): EtcdProcess {
+    const { peer, client, metrics } = this.urls[n];
+    const tlsFlags = ["--", "--peer-"].flatMap((prefix) => [
+      `${prefix}cert-file=${scratch.root}/cert`,
+      `${prefix}key-file=${scratch.root}/key`,
+      `${prefix}trusted-ca-file=${scratch.root}/ca`,
+      `${prefix}client-cert-auth`,
+    ]);
+    const member = new EtcdProcess([
+      "--auto-join",
+      `--name=m${n}`,
+      `--data-dir=${this.dataDir(n)}`,
+      `--initial-cluster=${list.map((each) => `m${each}=${this.urls[each].peer}`).join(",")}`,
+      `--initial-advertise-peer-urls=${peer}`,
+      `--listen-peer-urls=${peer}`,
+      `--advertise-client-urls=${client}`,
+      `--listen-client-urls=${client}`,
+      `--listen-metrics-urls=${metrics}`,
+      "--bcrypt-cost=4",
+      ...tlsFlags,
+      ...more,
+    ]);
+    scratch.closers.push(() => member.stop("SIGKILL"));
+    this.processes[n] = member;
+    return member;
+  }
+
+  async restart(n: number, list: readonly number[]): Promise<void> {
+    await this.processes[n].stop();
+    await this.start(n, list).ready();
+  }
+
+  async wipe(n: number): Promise<void> {
+    await this.processes[n].stop("SIGKILL");
+    rmSync(this.dataDir(n), { recursive: true });
+  }
+
+  client(members: readonly number[], user: { username?: string; password?: string } = {}): Client {
+    const client = new Client({ endpoints: members.map((n) => this.urls[n].client), tls: this.tls, ...user });
+    scratch.closers.push(() => client.close());
+    return client;
+  }
+
+  /** Returns the status and the body of a response of the metrics port, or the error. */
+  probe(n: number, path: string): Promise<string> {
+    const probing = fetch(this.urls[n].metrics + path, { signal: AbortSignal.timeout(5000) });
+    return probing.then(async (response) => `${response.status} ${await response.text()}`, String);
+  }
+
+  /** Resolves once the member has closed a new connection to its client port. */
+  async closesClientConnection(n: number): Promise<void> {
+    await once(connect(Number(new URL(this.urls[n].client).port), "127.0.0.1").resume(), "close");
+  }
+
+  /** Returns the status with which the peer port responds to a request for the report, or "rejected". */
+  reportStatus(n: number, hasCertificate: boolean): Promise<number | string | undefined> {
+    const options = { ...(hasCertificate ? this.tls : { ca: this.tls.ca }), agent: false };
+    return new Promise((resolve) => {
+      const url = `${this.urls[n].peer}/members/auto-join`;
+      const request = get(url, options, (response) => resolve(response.resume().statusCode));
+      request.on("error", () => resolve("rejected"));
+    });
+  }
+}
+
+async function voters(client: Client): Promise<string> {
+  const { members } = await client.cluster.list();
+  const names = members.map(({ name, isLearner }) => (isLearner ? "learner" : name));
+  return names.sort().join(" ");
+}
+
+async function idOf(client: Client, name: string): Promise<bigint | undefined> {
+  return (await client.cluster.list()).members.find((member) => member.name === name)?.id;
+}
+
+test("members bootstrap, replace a lost and an old disk, and go from three to five and back", async () => {
+  const machines = await Machines.create();
+  const { processes } = machines;
+  machines.start(0, THREE);
+  machines.start(1, THREE);
+  await expect
+    .poll(() => machines.probe(0, "/readyz"))
+    .toMatch(/^503 .*reachable and empty \(m2: unreachable/);
+  expect(await machines.probe(0, "/livez")).toBe("200 ok\n");
+  expect(await machines.reportStatus(0, true)).toBe(200);
+  expect(await machines.reportStatus(0, false)).toBe("rejected");
+  machines.start(2, THREE);
+  await Promise.all(processes.map((member) => member.ready()));
+  await expect.poll(() => machines.probe(0, "/readyz?exclude=listed")).toMatch(/^200 /);
+
+  const { auth } = machines.client(THREE);
+  await auth.addUser("root", "secret");
+  await auth.grantRole("root", "root");
+  await auth.enable();
+  const root = { username: "root", password: "secret" };
+  const client = machines.client(THREE, root);
+  const acknowledged: string[] = [];
+  let writes = 0;
+  const writer = setInterval(() => {
+    const key = `key/${writes++}`;
+    // A write that fails may or may not have happened, so only the acknowledged ones are checked.
+    client.kv.put(key, "value").then(() => acknowledged.push(key), String);
+  }, 200);
+  scratch.closers.push(() => clearInterval(writer));
+
+  // The first member is the one that may bootstrap, so its disk is the most dangerous one to lose.
+  const firstId = await idOf(client, "m0");
+  await processes[0].stop();
+  const oldCopy = join(scratch.root, "old-copy");
+  cpSync(machines.dataDir(0), oldCopy, { recursive: true });
+  await machines.wipe(0);
+  await machines.start(0, THREE).ready();
+  expect(await voters(client)).toBe("m0 m1 m2");
+  const secondId = await idOf(client, "m0");
+  expect(secondId).not.toBe(firstId);
+
+  await machines.wipe(0);
+  cpSync(oldCopy, machines.dataDir(0), { recursive: true });
+  await machines.start(0, THREE).ready();
+  expect([firstId, secondId, undefined]).not.toContain(await idOf(client, "m0"));
+  expect(readdirSync(machines.dataDir(0))).toEqual(["member"]);
+  const aside = readdirSync(join(machines.dataDir(0), "member")).filter((name) =>
+    name.startsWith("outdated-"),
+  );
+  expect(aside).toHaveLength(1);
+  expect(readdirSync(join(machines.dataDir(0), "member", aside[0]))).toEqual(
+    expect.arrayContaining(["snap", "wal"]),
+  );
+  expect(processes[0].lines.filter(({ level }) => level === "fatal")).toEqual([]);
+
+  // A valid peer certificate and its own list do not make a newcomer a member.
+  machines.start(3, FIVE);
+  // The growth cannot finish without m4, so a Service must not send clients to m3.
+  await expect
+    .poll(() => machines.probe(3, "/readyz?exclude=listed"))
+    .toMatch(/^503 .*does not list this one yet/);
+  machines.start(4, FIVE);
+  for (const n of [3, 4])
+    await expect.poll(() => machines.probe(n, "/readyz?exclude=listed")).toBe("200 ok\n");
+  await machines.closesClientConnection(3);
+  await machines.restart(2, FIVE);
+  await expect
+    .poll(() => machines.probe(3, "/readyz"))
+    .toMatch(/^503 .*does not list this one yet \(m0; m1\)/);
+  expect(await voters(client)).toBe("m0 m1 m2");
+  for (const n of [1, 0]) await machines.restart(n, FIVE);
+  await Promise.all(processes.map((member) => member.ready()));
+  expect(await voters(client)).toBe("m0 m1 m2 m3 m4");
+
+  // One member leaves by being stopped, the other one by getting the new list.
+  await processes[4].stop();
+  for (const n of [3, 2, 1]) await machines.restart(n, THREE);
+  expect(await voters(client)).toBe("m0 m1 m2 m3 m4");
+  await machines.restart(0, THREE);
+  await expect.poll(() => voters(client).catch(String)).toBe("m0 m1 m2");
+  expect(await processes[3].ended).toEqual({ code: 0, signal: null });
+
+  clearInterval(writer);
+  const expected = [...acknowledged];
+  expect(expected.length).toBeGreaterThan(10);
+  for (const n of THREE) {
+    const { kvs } = await machines.client([n], root).kv.get("key/", { prefix: true });
+    expect(kvs.map(({ key }) => Buffer.from(key).toString())).toEqual(expect.arrayContaining(expected));
+  }
+});
+
+test("with two disks lost the members wait, and with all lost they print a command that restores the backup", async () => {
+  const machines = await Machines.create();
+  const { processes } = machines;
+  const backups = join(scratch.root, "my backups");
+  mkdirSync(backups);
+  const start = (n: number): EtcdProcess =>
+    machines.start(n, THREE, "--backup-dir", backups, "--backup-interval=1s");
+  await Promise.all(THREE.map((n) => start(n).ready()));
+  await machines.client(THREE).kv.put("key", "value");
+  // A backup is named after the second in which it began.
+  const writtenAt = `${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}.db`;
+  const isLater = (name: string): boolean => name.endsWith("Z.db") && name.split("-")[2] > writtenAt;
+  await expect.poll(() => readdirSync(backups).some(isLater)).toBe(true);
+
+  for (const n of [0, 1]) await machines.wipe(n);
+  for (const n of [0, 1]) start(n);
+  for (const n of [0, 1])
+    await expect
+      .poll(() => machines.probe(n, "/readyz"))
+      .toMatch(/^503 .*it has no leader.*empty; m2: running/);
+  await expect.poll(() => processes[0].stderr).toContain("--force-new-cluster, or restore a backup");
+
+  await machines.wipe(2);
+  start(2);
+  for (const [n, member] of processes.entries()) {
+    expect((await member.ended).code).toBe(1);
+    expect(existsSync(join(machines.dataDir(n), "member"))).toBe(false);
+    const [, command] = /`etcdutl (.*)`/.exec(String(member.fatalLine["error"])) ?? [];
+    await promisify(execFile)("sh", ["-c", `"${process.execPath}" "${ownBin()}/etcdutl" ${command}`]);
+  }
+  await Promise.all(THREE.map((n) => start(n).ready()));
+  expect(await machines.client(THREE).namespace("").get("key")).toBe("value");
+});

@@ -1,0 +1,123 @@
+// Real members, one of which has its data directory and its log file on a file system that is frozen.
+
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { Client } from "#client";
+import { until } from "#testing";
+import { freePort, have } from "../../support/index.js";
+import { EtcdProcess, ownFlags } from "./etcd-process.js";
+import { useScratch } from "./scratch.js";
+
+const scratch = useScratch();
+const MOUNT = 'truncate -s 1G "$0.img" && mkfs.ext4 -qF "$0.img" && mount -o loop "$0.img" "$0"';
+
+/** Starts three members. The first has the highest priority, and keeps its files in `directory`. */
+async function startCluster(directory: string) {
+  const peers = [await freePort(), await freePort(), await freePort()].map(
+    (port) => `http://127.0.0.1:${port}`,
+  );
+  const members = [];
+  for (const [i, peer] of peers.entries()) {
+    const url = `http://127.0.0.1:${await freePort()}`;
+    const own = i === 0 ? directory : mkdtempSync(join(scratch.root, "member-"));
+    const etcd = new EtcdProcess([
+      `--name=m${i}`,
+      `--data-dir=${own}/data`,
+      `--log-outputs=${own}/log`,
+      `--initial-cluster=${peers.map((each, place) => `m${place}=${each}`).join(",")}`,
+      `--listen-peer-urls=${peer}`,
+      `--initial-advertise-peer-urls=${peer}`,
+      `--listen-client-urls=${url}`,
+      `--advertise-client-urls=${url}`,
+      `--leader-priority=${i === 0 ? 1 : 0}`,
+    ]);
+    members.push({ url, etcd, client: new Client({ endpoints: [url] }) });
+  }
+  return members;
+}
+
+test.skipIf(!have("mount"))(
+  "a member serves through a hung disk, up to the bound of its backlog",
+  async () => {
+    const directory = mkdtempSync(join(scratch.root, "disk-"));
+    execFileSync("sh", ["-c", MOUNT, directory]);
+    const members = await startCluster(directory);
+    const [{ client, url }, other] = members;
+    const leads = () =>
+      client.maintenance.status().then(
+        ({ leader, header }) => leader === header.memberId,
+        () => false,
+      );
+    const statusOf = async (path: string) => (await fetch(url + path)).status;
+    const metric = async (name: string) =>
+      Number(new RegExp(`^${name} (.*)$`, "m").exec(await (await fetch(`${url}/metrics`)).text())?.[1]);
+    try {
+      await until(leads, "the member with the highest priority leads");
+      // A member may be added only when all voters have been connected for some seconds.
+      const addLearner = () => members[2].client.cluster.add(["http://127.0.0.1:1"], { learner: true });
+      await expect.poll(addLearner).toBeDefined();
+      execFileSync("fsfreeze", ["--freeze", directory]);
+      try {
+        // No write has shown yet that the disk hangs, and without a healthy member there would be no quorum.
+        const { header } = await other.client.maintenance.status();
+        await expect(members[2].client.cluster.remove(header.memberId)).rejects.toThrow("unhealthy cluster");
+        await client.kv.put("key", "as the leader");
+        await until(async () => !(await leads()), "it hands leadership over");
+        await client.kv.put("key", "as a follower");
+        expect(await client.namespace("").get("key")).toBe("as a follower");
+        expect([await statusOf("/livez"), await statusOf("/readyz")]).toEqual([200, 200]);
+        expect(await metric("etcd_disk_wal_write_pending_seconds")).toBeGreaterThan(1);
+        await expect(client.maintenance.alarms({ timeoutMs: 3000 })).rejects.toThrow();
+        await other.client.maintenance.alarms();
+
+        const value = new Uint8Array(1 << 20);
+        for (let i = 0; i < 80; i++) await other.client.kv.put("large", value);
+        await until(async () => (await statusOf("/readyz")) === 503, "it becomes unready");
+        expect(await statusOf("/livez")).toBe(200);
+        expect(await metric("etcd_disk_backlog_bytes")).toBeLessThan(132 << 20);
+        await expect(client.kv.put("key", "rejected")).rejects.toThrow("too far behind");
+        const everywhere = new Client({ endpoints: members.map((member) => member.url) });
+        for (let i = 0; i < 6; i++) await everywhere.kv.put("key", "elsewhere");
+        everywhere.close();
+      } finally {
+        execFileSync("fsfreeze", ["--unfreeze", directory]);
+      }
+      await until(async () => (await statusOf("/readyz")) === 200, "it is ready again");
+      expect(await client.namespace("").get("key")).toBe("elsewhere");
+      await until(() => readFileSync(`${directory}/log`, "utf8").includes("a WAL write is still pending"));
+      await until(leads, "leadership returns to it");
+    } finally {
+      for (const member of members) member.client.close();
+      await Promise.all(members.map(({ etcd }) => etcd.stop("SIGKILL")));
+      execFileSync("umount", [directory]);
+    }
+  },
+);
+
+test.skipIf(!have("mount"))("health checks fail while the disks of a quorum hang", async () => {
+  const directory = mkdtempSync(join(scratch.root, "disk-"));
+  execFileSync("sh", ["-c", MOUNT, directory]);
+  const { endpoint, flags } = await ownFlags(`${directory}/data`);
+  const etcd = new EtcdProcess(flags);
+  const client = new Client({ endpoints: [endpoint] });
+  const paths = ["/health", "/readyz", "/livez", "/health?exclude=STUCK"];
+  const statuses = () =>
+    Promise.all(paths.map(async (path) => (await fetch(`http://${endpoint}${path}`)).status));
+  try {
+    await etcd.ready();
+    execFileSync("fsfreeze", ["--freeze", directory]);
+    try {
+      await expect(client.kv.put("key", "waits", { timeoutMs: 1000 })).rejects.toThrow();
+      await expect.poll(statuses).toEqual([503, 503, 200, 200]);
+    } finally {
+      execFileSync("fsfreeze", ["--unfreeze", directory]);
+    }
+    await expect.poll(statuses).toEqual([200, 200, 200, 200]);
+  } finally {
+    client.close();
+    await etcd.stop("SIGKILL");
+    execFileSync("umount", [directory]);
+  }
+});

@@ -1,0 +1,302 @@
+// Runs the commands of the operator's manual as they are printed. Code blocks marked `sh` are run. Those
+// marked `shell` are not, because they need packages, third-party services or a person. The machines 10.0.0.1
+// to 10.0.0.5 become loopback addresses. /var/lib/etcd becomes one directory per machine, and /backup a
+// shared one.
+
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
+import { get } from "node:https";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { promisify } from "node:util";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { parse } from "yaml";
+import { eventually, Program } from "../../ecosystem/applications/support.js";
+import { have, ownBin, referenceBin } from "../../support/index.js";
+import { runOurs, runOurUtl } from "../cli/in-process.js";
+
+const PAGES = [
+  "installing",
+  "migrating-from-etcd",
+  "security",
+  "backup-and-recovery",
+  "cluster-operations",
+  "monitoring",
+  "troubleshooting",
+  "tuning",
+];
+const TEXT = PAGES.map((page) =>
+  readFileSync(resolve(import.meta.dirname, `../../../docs/${page}.md`), "utf8"),
+).join("\n");
+const READY = "ready to serve client requests";
+const FIRST = "export ETCDCTL_ENDPOINTS=10.0.0.1:2379";
+
+interface Scrapes {
+  readonly scrape_configs: readonly {
+    readonly scheme: string;
+    readonly tls_config: Readonly<Record<string, string>>;
+    readonly static_configs: readonly { readonly targets: readonly string[] }[];
+  }[];
+}
+
+interface Block {
+  readonly heading: string;
+  readonly commands: string;
+}
+
+const BLOCKS: readonly Block[] = TEXT.split(/^## /m).flatMap((section) =>
+  [...section.matchAll(/^( *)```sh\n([\s\S]*?)^ *```$/gm)].map(([, indent, text]) => ({
+    heading: section.slice(0, section.indexOf("\n")),
+    commands: text.replaceAll(new RegExp(`^${indent}`, "gm"), "").trimEnd(),
+  })),
+);
+/** The blocks that any test has run, and those that the current test has run. */
+const taken = new Set<Block>();
+const takenByTest = new Set<Block>();
+
+/** Returns the first block under a heading that the current test has not run yet. */
+function next(heading: string): string {
+  const found = BLOCKS.find((block) => block.heading === heading && !takenByTest.has(block));
+  if (found === undefined) throw new Error(`no other block of commands below "${heading}"`);
+  taken.add(found);
+  takenByTest.add(found);
+  return found.commands;
+}
+
+/** The flags of a line such as `etcd --flag value ...`, which are given to a member beside its others. */
+const flagsIn = (line: string): string => line.replace(/^etcd| \.\.\.$/g, "");
+
+// The loopback network is on Linux alone.
+describe.runIf(process.platform === "linux")("the operator's manual", () => {
+  let root: string;
+  let network: string;
+  const members = new Map<number, Program>();
+
+  beforeEach(() => {
+    takenByTest.clear();
+    root = mkdtempSync(join(tmpdir(), "etcd-operating-"));
+    mkdirSync(join(root, "backup"));
+    network = `127.${1 + Math.floor(Math.random() * 250)}.${1 + Math.floor(Math.random() * 250)}`;
+  });
+  afterEach(async () => {
+    await Promise.all([...members.values()].map((member) => member.end("SIGKILL")));
+    members.clear();
+    rmSync(root, { recursive: true, force: true });
+  });
+
+  /** Commands as the n-th machine runs them: with its own name and addresses. */
+  function on(n: number, commands: string): string {
+    return commands
+      .replace("--name m1 ", `--name m${n} `)
+      .replaceAll(/(?<=-file )m1\./g, `m${n}.`)
+      .replaceAll(/--(listen|advertise|initial-advertise)\S* \S+/g, (flag) =>
+        flag.replaceAll("10.0.0.1", `10.0.0.${n}`),
+      )
+      .replaceAll("127.0.0.1:2379", `10.0.0.10${n}:2379`)
+      .replaceAll("127.0.0.1:123", "10.0.0.9:123")
+      .replaceAll("10.0.0.", `${network}.`)
+      .replaceAll("/var/lib/etcd", join(root, `m${n}`))
+      .replaceAll("/backup", join(root, "backup"));
+  }
+
+  const env = (): NodeJS.ProcessEnv => ({ ...process.env, PATH: `${ownBin()}:${process.env.PATH}` });
+
+  async function runOn(n: number, ...commands: string[]): Promise<string> {
+    const script = on(n, commands.join("\n"));
+    const { stdout } = await promisify(execFile)("sh", ["-euc", script], { cwd: root, env: env() });
+    return stdout;
+  }
+
+  const run = (...commands: string[]): Promise<string> => runOn(1, ...commands);
+
+  /** Starts `etcd ...` on the given machines, in place of what runs there, and waits until all serve. */
+  async function start(machines: readonly number[], command: string): Promise<void> {
+    await Promise.all(machines.map((n) => members.get(n)?.end()));
+    for (const n of machines)
+      members.set(
+        n,
+        new Program(["sh", "-c", `cd ${root}; exec ${on(n, command)}`], {
+          env: env() as Record<string, string>,
+        }),
+      );
+    await eventually("the members serve", async () =>
+      machines.every((n) => {
+        const { hasEnded, log } = members.get(n)!;
+        if (hasEnded) throw new Error(log);
+        return log.includes(READY);
+      }),
+    );
+  }
+
+  /** The id of the member of that name. */
+  async function idOf(name: string): Promise<string> {
+    const list = await run(FIRST, "etcdctl member list");
+    return new RegExp(`^(\\w+), started, ${name},`, "m").exec(list)![1];
+  }
+
+  test("the commands for a cluster, its backups and its membership work", async () => {
+    const cluster = next("A three-member cluster");
+    const settings = next("A three-member cluster");
+    await start([1, 2, 3], cluster);
+    expect((await run(settings)).match(/is healthy/g)).toHaveLength(3);
+    await run(settings, "etcdctl put greeting hello");
+    expect(await run(settings, next("etcdctl doctor"))).toContain("othing");
+
+    expect(await run(settings, next("Backups"))).toContain("Snapshot saved at backup.db");
+    const [scheduled, listBackups, fetched] = next("Backups").split("\n");
+    const continuous = next("Continuous backup").replace(/ +#.*/, "");
+    await start([1, 2, 3], cluster + flagsIn(scheduled) + flagsIn(continuous));
+    const name = await eventually("a backup", async () => /^etcd-\S+\.db/.exec(await run(listBackups))?.[0]);
+    expect(await run(fetched.replace("NAME", name))).toBe(`Backup saved at ${name}\n`);
+    await eventually("a span", async () => (await run(`${listBackups} --spans`)).includes("-new-"));
+
+    await run(settings, "etcdctl put greeting late");
+    await Promise.all([...members.values()].map((member) => member.end()));
+    const restore = next("Restoring a backup");
+    for (const n of [1, 2, 3]) {
+      rmSync(join(root, `m${n}`), { recursive: true });
+      await runOn(n, restore);
+    }
+    await start([1, 2, 3], cluster);
+    expect(await run(settings, "etcdctl get greeting --print-value-only")).toContain("hello\n");
+    const [again, ...drill] = next("Testing a restore").split("\n");
+    await run(again);
+    await start([9], drill.join("\n"));
+    const count = "ETCDCTL_ENDPOINTS=http://127.0.0.1:12379 etcdctl get --prefix --count-only -w fields ''";
+    expect(TEXT).toContain(count);
+    expect(await run(count)).toContain('"Count" : 1\n');
+    await members.get(9)!.end();
+
+    await members.get(3)!.end("SIGKILL");
+    const lost = await idOf("m3");
+    const replace = next("Replacing a member").replace(/(?<=member remove )\w+/, lost);
+    const [list, remove, add] = replace.split("\n").slice(-3);
+    await run(FIRST, list, remove);
+    // Members count as healthy once they have been connected for five seconds.
+    const added = await eventually("the other members are healthy", () =>
+      run(FIRST, add).catch(() => undefined),
+    );
+    const variables = added.match(/^ETCD_.*$/gm)!.join(" ");
+    const own = cluster.replace("--name m1 ", "").replaceAll(/--initial\S+ \S+( \\\n)?/g, "");
+    await start([4], own.replace("etcd ", `env ${variables} etcd `));
+    const id = await idOf("m4");
+
+    await run(FIRST, next("Changing a member's address").replace(/(?<=member update )\w+/, id));
+    await members.get(4)!.end();
+    renameSync(join(root, "m4"), join(root, "m5"));
+    await start([5], own.replace("etcd ", "etcd --name m4 "));
+    const fifth = `ETCDCTL_ENDPOINTS=10.0.0.5:2379 etcdctl`;
+    expect(await run(`${fifth} put greeting again`, `${fifth} member list`)).toContain(
+      on(1, `${id}, started, m4, http://10.0.0.5:2380, http://10.0.0.5:2379,`),
+    );
+
+    await Promise.all([2, 5].map((n) => members.get(n)!.end("SIGKILL")));
+    for (const flag of [" --force-new-cluster", ""]) await start([1], cluster + flag);
+    expect(await run(FIRST, next("Network partitions"))).toMatch(/^(.*\n){3}.* m1 .*\n.*\n$/);
+    expect(await run(FIRST, next("Data corruption"))).toMatch(/^http\S+, \d+/);
+
+    expect(await run(FIRST, next("Downgrading to the Go etcd"))).toContain("Downgrade enable success");
+    await members.get(1)!.end();
+    await run(next("Downgrading to the Go etcd"));
+    await start([1], cluster + flagsIn(next("Compaction and defragmentation")));
+    expect(await run(FIRST, next("Database space exceeded"))).toMatch(/^compacted revision \d+\n$/);
+    expect(await run(FIRST, next("Database space exceeded"))).toMatch(/^Finished defragmenting/);
+    expect(await run(FIRST, "etcdctl get greeting --print-value-only")).toBe("again\n");
+  }, 600_000);
+
+  /** Whether the n-th member responds at its peer port to a connection with the certificate of that name. */
+  async function acceptsAsPeer(n: number, name: string): Promise<boolean> {
+    const [cert, key] = ["pem", "key"].map((kind) => readFileSync(join(root, `${name}.${kind}`)));
+    const url = on(1, `https://10.0.0.${n}:2380/members`);
+    const request = get(url, { cert, key, rejectUnauthorized: false, agent: false });
+    try {
+      const [response] = (await once(request, "response")) as [IncomingMessage];
+      return response.resume().statusCode === 200;
+    } catch (error) {
+      // Go etcd rejects a certificate with a TLS alert.
+      if (/alert|ECONNRESET|EPIPE|socket hang up/.test(String(error))) return false;
+      throw error;
+    }
+  }
+
+  test("a peer CA can be added to a running cluster, with a Go member if there is one", async () => {
+    const cluster = next("A three-member cluster").replaceAll("http://", "https://");
+    // Earlier releases wrote the same directory, without the files of the peer CA.
+    await run(next("TLS and mTLS"), "rm ./*.peer.*");
+    const flags = next("TLS and mTLS");
+    const settings = next("TLS and mTLS");
+    const command = (n: number, tls: string): string =>
+      `${n === 3 && have("reference") ? `${referenceBin()}/` : ""}${cluster} \\\n${tls}`;
+    const restart = async (n: number): Promise<void> => {
+      await start([n], command(n, flags));
+      await eventually(`all members serve after the restart of m${n}`, () =>
+        run(settings, "etcdctl endpoint health"),
+      );
+    };
+    const accepted = (name: string) => Promise.all([1, 2, 3].map((n) => acceptsAsPeer(n, name)));
+    await Promise.all([1, 2, 3].map((n) => start([n], command(n, flags.replaceAll(".peer.", ".")))));
+    expect(await accepted("m1")).toEqual([true, true, true]);
+    // Only the Go member ignores that this certificate is marked as a client's.
+    expect(await accepted("client")).toEqual([false, false, have("reference")]);
+    const doctor = () => run(settings, "etcdctl doctor --patience 0s -w json || true");
+    expect(await doctor()).toContain('"EtcdSharedCA"');
+
+    await run(next("Adding a peer CA"));
+    for (const n of [1, 3, 2]) await restart(n);
+    await run(next("Adding a peer CA"));
+    await run(next("Adding a peer CA"));
+    await restart(3);
+    await eventually("the peer ports reject the old CA", async () => !(await accepted("m1")).includes(true));
+    expect(await accepted("client")).toEqual([false, false, false]);
+    expect(await accepted("m1.peer")).toEqual([true, true, true]);
+    const { findings } = JSON.parse(await doctor()) as { findings: { alert: string }[] };
+    expect(findings.map(({ alert }) => alert)).not.toContain("EtcdSharedCA");
+  }, 600_000);
+
+  test("the commands for a CA rotation, a renewal, a backup and the metrics work with mTLS and RBAC", async () => {
+    const cluster = next("A three-member cluster").replaceAll("http://", "https://");
+    await run(next("TLS and mTLS"));
+    await start([1, 2, 3], `${cluster} \\\n${next("TLS and mTLS")}`);
+    const settings = next("TLS and mTLS");
+    expect([await acceptsAsPeer(1, "client"), await acceptsAsPeer(1, "m2.peer")]).toEqual([false, true]);
+
+    expect(await run(settings, next("Authentication and RBAC"))).toContain("Snapshot saved at backup.db");
+    // The certificate names the user `client`, who has no permissions yet.
+    await expect(run(settings, "etcdctl get /app/a")).rejects.toThrow("etcdserver: permission denied");
+    await run(settings, next("Authentication and RBAC"));
+    expect(await run(settings, "etcdctl put /app/a 1")).toBe("OK\n");
+
+    for (const step of [...next("CA rotation").split("\n"), next("Expiring and expired certificates")]) {
+      await run(step);
+      await eventually(`the members trust each other after ${step}`, () =>
+        run(settings, "etcdctl --user root:PASSWORD endpoint health"),
+      );
+    }
+
+    const [scrape] = (parse(/```yaml\n([\s\S]*?)```/.exec(TEXT)![1]) as Scrapes).scrape_configs;
+    const [ca, cert, key] = ["ca_file", "cert_file", "key_file"].map((name) =>
+      readFileSync(join(root, scrape.tls_config[name])),
+    );
+    const [target] = scrape.static_configs[0].targets;
+    const page = get(`${scrape.scheme}://${on(1, target)}/metrics`, { ca, cert, key, agent: false });
+    const [response] = (await once(page, "response")) as [IncomingMessage];
+    response.resume();
+    expect(response.statusCode).toBe(200);
+  }, 600_000);
+
+  test("every block of commands was run", () => {
+    expect(BLOCKS.filter((block) => !taken.has(block))).toEqual([]);
+  });
+
+  test("the inline commands exist, with their flags", async () => {
+    const found = [...TEXT.matchAll(/`(etcdctl|etcdutl) ([^`]+)`/g)];
+    expect(found.length).toBeGreaterThan(10);
+    for (const [command, tool, text] of found) {
+      const args = [...text.split(/\s+/).filter((arg) => arg !== "..."), "--help"];
+      const { code, stderr } = tool === "etcdctl" ? await runOurs({ args }) : await runOurUtl(...args);
+      expect({ command, code, stderr }).toEqual({ command, code: 0, stderr: "" });
+    }
+  });
+});

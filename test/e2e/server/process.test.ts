@@ -1,0 +1,59 @@
+// The process as scripts, supervisors and other tools see it: like etcd, not like Node.
+
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { Client } from "#client";
+import { freePort } from "../../support/index.js";
+import { EtcdProcess, ownFlags } from "./etcd-process.js";
+
+/** A program in Go goes on. Node's defaults are its debugger for the first, and death. */
+const IGNORED = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGIO", "SIGPWR", "SIGXCPU", "SIGXFSZ"] as const;
+
+/**
+ * A signal that comes while Node starts has opened the debugger before any code of ours runs. Threads load
+ * this too.
+ */
+const EARLY_SIGNAL = `if (require("node:worker_threads").isMainThread) {
+  process.kill(process.pid, "SIGUSR1");
+  while (!require("node:inspector").url()) {}
+}`;
+
+test.runIf(process.platform === "linux")(
+  "a member's process is named etcd, survives the signals that etcd ignores, and prints only log lines",
+  async () => {
+    const root = mkdtempSync(join(tmpdir(), "etcd-process-"));
+    const library = join(root, "library.cjs");
+    writeFileSync(library, `process.emitWarning("look out", "LibraryWarning");\n${EARLY_SIGNAL}`);
+    const { endpoint, flags } = await ownFlags(join(root, "d"));
+    const debuggerPort = await freePort();
+    const options = `--require ${library} --inspect-port=127.0.0.1:${debuggerPort}`;
+    const etcd = new EtcdProcess(flags, { NODE_OPTIONS: options });
+    onTestFinished(async () => {
+      await etcd.stop("SIGKILL");
+      rmSync(root, { recursive: true });
+    });
+    await etcd.ready();
+
+    const about = (name: string): string => readFileSync(`/proc/${etcd.child.pid}/${name}`, "utf8");
+    expect(about("comm")).toBe("etcd\n");
+    expect(about("cmdline").replace(/\0*$/, "")).toBe(["etcd", ...flags].join(" "));
+
+    for (const signal of IGNORED) etcd.child.kill(signal);
+    const client = new Client({ endpoints: [endpoint] });
+    for (let i = 0; i < 20; i++) await client.kv.put("k", "v");
+    client.close();
+    await expect(fetch(`http://127.0.0.1:${debuggerPort}/json/version`)).rejects.toThrow("fetch failed");
+
+    expect(await etcd.stop()).toEqual({ code: null, signal: "SIGTERM" });
+    expect(etcd.lines).toContainEqual(
+      expect.objectContaining({ level: "warn", msg: "look out", kind: "LibraryWarning" }),
+    );
+    const others = etcd.stderr.split("\n").filter((line) => line !== "" && !line.startsWith("{"));
+    expect(others).toEqual([
+      expect.stringMatching(/^Debugger listening/),
+      expect.stringMatching(/^For help/),
+    ]);
+  },
+);

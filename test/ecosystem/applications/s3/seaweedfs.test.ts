@@ -1,0 +1,190 @@
+// Tests the bucket store with the real AWS SDK against a real S3 server, which verifies signatures and has a
+// certificate from a private CA. Everything listens on the loopback network.
+
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { type AddressInfo, connect } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+  vi,
+} from "vitest";
+import { ManualClock } from "#testing";
+import { BucketStore } from "../../../../src/backup/store/bucket-store.js";
+import { loadLibrary, RELOAD_MS } from "../../../../src/backup/store/s3-client.js";
+import { freePort, have, S3_MODULES, SEAWEEDFS } from "../../../support/index.js";
+import { eventually, Program } from "../support.js";
+
+const MIB = 1024 * 1024;
+const SMALL = [Buffer.from("content")];
+
+describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
+  let directory: string;
+  let server: Program;
+  let port: number;
+  let clock: ManualClock;
+  /** The server creates these outside its directory. */
+  const sockets: string[] = [];
+  const path = (name: string): string => join(directory, name);
+
+  function useKey(id: string): void {
+    writeFileSync(
+      path("credentials"),
+      `[default]\naws_access_key_id = ${id}\naws_secret_access_key = dummy\n`,
+    );
+  }
+
+  function configure(): void {
+    for (const name of Object.keys(process.env)) if (/^AWS_|_proxy$/i.test(name)) vi.stubEnv(name, undefined);
+    vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
+    vi.stubEnv("AWS_ENDPOINT_URL", `https://localhost:${port}`);
+    vi.stubEnv("AWS_CA_BUNDLE", path("s3.pem"));
+    vi.stubEnv("AWS_CONFIG_FILE", path("config"));
+    vi.stubEnv("AWS_SHARED_CREDENTIALS_FILE", path("credentials"));
+    writeFileSync(path("config"), "");
+    useKey("writer");
+    clock = new ManualClock();
+  }
+
+  const newStore = (): BucketStore => new BucketStore("s3://backups/etcd", clock, loadLibrary(S3_MODULES));
+
+  function open(): BucketStore {
+    const store = newStore();
+    onTestFinished(() => store.close());
+    return store;
+  }
+
+  /** Starts a proxy that needs a password and leads to the server. Returns the targets that it has tunneled. */
+  async function useProxy(password = "p%40ss"): Promise<string[]> {
+    const targets: string[] = [];
+    const proxy = createServer().on("connect", ({ url = "", headers }, client) => {
+      if (headers["proxy-authorization"] !== `Basic ${btoa("user:p@ss")}`)
+        return void client.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n");
+      targets.push(url);
+      client.write("HTTP/1.1 200 OK\r\n\r\n");
+      pipeline(client, connect(port, "127.0.0.1"), client, () => {});
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void proxy.close());
+    vi.stubEnv("HTTPS_PROXY", `http://user:${password}@127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+    return targets;
+  }
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), "etcd-seaweedfs-"));
+    const request =
+      "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout s3.key -out s3.pem -subj /CN=s3 " +
+      "-addext subjectAltName=DNS:localhost,DNS:backups.localhost";
+    execFileSync("openssl", request.split(" "), { cwd: directory, stdio: "ignore" });
+    const identities = Object.entries({ writer: ["Admin"], reader: ["Read", "List"] }).map(
+      ([name, actions]) => ({ name, actions, credentials: [{ accessKey: name, secretKey: "dummy" }] }),
+    );
+    writeFileSync(path("s3.json"), JSON.stringify({ identities }));
+    port = await freePort();
+    const flags = [
+      ...["-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", `-dir=${directory}`],
+      ...["-master.volumeSizeLimitMB=64", "-volume.max=32", "-master.peers=none"],
+      ...["-s3", "-s3.port.iceberg=0", "-s3.domainName=localhost"],
+      ...[
+        `-s3.config=${path("s3.json")}`,
+        `-s3.cert.file=${path("s3.pem")}`,
+        `-s3.key.file=${path("s3.key")}`,
+      ],
+      ...[`-s3.localSocket=${path("s3.sock")}`, `-filer.localSocket=${path("filer.sock")}`],
+    ];
+    for (const part of ["master", "volume", "filer", "s3"]) {
+      const grpcPort = await freePort();
+      flags.push(
+        `-${part}.port.grpc=${grpcPort}`,
+        `-${part}.port=${part === "s3" ? port : await freePort()}`,
+      );
+      sockets.push(`/tmp/seaweedfs-${part}-grpc-${grpcPort}.sock`);
+    }
+    server = new Program([SEAWEEDFS, "server", ...flags]);
+    configure();
+    const store = newStore();
+    // The server creates the bucket at the first upload.
+    await eventually("the server accepts uploads", () => store.write("first", SMALL)).finally(() =>
+      store.close(),
+    );
+  });
+  afterAll(async () => {
+    // A graceful stop takes 30 s.
+    await server.end("SIGKILL");
+    for (const socket of sockets) rmSync(socket, { force: true });
+    rmSync(directory, { recursive: true, force: true });
+  });
+  beforeEach(configure);
+  afterEach(() => void vi.unstubAllEnvs());
+
+  test.each([0, 3 * MIB, 16 * MIB + 1])(
+    "an object of %d bytes is stored, listed and deleted",
+    async (bytes) => {
+      const [store, content] = [open(), randomBytes(bytes)];
+      await store.write("a/b/object", [content]);
+      expect(await store.list("a/b")).toEqual([{ name: "a/b/object", bytes, isDirectory: false }]);
+      expect((await buffer(store.read("a/b/object"))).equals(content)).toBe(true);
+      await store.delete("a/b/object");
+      await expect(buffer(store.read("a/b/object"))).rejects.toMatchObject({ code: "ENOENT" });
+    },
+  );
+
+  test("an unknown CA is reported with the remedy, and a new bundle needs no restart", async () => {
+    vi.stubEnv("AWS_CA_BUNDLE", path("missing.pem"));
+    await expect(open().list("")).rejects.toThrow(/the CA bundle cannot be read: .*missing.pem/);
+    vi.stubEnv("AWS_CA_BUNDLE", "");
+    const store = open();
+    await expect(store.list("")).rejects.toThrow("set AWS_CA_BUNDLE to a PEM file with its CA");
+    writeFileSync(path("config"), `[default]\nca_bundle = ${path("s3.pem")}\n`);
+    clock.advance(RELOAD_MS);
+    await expect(store.list("")).rejects.toThrow("not trusted");
+    expect(await store.list("", "first")).toHaveLength(1);
+  });
+
+  test("a rejected key is read again, and the request succeeds with the new one", async () => {
+    useKey("reader");
+    const store = open();
+    await expect(store.write("rotated", SMALL)).rejects.toThrow("Access Denied");
+    useKey("writer");
+    clock.advance(RELOAD_MS);
+    expect(await store.write("rotated", SMALL)).toBe(7);
+  });
+
+  test("empty variables count as unset", async () => {
+    const names =
+      "REGION DEFAULT_REGION ENDPOINT_URL_S3 PROFILE ACCESS_KEY_ID SECRET_ACCESS_KEY SESSION_TOKEN ROLE_ARN " +
+      "WEB_IDENTITY_TOKEN_FILE S3_ADDRESSING_STYLE MAX_ATTEMPTS RETRY_MODE DEFAULTS_MODE USE_FIPS_ENDPOINT";
+    for (const name of names.split(" ")) vi.stubEnv(`AWS_${name}`, "");
+    vi.stubEnv("HTTPS_PROXY", "");
+    expect(await open().write("empty", SMALL)).toBe(7);
+  });
+
+  test("a large upload goes through the proxy, with the addressing style of the profile", async () => {
+    const targets = await useProxy();
+    await open().list("");
+    writeFileSync(path("config"), "[default]\ns3 =\n  addressing_style = virtual\n");
+    await open().write("proxied", [randomBytes(3 * MIB)]);
+    expect(targets).toEqual([`localhost:${port}`, `backups.localhost:${port}`]);
+    expect(await open().list("", "proxied")).toMatchObject([{ bytes: 3 * MIB }]);
+  });
+
+  test("if the proxy denies the tunnel, the server is tried directly, and an error names both ways", async () => {
+    await useProxy("wrong");
+    expect(await open().list("", "first")).toHaveLength(1);
+    vi.stubEnv("AWS_ENDPOINT_URL", `https://127.0.0.1:${await freePort()}`);
+    await expect(open().list("")).rejects.toThrow(/HTTPS_PROXY \(it responded with 407 .*nor directly/);
+  });
+});

@@ -1,0 +1,175 @@
+// What can be checked of the Helm chart without a cluster. `npm run test:helm` runs it in one.
+
+import { execFile } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { promisify } from "node:util";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { parse, parseAllDocuments } from "yaml";
+import { have } from "../../support/index.js";
+import { helmBin } from "../../support/programs.js";
+
+const CONTRIB = resolve(import.meta.dirname, "../../../contrib");
+const CHART = join(CONTRIB, "helm/etcd");
+/** These avoid generating keys, which takes most of Helm's time. */
+const BASE = "image=etcd:1,tls.client.source=cert-manager,tls.peer.source=cert-manager";
+
+async function helm(command: "lint" | "template", values: string, chart = CHART): Promise<string> {
+  const name = command === "lint" ? "--strict" : "db";
+  const args = [command, name, chart, "--namespace=prod", `--set=${BASE},${values}`];
+  return (await promisify(execFile)(join(helmBin(), "helm"), args)).stdout;
+}
+
+/** Returns the rendered objects by "KIND/NAME". */
+async function render(values: string, chart = CHART) {
+  const objects = parseAllDocuments(await helm("template", values, chart)).map((document) => document.toJS());
+  return Object.fromEntries(objects.map((object) => [`${object.kind}/${object.metadata.name}`, object]));
+}
+
+/** Copies the chart to `path` in a new directory, and returns that directory. Symlinks are not followed. */
+function copyChart(path: string): string {
+  const directory = mkdtempSync(join(tmpdir(), "etcd-test-chart-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  cpSync(CHART, join(directory, path), { recursive: true, verbatimSymlinks: true });
+  return directory;
+}
+
+describe.skipIf(!have("helm"))("the Helm chart", () => {
+  test("passes helm lint", async () => {
+    expect(await helm("lint", "monitoring.serviceMonitor=true,auth.rootPassword.secretName=p")).toContain(
+      "0 chart(s) failed",
+    );
+  });
+
+  test.each([
+    ["image=", "image is required"],
+    ["replicaCount=3", "replicaCount"],
+    ["fullnameOverride=1st", "cannot name a StatefulSet"],
+    ["tls.client.source=none", "every pod could read and change all keys"],
+    ["tls.client.requireCertificate=false", "every pod could read and change all keys"],
+    ["tls.peer.source=secret", "must be set together"],
+    ["backup.claimName=a,backup.url=s3://b", "only one of"],
+    ["backup.continuous=true", "backup.continuous needs"],
+    ["backup.restore=a.db", "backup.restore needs"],
+    ["backup.claimName=a,backup.restore=000001-new-1@now", "restore"],
+    ["backup.recipients={AGE-SECRET-KEY-1}", "recipients"],
+    ["survivor=db-etcd-3", "from db-etcd-0 to db-etcd-2"],
+    ["survivor=1", "survivor"],
+    ["survivor=db-etcd-1,updateStrategy=OnDelete", "survivor needs"],
+    ["service.nodePort=30000", "needs service.type"],
+    ["service.extraSpec.selector.a=b", "selector"],
+    ["networkPolicy.enabled=false,networkPolicy.egress[0].to[0].ipBlock.cidr=10.0.0.0/8", "would ignore"],
+  ])("rejects %s", async (values, message) => {
+    await expect(helm("template", values)).rejects.toMatchObject({
+      stderr: expect.stringContaining(message),
+    });
+  });
+
+  test("members get the public keys, and only the restore step gets the private key", async () => {
+    const backup =
+      "claimName=a compression=gzip recipients={age1a,age1b} identitySecretName=key restore=a.db.age";
+    const objects = await render(`auditLog=true,backup.${backup.replaceAll(" ", ",backup.")}`);
+    const { containers, initContainers, volumes } = objects["StatefulSet/db-etcd"].spec.template.spec;
+    expect(containers[0].args).toEqual(
+      expect.arrayContaining([
+        "--backup-compression=gzip",
+        "--backup-recipients=age1a,age1b",
+        "--audit-log=stdout",
+      ]),
+    );
+    expect(JSON.stringify(containers)).not.toContain("identity");
+    expect(initContainers[0].args[0]).toBe("/backup/a.db.age");
+    expect(initContainers[0].args).toContain("--identity=/etc/etcd/identity/identity");
+    expect(initContainers[0].volumeMounts).toContainEqual({
+      name: "identity",
+      mountPath: "/etc/etcd/identity",
+      readOnly: true,
+    });
+    expect(volumes).toContainEqual({ name: "identity", secret: { secretName: "key" } });
+  });
+
+  test("cert-manager signs peers with a CA of their own, also if clients have another issuer", async () => {
+    const objects = await render("tls.client.issuerRef.name=company");
+    const { volumes } = objects["StatefulSet/db-etcd"].spec.template.spec;
+    const issuerOf = (volume: string): string => {
+      const { secretName } = volumes.find(({ name }: { name: string }) => name === volume).secret;
+      expect(objects[`Certificate/${secretName}`].spec.secretName).toBe(secretName);
+      return objects[`Certificate/${secretName}`].spec.issuerRef.name;
+    };
+    expect(issuerOf("server")).toBe("company");
+    const { secretName } = objects[`Issuer/${issuerOf("peer")}`].spec.ca;
+    expect(objects[`Certificate/${secretName}`].spec.isCA).toBe(true);
+  });
+
+  test("the values for pods, the Service and the service account reach their objects", async () => {
+    const values = [
+      "podLabels.team=a,affinity.nodeAffinity.x=y,serviceAccount.annotations.role=r,openShift=true",
+      "extraVolumes[0].name=ca,extraVolumeMounts[0].name=ca,extraVolumeMounts[0].mountPath=/ca",
+      "service.type=LoadBalancer,service.annotations.a=b,service.extraSpec.loadBalancerSourceRanges={10.0.0.0/8}",
+      "networkPolicy.enabled=false",
+    ];
+    const objects = await render(values.join());
+    const { metadata, spec } = objects["StatefulSet/db-etcd"].spec.template;
+    expect(metadata.labels).toEqual({ ...objects["Service/db-etcd"].spec.selector, team: "a" });
+    expect(spec.affinity).toEqual({ nodeAffinity: { x: "y" } });
+    expect(spec.volumes).toContainEqual({ name: "ca" });
+    expect(spec.containers[0].volumeMounts).toContainEqual({ name: "ca", mountPath: "/ca" });
+    expect(JSON.stringify(objects)).not.toContain("1001");
+    expect(objects["ServiceAccount/db-etcd"].metadata.annotations).toEqual({ role: "r" });
+    expect(objects["Service/db-etcd"]).toMatchObject({
+      metadata: { annotations: { a: "b" } },
+      spec: { type: "LoadBalancer", loadBalancerSourceRanges: ["10.0.0.0/8"] },
+    });
+    expect(objects["NetworkPolicy/db-etcd"]).toBeUndefined();
+  });
+
+  test("without a view of the cluster, an upgrade is checked by a Job that needs no other object", async () => {
+    const { metadata, spec } = (await render("replicas=1,retiringPods=2"))["Job/db-etcd-check"];
+    expect(metadata.annotations["helm.sh/hook"]).toBe("pre-upgrade,pre-rollback");
+    expect(spec.template.spec.containers[0].args.slice(1)).toEqual(["3", "rolling"]);
+    expect(Object.keys(spec.template.spec)).not.toContain("volumes");
+    expect(Object.keys(spec.template.spec)).not.toContain("serviceAccountName");
+  });
+
+  test("the values of version 0.1.0, as --reuse-values passes them, give the same objects", async () => {
+    const added =
+      "survivor updateStrategy rolloutCheck service networkPolicy affinity podLabels serviceAccount " +
+      "extraVolumes extraVolumeMounts openShift selectorLabels";
+    const values = parse(readFileSync(join(CHART, "values.yaml"), "utf8"));
+    for (const name of added.split(" ")) delete values[name];
+    const copy = copyChart(".");
+    writeFileSync(join(copy, "values.yaml"), JSON.stringify(values));
+    const given = "auth.rootPassword.secretName=p";
+    expect(await render(given, copy)).toEqual(await render(given));
+  });
+
+  test("two copies in one parent chart are rejected unless each has its own selector", async () => {
+    const parent = copyChart("charts/etcd");
+    const dependencies = ["a", "b"].map((alias) => ({ name: "etcd", version: "*", alias }));
+    const chart = { apiVersion: "v2", name: "shop", version: "1.0.0", dependencies };
+    writeFileSync(join(parent, "Chart.yaml"), JSON.stringify(chart));
+    const valuesOf = (name: string): string =>
+      `${BASE},fullnameOverride=${name},monitoring.serviceMonitor=true`.replace(/(^|,)/g, `$1${name}.`);
+    const values = `${valuesOf("a")},${valuesOf("b")}`;
+    await expect(helm("template", values, parent)).rejects.toThrow("would share their Services");
+    const objects = await render(`${values},a.selectorLabels.etcd=a,b.selectorLabels.etcd=b`, parent);
+    for (const name of ["a", "b"]) {
+      expect(objects[`Service/${name}`].spec.selector).toEqual({ etcd: name });
+      expect(objects[`PodDisruptionBudget/${name}`].spec.selector.matchLabels).toEqual({ etcd: name });
+      expect(objects[`ServiceMonitor/${name}`].spec.selector.matchLabels["etcd-ts/cluster"]).toBe(name);
+    }
+  });
+
+  test("a copy has the alerts and the dashboard of contrib/, for the job that it scrapes", async () => {
+    const objects = await render(
+      "monitoring.serviceMonitor=true,monitoring.alerts=true,monitoring.dashboard=true",
+      copyChart("."),
+    );
+    const read = (file: string): string => readFileSync(join(CONTRIB, file), "utf8");
+    const { replacement } = objects["ServiceMonitor/db-etcd"].spec.endpoints[0].relabelings[0];
+    const alerts = read("prometheus/alerts.yml").replaceAll('job="etcd"', `job="${replacement}"`);
+    expect(objects["PrometheusRule/db-etcd"].spec).toEqual(parse(alerts));
+    expect(objects["ConfigMap/db-etcd-dashboard"].data["etcd-ts.json"]).toBe(read("grafana/etcd.json"));
+  });
+});

@@ -1,0 +1,82 @@
+// What the chart keeps, and what it rejects before anything has changed. These checks read objects from the API
+// server, but need no member, so the pods get an image that does not exist.
+
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { join } from "node:path";
+import { type Cluster, Release, UPGRADE } from "./release.js";
+
+const NO_IMAGE = "registry.example/missing/etcd:1";
+const OBJECTS = "kubectl get statefulset,service,networkpolicy -o jsonpath='{.items[*].spec}'";
+
+export async function rejections(cluster: Cluster): Promise<void> {
+  await changedNames(cluster);
+  console.log(
+    "ok        names and sizes that cannot change are rejected, and certificates follow the others",
+  );
+  await customizedAdoption(cluster);
+  console.log("ok        an adoption keeps the selector, the NodePort, the NetworkPolicy and the snapshots");
+}
+
+async function changedNames(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "names", "etcd");
+  await release.createNamespace();
+  const install = `helm install etcd contrib/helm/etcd --set image=${NO_IMAGE},storage.size=1.5Gi,tls.client.source=none,auth.allowAnonymous=true`;
+  const peerCertificate = async (): Promise<X509Certificate> => {
+    const { data } = await release.get<{ data: Record<string, string> }>("secrets/etcd-peer");
+    return new X509Certificate(Buffer.from(data["tls.crt"], "base64"));
+  };
+  // The right name is the beginning of the wrong one.
+  await release.run(`${install},clusterDomain=cluster.local.example; helm uninstall etcd`);
+  await release.run(install);
+  const certificate = await peerCertificate();
+  assert.equal(certificate.subjectAltName, "DNS:*.etcd-headless.names.svc.cluster.local");
+
+  await release.run(UPGRADE);
+  assert.equal((await peerCertificate()).serialNumber, certificate.serialNumber);
+  await release.run(
+    `${UPGRADE} --set updateStrategy=OnDelete; ${UPGRADE} --set updateStrategy=RollingUpdate`,
+  );
+  await release.rejects(`${UPGRADE} --set fullnameOverride=other`, /which has empty volumes/);
+  await release.rejects(`${UPGRADE} --set storage.size=2Gi`, /Set storage.size=1536Mi/);
+  await release.rejects(`${UPGRADE} --set storage.className=fast`, /cannot change its StorageClass/);
+  await release.uninstall();
+}
+
+async function customizedAdoption(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "customized", "store-etcd");
+  const variables = { IMAGE: NO_IMAGE, RELEASE: "store", NAME: "store-etcd" };
+  await release.createNamespace();
+  const previous = join(cluster.root, "test/ecosystem/helm/previous-chart");
+  await release.run(`helm install store ${previous} --set isChart8=true,isCustomized=true,image.tag=missing`);
+  const [before, service] = [await release.run(OBJECTS), await serviceOf(release)];
+  const [keepSecrets, writeValues] = release.steps("Adopting a release of Bitnami's chart", 3);
+  await release.run(keepSecrets + writeValues, variables);
+
+  const upgrade = "helm upgrade store contrib/helm/etcd -f adopt.yaml --no-hooks";
+  await release.rejects(`${upgrade} --set selectorLabels=null`, /cannot change its selector/);
+  await release.rejects(upgrade, /would delete the claim store-etcd-snapshotter/);
+  await release.run("kubectl annotate pvc store-etcd-snapshotter helm.sh/resource-policy=keep");
+  await release.run(`! ${upgrade} 2>rejection; sed '1d; /^$/,$d' rejection >kept.yaml`);
+  assert.equal(await release.run(OBJECTS), before, "a rejected upgrade has changed an object");
+
+  await release.run(`${upgrade} -f kept.yaml; kubectl get pvc store-etcd-snapshotter`);
+  assert.deepEqual(await serviceOf(release), service);
+  const rules = "kubectl get networkpolicy store-etcd -o jsonpath='{.spec.ingress}'";
+  const ingress: { ports: { port: number }[]; from?: object[] }[] = JSON.parse(await release.run(rules));
+  assert.deepEqual(
+    ingress.filter(({ from }) => from === undefined),
+    [],
+    "a port is open to all",
+  );
+  const clients = ingress.find(({ ports }) => ports[0].port === 2379);
+  assert.deepEqual(clients?.from?.[0], { podSelector: { matchLabels: { "etcd-client": "true" } } });
+  assert.match(await release.run(OBJECTS), /"ETCD_AUTO_COMPACTION_RETENTION","value":"1h"/);
+  await release.uninstall("store");
+}
+
+async function serviceOf(release: Release): Promise<object> {
+  type Service = { spec: { type: string; selector: object; ports: { nodePort: number }[] } };
+  const { type, selector, ports } = (await release.get<Service>("services/store-etcd")).spec;
+  return { type, selector, nodePort: ports[0].nodePort };
+}

@@ -1,0 +1,213 @@
+// Which commands of docs/helm.md run in which order, and what is checked beyond Release.stage.
+
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { eventually } from "../kubernetes/eventually.js";
+import { lostWrites } from "../kubernetes/writers.js";
+import { type Cluster, IMAGE, NEXT_IMAGE, POD_IDS, Release, UPGRADE } from "./release.js";
+
+const PODS = ["etcd-0", "etcd-1", "etcd-2"];
+const SECRETS = "kubectl get secret etcd-server etcd-peer etcd-root -o jsonpath='{.items[*].data}'";
+const LAST_RELEASE = "97b6ed83";
+
+/** The default values, from the install to the uninstall. */
+export async function lifecycle(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "lifecycle", "etcd");
+  await release.createNamespace();
+  await release.stage("install", 3, async () => {
+    const [install, useShell] = release.steps("Install", 2);
+    await release.run(install, { IMAGE });
+    await release.run(useShell);
+    release.connectWithCertificate();
+  });
+  await checkSafeDefaults(release);
+
+  await release.stage("rolling upgrade, with a renewed certificate", 3, async () => {
+    await release.run("kubectl delete secret etcd-server");
+    await release.run(release.steps("Upgrade", 1)[0], { IMAGE: NEXT_IMAGE });
+    for (const { spec } of await release.pods()) assert.equal(spec.containers[0].image, NEXT_IMAGE);
+  });
+  for (const pod of PODS)
+    await release.stage(`the volume of ${pod} is deleted`, 3, () => loseVolume(release, pod));
+
+  await release.stage("a node is drained", 3, async () => {
+    const [{ spec }] = await release.pods();
+    await release.run(`kubectl drain ${spec.nodeName}; kubectl uncordon ${spec.nodeName}`);
+    await release.untilReady(...PODS);
+  });
+  await release.stage("the volumes grow", 3, async () => {
+    const pods = await release.run(POD_IDS);
+    await release.run(release.steps("Growing the volumes", 1)[0], { SIZE: "16Gi" });
+    const sizes = "kubectl get pvc,sts -o jsonpath='{..resources.requests.storage}'";
+    assert.equal(await release.run(sizes), "16Gi 16Gi 16Gi 16Gi");
+    assert.equal(await release.run(POD_IDS), pods, "a member was restarted");
+    assert.match(release.logOf("etcd-check"), /3 of 3 members are ready/);
+  });
+
+  const [resize] = release.steps("Resize", 3);
+  await release.stage("3 to 5", 5, () => release.run(resize, { REPLICAS: "5" }));
+  await release.stage("5 to 3", 3, () => release.run(resize, { REPLICAS: "3" }));
+  await release.uninstall();
+}
+
+/** Shrinking with retiringPods, and growing again on the volumes of the removed members. */
+export async function retirement(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "retirement", "etcd");
+  await release.createNamespace();
+  await release.stage("install five", 5, () => release.install("replicas=5"));
+  const [resize, retire, deletePods] = release.steps("Resize", 3);
+  for (const size of [3, 1]) {
+    const shrink = async (): Promise<void> => {
+      const [upgrade, ...waits] = retire.split("\n");
+      const variables = { REPLICAS: String(size), RETIRING: "2" };
+      await release.run(upgrade, variables);
+      if (size === 1) await assert.rejects(release.run(deletePods), /the retiring pods are still members/);
+      await release.run(waits.join("\n"), variables);
+      assert.equal((await release.members()).length, size);
+      await release.run(deletePods);
+      await eventually("the pods to stop", async () => assert.equal((await release.pods()).length, size));
+    };
+    await release.stage(`${size + 2} to ${size} with retiring pods`, size, shrink, [
+      `etcd-${size}`,
+      `etcd-${size + 1}`,
+    ]);
+  }
+  await release.stage("1 to 3 on the former volumes", 3, () => release.run(resize, { REPLICAS: "3" }));
+  await release.uninstall();
+}
+
+async function checkSafeDefaults(release: Release): Promise<void> {
+  const nodes = (await release.pods()).map(({ spec }) => spec.nodeName);
+  assert.equal(new Set(nodes).size, 3, "two members share a node");
+  await eventually("the disruption budget", async () =>
+    assert.equal(await release.run("kubectl get pdb etcd -o jsonpath={.status.disruptionsAllowed}"), "1"),
+  );
+  const curl = "curl --silent --show-error --fail --insecure";
+  const member = `https://${release.hostOf("etcd-0")}`;
+  await release.run(`${curl} --cert tls.crt --key tls.key ${member}:2379/version`);
+  await assert.rejects(release.run(`${curl} ${member}:2379/version`));
+  await assert.rejects(release.run(`${curl} --cert tls.crt --key tls.key ${member}:2380/version`));
+  await eventually("the reasons for both rejections", () => {
+    assert.match(release.logOf("etcd-0"), /didn't provide a certificate.*on client endpoint/);
+    assert.match(release.logOf("etcd-0"), /signed by unknown authority.*on peer endpoint/);
+  });
+  await assert.rejects(release.run(`${UPGRADE} --set replicas=1`), /would lose quorum for good/);
+  await assert.rejects(release.run(`${UPGRADE} --set tls.peer.source=none`), /splits the cluster/);
+}
+
+async function loseVolume(release: Release, pod: string): Promise<void> {
+  const witness = PODS.find((other) => other !== pod);
+  const member = async () => (await release.members(witness)).find(({ name }) => name === pod);
+  const before = await member();
+  await release.run(release.steps("A lost volume", 1)[0], { POD: pod });
+  await eventually(`a successor of ${pod}`, async () => {
+    const { status } = await release.get<{ status: { conditions: { status: string }[] } }>(`pods/${pod}`);
+    assert.equal(status.conditions[0].status, "True");
+    const after = await member();
+    assert(after !== undefined && after.id !== before?.id && !after.isLearner);
+  });
+}
+
+/** A root password and continuous backups. All volumes are lost, and the restored release brings its own Secrets. */
+export async function recovery(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "recovery", "etcd");
+  await release.createNamespace();
+  await cluster.api.call("POST", "/api/v1/namespaces/recovery/persistentvolumeclaims", {
+    metadata: { name: "backups" },
+    spec: { accessModes: ["ReadWriteMany"], resources: { requests: { storage: "1Gi" } } },
+  });
+  const install = `helm install etcd contrib/helm/etcd --set image=${IMAGE},backup.claimName=backups`;
+  await release.stage("install with backups, and add a root password", 3, async () => {
+    await release.run(
+      `${install} --set backup.interval=10s,backup.continuous=true,monitoring.dashboard=true --wait`,
+    );
+    await release.run(release.steps("Install", 2)[1]);
+    release.connectWithCertificate();
+    await release.run(release.steps("A root password", 1)[0], { PASSWORD: "sesame" });
+    assert.match(await release.etcdctl("etcd-0", "auth status --user root:sesame"), /Status: true/);
+  });
+
+  // The members archive their last writes as they stop, so the restore must have all of them.
+  await release.writer.stop();
+
+  const [remove, restore] = release.steps("Restore", 2);
+  await release.run(remove);
+  await eventually("three retained volumes", async () => assert.equal(await release.retainedMembers(), 3));
+  await release.run(`${install} --set backup.interval=10s`);
+  const command = /etcdutl snapshot restore \/backup --history (\S+) --at-revision (\d+)/;
+  const [, history, revision] = await eventually(
+    "a refusal to start",
+    () => command.exec(release.logOf("etcd-0")) ?? assert.fail(),
+  );
+  await release.run(remove);
+  release.events.length = 0;
+  await release.stage("restore, with certificates from Secrets", 3, async () => {
+    const values = {
+      image: IMAGE,
+      backup: { claimName: "backups" },
+      auth: { rootPassword: { secretName: "etcd-password" } },
+      tls: {
+        client: { source: "secret", secretName: "etcd-server" },
+        peer: { source: "secret", secretName: "etcd-peer" },
+      },
+    };
+    const variables = { BACKUP: `${history}@${revision}` };
+    await release.run(`echo '${JSON.stringify(values)}' > saved.yaml\n${restore}`, variables);
+    const restored = await release.read("etcd-0");
+    assert.deepEqual(lostWrites(release.writer.acknowledged, restored), [], "the archive lacks writes");
+    release.connectWithCertificate();
+  });
+  await release.uninstall();
+}
+
+/** A release that is laid out like one of Bitnami's chart, and runs the Go etcd, is upgraded to our chart. */
+export async function adoption(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "adoption", "store-etcd");
+  const variables = { IMAGE, RELEASE: "store", NAME: "store-etcd" };
+  await release.createNamespace();
+  await release.stage("the previous chart runs the Go etcd", 3, async () => {
+    const values = join(cluster.root, "test/ecosystem/helm/previous-chart/values.yaml");
+    await release.run(`helm install store ${cluster.previousChart} -f ${values} --server-side=false --wait`);
+    // Bitnami's image does this in a script.
+    const etcdctl = "etcdctl --endpoints store-etcd.adoption:2379 --dial-timeout 30s --command-timeout 30s";
+    await release.run(`${etcdctl} user add root:sesame; ${etcdctl} auth enable`);
+    release.connectWithPassword("sesame");
+  });
+  const members = await release.members();
+
+  const [keepSecrets, writeValues, upgrade] = release.steps("Adopting a release of Bitnami's chart", 3);
+  await release.run(writeValues, variables);
+  const tryWith = (values: string): Promise<string> =>
+    release.run(`helm upgrade store contrib/helm/etcd -f adopt.yaml --set ${values}`);
+  await assert.rejects(tryWith("replicas=3"), /Helm would delete the Secret/);
+  await release.run(keepSecrets, variables);
+  await assert.rejects(tryWith("replicas=5"), /with replicas=3/);
+  await assert.rejects(tryWith("tls.peer.source=generated"), /splits the cluster/);
+  await assert.rejects(tryWith("auth.jwtKey.secretName="), /the same kind of token/);
+
+  await release.stage("adoption", 3, async () => {
+    await release.run(upgrade, variables);
+    for (const { spec } of await release.pods()) assert.equal(spec.containers[0].image, IMAGE);
+    assert.deepEqual(await release.members(), members, "a member was replaced instead of keeping its volume");
+    const anonymous = `etcdctl --endpoints ${release.urlOfService()} --command-timeout 30s put k v`;
+    await assert.rejects(release.run(anonymous), /user name is empty/);
+  });
+  await release.uninstall("store");
+}
+
+/** A release of the last published chart is upgraded with its own values, and rolled back. */
+export async function released(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "released", "etcd");
+  await release.createNamespace();
+  await release.run(`mkdir old; git -C ${cluster.root} archive ${LAST_RELEASE} contrib | tar -x -C old`);
+  await release.stage("the last release's chart", 3, () =>
+    release.install("replicas=3", "old/contrib/helm/etcd"),
+  );
+  const [members, secrets] = [await release.members(), await release.run(SECRETS)];
+  await release.stage("upgrade to this chart", 3, () => release.run(`${UPGRADE} --wait`));
+  await release.stage("rollback to the last release's chart", 3, () =>
+    release.run("helm rollback etcd 1 --wait"),
+  );
+  assert.deepEqual([await release.members(), await release.run(SECRETS)], [members, secrets]);
+  await release.uninstall();
+}

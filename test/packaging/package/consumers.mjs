@@ -1,0 +1,270 @@
+#!/usr/bin/env node
+// npm run test:package [-- NAME...]: the package as projects use it. Packs this checkout, installs the file
+// beside the tools of Node projects into an empty folder, and runs each kind of program there: one row per
+// kind, exit code 1 if one fails. A runtime that npm has no binary of for this platform is left out, and the
+// row says so.
+
+import { execFile } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { promisify } from "node:util";
+
+const ROOT = resolve(import.meta.dirname, "../../..");
+/** A row takes seconds; on a machine that is busy with other things it may take minutes. */
+const TIMEOUT_MS = 600_000;
+const PLATFORM = `${process.platform}-${process.arch}`;
+const TOOLS = {
+  "@types/jest": "30",
+  "@types/node": "20",
+  esbuild: "0.28",
+  jest: "30",
+  "ts-jest": "29",
+  typescript: "5.9",
+  // Ten times as fast, but it no longer has `node10`.
+  "typescript-7": "npm:typescript@7",
+  // The oldest that work, as docs/client.md says: the second without checking declarations.
+  "typescript-5.7": "npm:typescript@5.7",
+  "typescript-4.9": "npm:typescript@4.9",
+  vitest: "4",
+};
+/** Runtimes whose binaries are npm packages: name -> [package, version, program in it]. */
+const RUNTIMES = {
+  Bun: [`@oven/bun-${PLATFORM}`, "1", "bin/bun"],
+  Deno: [`@deno/${PLATFORM}${process.platform === "linux" ? "-glibc" : ""}`, "2", "deno"],
+  // The last Node whose `require` does not take ES modules.
+  "Node 22.11": [`node-${PLATFORM}`, "22.11.0", "bin/node"],
+};
+
+const IMPORTS = `
+import { Client, utf8Text } from "etcd-ts/client";
+import { Etcd } from "etcd-ts/embed";
+`;
+const REQUIRES = `
+const { Client, utf8Text } = require("etcd-ts/client");
+const { Etcd } = require("etcd-ts/embed");
+`;
+const GREETING = `
+async function greeting() {
+  const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] };
+  const etcd = await Etcd.start({ ...settings, logLevel: "error" }, { memory: true });
+  const client = new Client({ endpoints: ["127.0.0.1:" + etcd.clientPort()] });
+  await client.kv.put("greeting", "hello");
+  const { kvs } = await client.kv.get("greeting");
+  client.close();
+  await etcd.stop();
+  return utf8Text(kvs[0].value);
+}
+`;
+const PRINT = "greeting().then((text) => console.log(text));\n";
+const TEST = `test("greets", async () => { expect(await greeting()).toBe("hello"); }, TIMEOUT_MS);\n`.replace(
+  "TIMEOUT_MS",
+  TIMEOUT_MS,
+);
+const NODE_TEST = `test("greets", async () => assert.equal(await greeting(), "hello"));\n`;
+const TYPED = `
+import { byKey, Client, type GetResponse, json, type ObservedCall, op, text } from "etcd-ts";
+import { Etcd3 } from "etcd-ts/compat/etcd3";
+import { Etcd, type EtcdSettings } from "etcd-ts/embed";
+import { prefixEnd } from "etcd-ts/parts";
+import { RawNode } from "etcd-ts/raft";
+import { StatusCode } from "etcd-ts/proto";
+export const settings: EtcdSettings = { name: "m" };
+export const get = (client: Client): Promise<GetResponse> => client.kv.get("k");
+export const classes = [Client, Etcd, Etcd3, RawNode, StatusCode.OK, prefixEnd];
+export const duration = ({ ms }: ObservedCall): number => ms;
+const Pool = (value: unknown) => ({ size: Number(value) });
+export async function use(client: Client): Promise<void> {
+  const config = await client.view("config/", { codec: byKey({ pool: Pool, "flags/*": text }) });
+  const size: number | undefined = config.get("config/pool")?.size;
+  const flag: string | undefined = config.get("config/flags/beta");
+  await client.enqueue("jobs/", { size, flag }, { key: "a" });
+  await client.work("jobs/", { codec: json(Pool) }, async (job, { finish }) => {
+    await finish([op.put("size", job.size.toFixed())]);
+  });
+  // @ts-expect-error a value cannot wait for a promise
+  await client.view("config/", { codec: json(async (value) => String(value)) });
+}
+// @ts-expect-error a number is no key
+export const wrong = (client: Client) => client.kv.get(1);
+`;
+
+const json = (value) => `${JSON.stringify(value, null, 2)}\n`;
+const jest = (config) => ["node_modules/jest/bin/jest.js", "--rootDir", ".", ...config];
+const typescript = (module, moduleResolution, type, compiler = "typescript-7", skipLibCheck = false) => ({
+  files: {
+    "package.json": json({ type }),
+    "main.ts": TYPED,
+    "tsconfig.json": json({
+      compilerOptions: { strict: true, skipLibCheck, noEmit: true, target: "es2022", types: ["node"] },
+      files: ["main.ts"],
+    }),
+  },
+  run: [
+    `node_modules/${compiler}/bin/tsc`,
+    "-p",
+    ".",
+    "--module",
+    module,
+    "--moduleResolution",
+    moduleResolution,
+  ],
+});
+
+/** Name -> files of the program, what runs it (`node` unless `with` says so), and a text that it prints. */
+const ROWS = {
+  "git URL": {
+    files: { "package.json": "{}", "main.mjs": IMPORTS + GREETING + PRINT },
+    isFromGit: true,
+    run: ["main.mjs"],
+    prints: "hello",
+  },
+  "ES module": { files: { "main.mjs": IMPORTS + GREETING + PRINT }, run: ["main.mjs"], prints: "hello" },
+  CommonJS: { files: { "main.cjs": REQUIRES + GREETING + PRINT }, run: ["main.cjs"], prints: "hello" },
+  "both forms have one class": {
+    files: {
+      "main.cjs": `import("etcd-ts").then((m) => console.log(m.Client === require("etcd-ts").Client));\n`,
+    },
+    run: ["main.cjs"],
+    prints: "true",
+  },
+  "CommonJS in Node 22.11": {
+    files: { "main.cjs": REQUIRES + GREETING + PRINT },
+    with: "Node 22.11",
+    run: ["main.cjs"],
+    prints: "hello",
+  },
+  "TypeScript nodenext, ES module": typescript("nodenext", "nodenext", "module"),
+  "TypeScript nodenext, CommonJS": typescript("nodenext", "nodenext", "commonjs"),
+  "TypeScript node16, ES module": typescript("node16", "node16", "module"),
+  "TypeScript node16, CommonJS": typescript("node16", "node16", "commonjs"),
+  "TypeScript node10": typescript("commonjs", "node10", "commonjs", "typescript"),
+  "TypeScript bundler": typescript("esnext", "bundler", "module"),
+  "TypeScript 5.7": typescript("nodenext", "nodenext", "module", "typescript-5.7"),
+  "TypeScript 4.9, skipLibCheck": typescript("nodenext", "nodenext", "module", "typescript-4.9", true),
+  "jest, require": {
+    files: { "a.test.js": REQUIRES + GREETING + TEST },
+    run: jest([]),
+  },
+  "jest, import": {
+    files: { "a.test.mjs": IMPORTS + GREETING + TEST },
+    run: ["--experimental-vm-modules", ...jest(["--testMatch", "**/*.mjs"])],
+  },
+  "jest, ts-jest": {
+    files: {
+      "a.test.ts": IMPORTS + GREETING + TEST,
+      "tsconfig.json": json({
+        compilerOptions: { module: "commonjs", target: "es2022", esModuleInterop: true },
+      }),
+      "jest.config.js": `module.exports = { preset: "ts-jest" };\n`,
+    },
+    run: jest([]),
+  },
+  vitest: {
+    files: { "a.test.js": `import { expect, test } from "vitest";${IMPORTS}${GREETING}${TEST}` },
+    run: ["node_modules/vitest/vitest.mjs", "run", "--root", "."],
+  },
+  "node:test": {
+    files: {
+      "a.test.mjs": `import assert from "node:assert";import { test } from "node:test";${IMPORTS}${GREETING}${NODE_TEST}`,
+    },
+    run: ["--test", "a.test.mjs"],
+  },
+  Bun: { files: { "main.ts": IMPORTS + GREETING + PRINT }, with: "Bun", run: ["main.ts"], prints: "hello" },
+  Deno: {
+    files: { "main.ts": IMPORTS + GREETING + PRINT },
+    with: "Deno",
+    run: ["run", "--allow-all", "--no-check", "--node-modules-dir=manual", "main.ts"],
+    prints: "hello",
+  },
+  "esbuild, a client in one file": {
+    files: {
+      "client.mjs": `import { Client, utf8Text } from "etcd-ts";
+const client = new Client({ endpoints: [process.argv[2]] });
+await client.kv.put("greeting", "hello");
+console.log(utf8Text((await client.kv.get("greeting")).kvs[0].value));
+client.close();\n`,
+      "main.mjs": `import { execFile } from "node:child_process"; import { buildSync } from "esbuild"; import { Etcd } from "etcd-ts/embed";
+buildSync({ entryPoints: ["client.mjs"], bundle: true, platform: "node", format: "esm", outfile: "out/client.mjs",
+  banner: { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' } });
+const etcd = await Etcd.start({ listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" }, { memory: true });
+execFile(process.execPath, ["out/client.mjs", "127.0.0.1:" + etcd.clientPort()], async (error, text) => {
+  console.log(error ?? text);
+  await etcd.stop();
+});\n`,
+    },
+    run: ["main.mjs"],
+    prints: "hello",
+  },
+};
+
+const run = promisify(execFile);
+const folder = mkdtempSync(join(tmpdir(), "etcd-consumers-"));
+const project = join(folder, "project");
+const npm = (cwd, ...args) =>
+  run("npm", [...args, "--prefer-offline", "--no-audit", "--no-fund"], { cwd, maxBuffer: 2 ** 26 });
+
+/**
+ * Packs this checkout, whose dist is up to date, and installs everything at once. npm passes over optional
+ * packages that it lacks.
+ */
+async function install() {
+  const packed = await npm(ROOT, "pack", "--ignore-scripts", "--json", "--pack-destination", folder);
+  const [{ filename }] = JSON.parse(packed.stdout);
+  const dependencies = { "etcd-ts": `file:${join(folder, filename)}`, ...TOOLS };
+  const optionalDependencies = Object.fromEntries(Object.values(RUNTIMES));
+  mkdirSync(project);
+  writeFileSync(join(project, "package.json"), json({ dependencies, optionalDependencies }));
+  await npm(project, "install");
+}
+
+async function runRow(name, { files, run: args, prints, with: runtime, isFromGit }) {
+  const [from, , path] = RUNTIMES[runtime] ?? [];
+  const program = runtime === undefined ? process.execPath : join(project, "node_modules", from, path);
+  if (!existsSync(program)) return `left out: npm has no ${runtime} for ${PLATFORM}`;
+  const home = join(isFromGit ? folder : project, name.replace(/\W+/g, "-"));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(home, path)), { recursive: true });
+    writeFileSync(join(home, path), text);
+  }
+  const env = { ...process.env, NODE_OPTIONS: "", CI: "true" };
+  try {
+    // The commit that is checked out. npm clones it, installs what the build needs, and builds.
+    if (isFromGit) await npm(home, "install", `git+file://${ROOT}`);
+    const options = { cwd: home, env, timeout: TIMEOUT_MS };
+    const { stdout } = await run(
+      program,
+      args.map((arg) => arg.replace(/^node_modules/, "../node_modules")),
+      options,
+    );
+    return prints === undefined || stdout.trim() === prints ? "ok" : `FAILED: it printed ${stdout}`;
+  } catch (error) {
+    return `FAILED: ${error.message}\n${error.stdout}`;
+  }
+}
+
+const asked = process.argv.slice(2);
+const waiting = Object.entries(ROWS).filter(
+  ([name]) => asked.length === 0 || asked.some((part) => name.includes(part)),
+);
+const installed = install();
+
+/** Runs one row after the other. Those from git need nothing that is installed. */
+async function work() {
+  for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+    const [name, row] = next;
+    if (!row.isFromGit) await installed;
+    const start = performance.now();
+    const result = await runRow(name, row);
+    if (result.startsWith("FAILED")) process.exitCode = 1;
+    console.log(
+      `${name.padEnd(32)} ${((performance.now() - start) / 1000).toFixed(0).padStart(3)} s  ${result}`,
+    );
+  }
+}
+
+try {
+  await Promise.all(Array.from({ length: availableParallelism() }, work));
+} finally {
+  rmSync(folder, { recursive: true, force: true });
+}

@@ -1,0 +1,117 @@
+// The loads of the memory test. Each runs until `isOver` returns true, and counts the outcome of every call.
+
+import { connect } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client, EtcdError } from "../../../dist/client/index.js";
+import { rpcConnector } from "../../../dist/client/rpc-transport.js";
+
+const KIB = 1024;
+const LARGE = Buffer.alloc(1000 * KIB, "v");
+const POD = Buffer.alloc(15 * KIB, "p");
+const PODS = 500;
+const CALL_MS = 20_000;
+/** With the default, resending rejected megabytes would use up the CPU of this process. */
+const BACKOFF_MS = 500;
+
+const times = (count, work) => Promise.all(Array.from({ length: count }, (_, i) => work(i)));
+
+export class Floods {
+  served = 0;
+  failedAttempts = 0;
+  /** The messages of the errors that a client would not retry. */
+  unexpected = new Set();
+  clients = [];
+  sockets = [];
+
+  /** @param {() => boolean} isOver */
+  constructor(port, isOver) {
+    this.port = port;
+    this.isOver = isOver;
+  }
+
+  /** 40 connections with 8 puts of 1 MB in flight each. */
+  largePuts() {
+    return times(40, (i) => {
+      const client = this.client();
+      return times(8, () => this.repeat(() => client.kv.put(`large/${i}`, LARGE)));
+    });
+  }
+
+  /** 60 connections with 4 lists of 7.5 MB in flight each. Nine in ten of them read slowly. */
+  async largeLists() {
+    const writer = this.client();
+    for (let i = 0; i < PODS; i++) await writer.kv.put(`pods/${i}`, POD);
+    await times(60, (i) => {
+      const client = this.client({ isSlow: i % 10 !== 0 });
+      return times(4, () => this.repeat(() => client.kv.get("pods/", { prefix: true })));
+    });
+  }
+
+  /** 100 watch streams that are not read, each of a key of its own that receives values of 1 MB. */
+  async slowWatchers() {
+    const writer = this.client();
+    await times(100, async (i) => {
+      const watcher = this.client({ isSlow: true }).watch.create(`watched/${i}`, { createdNotify: true });
+      await watcher[Symbol.asyncIterator]().next();
+    });
+    let puts = 0;
+    await times(4, () => this.repeat(() => writer.kv.put(`watched/${puts++ % 100}`, LARGE)));
+  }
+
+  /** 3000 connections, each of which writes values of 100 KB. */
+  manyConnections() {
+    return times(3000, async (i) => {
+      await sleep(i);
+      const client = this.client();
+      await this.repeat(() => client.kv.put(`many/${i}`, LARGE.subarray(0, 100 * KIB)));
+    });
+  }
+
+  close() {
+    for (const client of this.clients) client.close();
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  client({ isSlow = false } = {}) {
+    const client = new Client({
+      endpoints: [`127.0.0.1:${this.port}`],
+      callTimeoutMs: CALL_MS,
+      backoffWaitMs: BACKOFF_MS,
+      onAttemptFailed: () => this.isOver() || this.failedAttempts++,
+      connector: isSlow ? rpcConnector(() => this.slowSocket()) : undefined,
+    });
+    this.clients.push(client);
+    return client;
+  }
+
+  /** A socket that delivers one chunk every quarter of a second. */
+  slowSocket() {
+    const socket = connect(this.port, "127.0.0.1");
+    const resume = socket.resume.bind(socket);
+    socket.once("connect", () => {
+      // The client resumes a paused socket after every chunk.
+      socket.resume = () => socket;
+      socket.on("data", () => {
+        socket.pause();
+        setTimeout(resume, 250);
+      });
+      resume();
+    });
+    this.sockets.push(socket);
+    return socket;
+  }
+
+  async repeat(call) {
+    while (!this.isOver()) {
+      try {
+        await call();
+        this.served++;
+      } catch (error) {
+        // Closing the clients at the end fails the calls that are still in flight.
+        if (this.isOver()) return;
+        if (!(error instanceof EtcdError && error.retryable)) this.unexpected.add(error.message);
+        await sleep(100);
+      }
+    }
+  }
+}
