@@ -3,7 +3,7 @@
 
 import { utf8Text } from "#base";
 import { type BytesLike, checkFunction, mustBe } from "./check.js";
-import { declaresKey } from "./key-parameter.js";
+import { declaresKey } from "./legacy/key-parameter.js";
 import { isSchema, parseBy, type StandardSchema } from "./schema.js";
 
 /** Converts values to bytes and back. */

@@ -26,7 +26,7 @@ import { createPasswords, createTokens } from "./authentication.js";
 import { type AutoJoin, type AutoJoinOptions, logOutdated } from "./auto-join.js";
 import { localAddressOf } from "./config.js";
 import type { EmbedOptions } from "./embed-options.js";
-import { checkMemoryOption, takeOverJournal } from "./memory-data.js";
+import { checkMemoryOption } from "./memory-data.js";
 
 /** The size of an in-memory WAL segment. It is small because segments are preallocated. */
 const MEMORY_SEGMENT_BYTES = 1024 * 1024;
@@ -73,7 +73,6 @@ export async function createMember(
     openBackend: async (directory): Promise<StorageBackend> => {
       if (options.memory === true)
         return BboltBackend.open({ disk, path: `${directory}/db`, inProcess: true });
-      await takeOverJournal(directory, logger);
       return openMemberDatabase(directory, {
         unsafeNoFsync: config.unsafeNoFsync,
         lockPages: config.memoryMlock,

@@ -14,7 +14,7 @@ export {
 } from "./confchange.js";
 export { type RaftConfig, ReadOnlyMode } from "./config.js";
 export { Configuration } from "./configuration.js";
-export { describeStatus, raftBugs, VOTE_RESULT_NAMES } from "./deprecated.js";
+export { describeStatus, raftBugs, VOTE_RESULT_NAMES } from "./legacy/deprecated.js";
 export { isUpToDate, type LogPosition } from "./log.js";
 export { MemoryLogStorage } from "./memory-storage.js";
 export {

@@ -17,12 +17,12 @@ import { Reconciler } from "./auto-join/reconciler.js";
 import type { Booted } from "./boot/boot.js";
 import { closeAll, inTurn } from "./boot/open-files.js";
 import type { MemberHistory } from "./history/member-history.js";
+import { translatingLinks } from "./legacy/translating-links.js";
 import { KEPT_INDEX_KEYS_MIN } from "./limits.js";
 import { withRemedies } from "./lost-data.js";
 import { createPeerHost } from "./peer-host.js";
 import type { OtherMembers } from "./peers.js";
 import { type BackgroundTasks, createBackgroundTasks } from "./tasks/create-tasks.js";
-import { translatingLinks } from "./translating-links.js";
 
 export interface ServerEnvironment extends ReplicaEnvironment {
   readonly failure: Failure;

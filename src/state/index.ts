@@ -1,14 +1,13 @@
 // The state module: the replicated state machine, which applies committed log entries. Start at state.ts.
 
 export { type Alarm, Alarms, AlarmType } from "./alarms.js";
+export { mayBeWrappedV2, translateWrappedV2 } from "./legacy/wrapped-v2.js";
 export { GRPC_OVERHEAD_BYTES, State } from "./state.js";
 export type { Throttles } from "./throttles.js";
 export {
-  mayBeWrappedV2,
   publisherIn,
   publishInV2,
   setVersionInV2,
-  translateWrappedV2,
   V2_OPERATION,
   V2_REMEDY,
   WRAPPED_V2_FIELD,

@@ -8,28 +8,24 @@
 //   SYNC                                 expires v2 keys, of which there are none
 //
 // Our release 0.4.0 wrapped the first kind in an InternalRaftRequest, on which etcd 3.7 panics. Logs may
-// still hold such entries, so we apply them, and translate them for other members (`translateWrappedV2`).
+// still hold such entries, so we apply them, and translate them for other members (legacy/wrapped-v2.ts).
 
-import { EMPTY_BYTES, panic, utf8Text, WireReader, WireWriter } from "#base";
+import { panic, utf8Text, WireReader, WireWriter } from "#base";
 import { attributesJson, hexId, type Membership, parseMember } from "#cluster";
 import {
-  Entry,
+  type Entry,
   EntryType,
   type MemberId,
   Operation,
   ParsedRequest,
   parseRequest,
   V2_REQUEST,
-  wrapRequest,
 } from "#proto";
 
 /** What to propose a v2 request as. */
 export const V2_OPERATION = { field: V2_REQUEST } as const;
 /** The field of InternalRaftRequest that holds a wrapped v2 request. etcd 3.7 no longer has it. */
 export const WRAPPED_V2_FIELD = 2;
-/** Where the tag of that field is: behind a header that holds nothing but an id of nine bytes. */
-const WRAPPED_V2_TAG_AT = 13;
-const WRAPPED_V2_TAG = WRAPPED_V2_FIELD * 8 + 2;
 
 /** What an operator can do about keys of the v2 API. */
 export const V2_REMEDY =
@@ -60,7 +56,7 @@ function encodePut(path: string, value: string): Uint8Array {
 
 /** Reads, deletions and expiries of v2 keys have no effect. @param discardsKeys neither have writes */
 export function applyV2Request(data: Uint8Array, members: Membership, discardsKeys: boolean): void {
-  const { method, path, value } = decode(data);
+  const { method, path, value } = decodeV2Request(data);
   const id = memberIn(path);
   if (method === "PUT" && path === VERSION_PATH) members.setVersion(value);
   else if (method === "PUT" && id !== undefined) {
@@ -74,53 +70,17 @@ export function applyV2Request(data: Uint8Array, members: Membership, discardsKe
     );
 }
 
-/**
- * False for almost all entries that are not a wrapped v2 request, and never for one that is. Reads one byte.
- */
-export function mayBeWrappedV2({ data }: Entry): boolean {
-  return data.length > WRAPPED_V2_TAG_AT && data[WRAPPED_V2_TAG_AT] === WRAPPED_V2_TAG;
-}
-
-/**
- * For a wrapped v2 request, returns the v3 entry with the same id and effect. Returns any other entry as it
- * is.
- */
-export function translateWrappedV2(entry: Entry): Entry {
-  const { term, index, type, data } = entry;
-  if (type !== EntryType.Normal || !mayBeWrappedV2(entry)) return entry;
-  const request = new ParsedRequest();
-  parseRequest(data, request);
-  if (request.field !== WRAPPED_V2_FIELD) return entry;
-  const { path, value } = decode(data.subarray(request.start, request.end));
-  const memberID = memberIn(path);
-  const member = parseMember(value);
-  if (memberID === undefined || member === undefined) return entry;
-  const operation = Operation.ClusterMemberAttrSet;
-  const memberAttributes = { name: member.name, clientUrls: [...member.clientUrls] };
-  const body = operation.encode({ memberID, memberAttributes });
-  const payload = wrapRequest(
-    request.prefix,
-    request.counter,
-    EMPTY_BYTES,
-    operation.field,
-    body,
-    0,
-    body.length,
-  );
-  return new Entry(term, index, type, payload);
-}
-
 /** Returns the member whose name and client URLs a v2 request publishes, if any. */
 export function publisherInV2(data: Uint8Array): MemberId | undefined {
-  return memberIn(decode(data).path);
+  return memberIn(decodeV2Request(data).path);
 }
 
-function memberIn(path: string): MemberId | undefined {
+export function memberIn(path: string): MemberId | undefined {
   const id = ATTRIBUTES.exec(path)?.[1];
   return id === undefined ? undefined : BigInt(`0x${id}`);
 }
 
-function decode(data: Uint8Array): { method: string; path: string; value: string } {
+export function decodeV2Request(data: Uint8Array): { method: string; path: string; value: string } {
   const texts = ["", "", ""];
   const r = new WireReader(data, 0, data.length);
   while (!r.done) {

@@ -4,14 +4,14 @@
 
 export * from "./backend/backend.js";
 export { BboltBackend, type BboltBackendOptions } from "./backend/bbolt-backend.js";
+export type { DatabaseFile } from "./backend/database-file.js";
 export type { StoredRecord } from "./backend/exchange.js";
-export { type DatabaseFile, openDatabaseFile } from "./backend/inspect.js";
+export { openDatabaseFile } from "./backend/inspect.js";
 export {
   databasePaths,
   type MemberDatabaseOptions,
   openMemberDatabase,
 } from "./backend/member-database.js";
-export { readMemoryJournal } from "./backend/memory-journal.js";
 export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
 export { giveWay, serveRequests, WorkerHost, workerFile } from "./backend/worker-host.js";
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";
@@ -23,6 +23,6 @@ export * from "./disk/index.js";
 export { KeptFile } from "./kept-file.js";
 export { KeptHeads } from "./kept-heads.js";
 export { KeptIndex } from "./kept-index.js";
-export { takeOverLmdb } from "./lmdb-migration/take-over.js";
+export { takeOverLmdb } from "./legacy/take-over.js";
 export * from "./snap/snapshotter.js";
 export * from "./wal/index.js";

@@ -6,14 +6,14 @@
 // or write to etcd with `whileHeld`.
 //
 // The cluster sees only the session, so the tasks that share one take turns inside the process (turns.ts).
-// The task that holds the lock (holder.ts) gets it again. As in Go, there is no count: the first `unlock`
-// releases the lock.
+// With the option `reentrant`, the task that holds the lock gets it again. As in Go, there is no count: the
+// first `unlock` releases the lock.
 
 import type { ResponseHeader } from "#proto";
 import type { BytesLike } from "../check.js";
+import { type Holder, traceHolder } from "../legacy/mutex-holder.js";
 import { checkOptions, type OptionNames } from "../options.js";
 import type { TxnOp } from "../txn.js";
-import { warnOnce } from "../warn-once.js";
 import { onAbort } from "../within.js";
 import {
   type Claim,
@@ -24,7 +24,6 @@ import {
   type WaitOptions,
 } from "./claim.js";
 import { type Contest, tryToWin, type Won, win } from "./contest.js";
-import { Holder } from "./holder.js";
 import type { SessionLease } from "./session.js";
 import { Turns } from "./turns.js";
 
@@ -90,16 +89,12 @@ export class Lock implements AsyncDisposable {
 
 /** One call of `lock` or `tryLock`, from its start until its lock is released. */
 class LockCall {
-  readonly holder = new Holder();
+  /** Set only if the call lacks the option `reentrant`. */
+  holder: Holder | undefined;
   /** Set while the call holds the lock. */
   claim: Claim | undefined;
   stopListening = (): void => {};
 }
-
-const GUESSED =
-  "A session locks a Mutex that it already holds or waits for, and etcd-ts cannot be sure whether the call comes from the holder. " +
-  "A holder may wait for itself forever. " +
-  "Pass { reentrant: true } where the holder locks again, and { reentrant: false } elsewhere.";
 
 const TURNS = new WeakMap<SessionLease, Turns<LockCall>>();
 
@@ -134,7 +129,8 @@ export class Mutex {
       await this.turns.acquire(this.name, call, options.signal, session.ended ?? session.lost, expired);
       return win(session, contest, "", options);
     };
-    return call.holder.follow(this.acquire(call, options, "lock", waitAndWin) as Promise<Lock>);
+    const granted = this.acquire(call, options, "lock", waitAndWin) as Promise<Lock>;
+    return call.holder?.follow(granted) ?? granted;
   }
 
   /** Takes the lock if it is free or the calling task holds it. Returns undefined otherwise. */
@@ -142,7 +138,8 @@ export class Mutex {
     const call = new LockCall();
     const winIfFree = async (): Promise<Won | undefined> =>
       this.turns.tryAcquire(this.name, call) ? tryToWin(this.session, this.contest, options) : undefined;
-    return call.holder.follow(this.acquire(call, options, "tryLock", winIfFree));
+    const granted = this.acquire(call, options, "tryLock", winIfFree);
+    return call.holder?.follow(granted) ?? granted;
   }
 
   private async acquire(
@@ -153,12 +150,9 @@ export class Mutex {
   ): Promise<Lock | undefined> {
     checkOptions(options, MUTEX_OPTIONS, method);
     const owner = this.turns.current(this.name);
-    if (options.reentrant === undefined) {
-      const isTraced = call.holder.start();
-      if (owner !== undefined) warnOnce(isTraced ? "ETCD_MUTEX_GUESSED" : "ETCD_MUTEX_UNTRACED", GUESSED);
-    }
+    if (options.reentrant === undefined) call.holder = traceHolder(owner !== undefined);
     try {
-      const mayReenter = owner !== undefined && (options.reentrant ?? owner.holder.isRunning);
+      const mayReenter = owner !== undefined && (options.reentrant ?? owner.holder?.isRunning);
       const again = mayReenter ? await this.reenter(owner, options) : undefined;
       if (again !== undefined) return again;
       const won = await compete();
@@ -201,7 +195,7 @@ export class Mutex {
   private finish(call: LockCall): void {
     call.claim = undefined;
     call.stopListening();
-    call.holder.stop();
+    call.holder?.stop();
     this.turns.leave(this.name, call);
   }
 }

@@ -4,7 +4,6 @@
 
 import { closeSync, fstatSync, openSync } from "node:fs";
 import { copyBytes, type DiskFile, errorCode } from "#base";
-import type { BucketName, EntryVisitor } from "#proto";
 import { readTable } from "../bbolt/database.js";
 import { type CorruptImageError, hasTrailer } from "../bbolt/format.js";
 import { TreeReader } from "../bbolt/tree-reader.js";
@@ -12,35 +11,13 @@ import { DataDirError } from "../datadir.js";
 import { flock } from "../disk/flock.js";
 import { useNativeCrc32c } from "../disk/native-crc.js";
 import { NodeFile } from "../disk/node-file.js";
-import { LmdbDatabase } from "../lmdb-migration/lmdb-database.js";
-import { isLmdb } from "../lmdb-migration/lmdb-tree.js";
+import { openLmdb } from "../legacy/inspect-lmdb.js";
 import { REVISION_BUCKET } from "./backend.js";
-import { EXCHANGE_BUCKETS, exchangeMain, type StoredRecord } from "./exchange.js";
+import type { DatabaseFile, RecordFilter } from "./database-file.js";
+import { exchangeMain, type StoredRecord } from "./exchange.js";
 
 /** How many bytes of records are copied at a time. */
 const BATCH_BYTES = 1 << 18;
-
-/** Both views are valid only during the call. */
-type RecordFilter = (key: Uint8Array, value: Uint8Array) => boolean;
-
-export interface DatabaseFile {
-  /** Facts about the file, by name. */
-  readonly facts: Readonly<Record<string, number | boolean>>;
-  /** The names of all buckets in order, including empty ones. */
-  readonly buckets: readonly string[];
-  /** The size of all pages, including free ones, but not of a checksum that may follow them. */
-  readonly pageBytes: number;
-  /**
-   * All records: buckets by name, keys ascending.
-   * @param keeps selects records of the revision log. It is called once for each, in order.
-   */
-  records(keeps?: RecordFilter): Iterable<StoredRecord>;
-  /** The main revision of the last record in the revision log, or 0 if there is none. */
-  lastRevision(): number;
-  /** Visits the entries of one small bucket. */
-  scan(bucket: BucketName, visit: EntryVisitor): void;
-  close(): void;
-}
 
 /**
  * Opens the file. This and the methods throw CorruptBackendError or CorruptImageError if the file is corrupt
@@ -62,7 +39,7 @@ export function openDatabaseFile(
       );
     const file = new NodeFile(path, fd);
     const { size } = fstatSync(fd);
-    const opened = isLmdb(file) ? openLmdb(file, size) : openBbolt(file, size, onLostSums);
+    const opened = openLmdb(file, size) ?? openBbolt(file, size, onLostSums);
     return { ...opened, close: () => closeSync(fd) };
   } catch (error) {
     closeSync(fd);
@@ -100,29 +77,6 @@ function openBbolt(
       return key === undefined ? 0 : exchangeMain(key);
     },
     scan: (bucket, visit) => reader.scan(bucket, undefined, visit),
-  };
-}
-
-function openLmdb(file: DiskFile, bytes: number): Omit<DatabaseFile, "close"> {
-  const database = new LmdbDatabase(file, bytes);
-  const { pageSize, root } = database.tree;
-  return {
-    facts: { bytes, pageSize, ...root },
-    buckets: EXCHANGE_BUCKETS,
-    pageBytes: root.pages * pageSize,
-    *records(keeps): Generator<StoredRecord> {
-      for (const record of database.records())
-        if (record.bucket !== REVISION_BUCKET || (keeps?.(record.key, record.value) ?? true)) yield record;
-    },
-    lastRevision: () => {
-      let last = 0;
-      for (const { bucket, key } of database.records())
-        if (bucket === REVISION_BUCKET) last = exchangeMain(key);
-      return last;
-    },
-    scan: (wanted, visit) => {
-      for (const { bucket, key, value } of database.smallRecords()) if (bucket === wanted) visit(key, value);
-    },
   };
 }
 

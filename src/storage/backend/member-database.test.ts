@@ -16,11 +16,11 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { utf8 } from "#base";
 import { until } from "#testing";
 import { NodeDisk } from "../disk/index.js";
+import { readMemoryJournal } from "../legacy/memory-journal.js";
 import { BUCKET_NAMES, CorruptBackendError } from "./backend.js";
 import { BboltBackend } from "./bbolt-backend.js";
 import { openDatabaseFile } from "./inspect.js";
 import { openMemberDatabase } from "./member-database.js";
-import { readMemoryJournal } from "./memory-journal.js";
 import { type DatabaseChanges, rewriteDatabase } from "./rewrite.js";
 
 const APPLIED_INDEX = utf8("consistent_index");

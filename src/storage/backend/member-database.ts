@@ -1,9 +1,9 @@
 // Locates and opens a member's database, which is the file `db` in its snap directory, as in etcd. The
-// `db.lmdb` of an earlier release is converted first (lmdb-migration/take-over.ts).
+// database of an earlier release is converted first (../legacy/take-over.ts).
 
 import { type Logger, SILENT } from "#base";
 import { NodeDisk } from "../disk/node-disk.js";
-import { takeOverLmdb } from "../lmdb-migration/take-over.js";
+import { takeOverOldDatabase } from "../legacy/take-over.js";
 import { BboltBackend, type BboltBackendOptions } from "./bbolt-backend.js";
 
 export interface MemberDatabaseOptions
@@ -24,6 +24,6 @@ export async function openMemberDatabase(
   { logger = SILENT, ...options }: MemberDatabaseOptions = {},
 ): Promise<BboltBackend> {
   const disk = new NodeDisk();
-  await takeOverLmdb(disk, snapDirectory, logger);
+  await takeOverOldDatabase(disk, snapDirectory, logger);
   return BboltBackend.open({ disk, path: databasePaths(snapDirectory).bbolt, ...options });
 }

@@ -1,7 +1,7 @@
 // Programs that were written for a release keep working. `released/RELEASE` or `released/RELEASE.tar.gz` has
 // its exports with their types: the built package must fit them. `released/program.mjs` uses every exported
 // function and class as that release had them, and `results.json` is what it printed there. A result that was
-// wrong is corrected there; a removed API is restored in the module's `deprecated.ts`.
+// wrong is corrected there; a removed API is restored in the module's `legacy` directory.
 
 import { execFile, execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

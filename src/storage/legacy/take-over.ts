@@ -12,8 +12,15 @@ import { rewriteDatabase } from "../backend/rewrite.js";
 import { openReader } from "../bbolt/database.js";
 import { LmdbDatabase } from "./lmdb-database.js";
 import { isLmdb } from "./lmdb-tree.js";
+import { takeOverJournal } from "./memory-journal.js";
 
 const APPLIED_INDEX = utf8("consistent_index");
+
+/** Converts whatever an earlier release has left in place of the database `db`. */
+export async function takeOverOldDatabase(disk: Disk, snapDirectory: string, logger: Logger): Promise<void> {
+  await takeOverJournal(disk, snapDirectory, logger);
+  await takeOverLmdb(disk, snapDirectory, logger);
+}
 
 /**
  * Does nothing if there is no `db.lmdb`. If a file is corrupt, it throws CorruptBackendError and leaves both

@@ -1,5 +1,5 @@
 // Keeps an entry that makes etcd 3.7 panic from reaching other members. Release 0.4.0 published a member
-// by a wrapped v2 request (state/v2-request.ts), and a member that joins may be sent the log from its first
+// by a wrapped v2 request (state/legacy/), and a member that joins may be sent the log from its first
 // entry.
 //
 // Such an entry is sent as the v3 request with the same effect. The WALs then differ in that entry's bytes,

@@ -34,7 +34,7 @@ test.each([
   onTestFinished(() => emitWarning.mockRestore());
   // A process emits each warning only once.
   vi.resetModules();
-  const { decodeValue } = await import("./codec.js");
+  const { decodeValue } = await import("../codec.js");
   const decode = (usesKey?: boolean): unknown => {
     const method = new Function("f", `return ${source}`)(() => 0);
     return decodeValue({ usesKey, encode: method, decode: method }, new Uint8Array(), "7");

@@ -3,9 +3,9 @@
 // bugs in tests.
 
 import { panic } from "#base";
-import { describeMember } from "./messages.js";
-import { ROLE_NAMES } from "./role.js";
-import type { BasicStatus } from "./status.js";
+import { describeMember } from "../messages.js";
+import { ROLE_NAMES } from "../role.js";
+import type { BasicStatus } from "../status.js";
 
 /** @deprecated Names of the values of `VoteResult`. */
 export const VOTE_RESULT_NAMES: readonly string[] = ["pending", "lost", "won"];

@@ -1,5 +1,6 @@
-// Tells whether the running code is part of the task that holds a lock. A `Mutex` needs this to let its
-// holder lock again while other tasks on the same session wait.
+// Guesses whether the running code is part of the task that holds a lock. Programs that were written before
+// the option `reentrant` rely on a `Mutex` to let its holder lock again while other tasks on the session
+// wait.
 //
 // JavaScript has no task identity, so this file follows promises through `v8.promiseHooks`. Code belongs to a
 // holder in three cases:
@@ -16,6 +17,8 @@
 //
 // Promise hooks slow down every promise of the process, so they are installed only while a traced lock is
 // held or awaited.
+
+import { warnOnce } from "../warn-once.js";
 
 type Holders = readonly Holder[];
 type AnyPromise = Promise<unknown>;
@@ -47,6 +50,22 @@ class Callback {
 }
 
 let running: Callback | undefined;
+
+const GUESSED =
+  "A session locks a Mutex that it already holds or waits for, and etcd-ts cannot be sure whether the call comes from the holder. " +
+  "A holder may wait for itself forever. " +
+  "Pass { reentrant: true } where the holder locks again, and { reentrant: false } elsewhere.";
+
+/**
+ * Starts tracing the task behind a call without the option `reentrant`.
+ * @param isContended whether its session already holds or waits for the lock, so that the guess matters
+ */
+export function traceHolder(isContended: boolean): Holder {
+  const holder = new Holder();
+  const isTraced = holder.start();
+  if (isContended) warnOnce(isTraced ? "ETCD_MUTEX_GUESSED" : "ETCD_MUTEX_UNTRACED", GUESSED);
+  return holder;
+}
 
 /** The task behind one call of `lock()` or `tryLock()`. */
 export class Holder {

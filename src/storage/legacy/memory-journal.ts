@@ -12,19 +12,30 @@
 //
 // A crash can tear only the last frame, which is then dropped.
 
-import { readFileSync } from "node:fs";
-import { crc32c } from "#base";
+import { existsSync, readFileSync } from "node:fs";
+import { crc32c, type Disk, type Logger } from "#base";
+import { CorruptBackendError } from "../backend/backend.js";
+import type { StoredRecord } from "../backend/exchange.js";
+import { rewriteDatabase } from "../backend/rewrite.js";
 import { viewOf } from "../bbolt/format.js";
-import { recordsOf } from "../lmdb-migration/lmdb-database.js";
-import type { LmdbEntry } from "../lmdb-migration/lmdb-tree.js";
-import { CorruptBackendError } from "./backend.js";
-import type { StoredRecord } from "./exchange.js";
+import { recordsOf } from "./lmdb-database.js";
+import type { LmdbEntry } from "./lmdb-tree.js";
 
 const MAGIC = 0x4c4e524a;
 const HEADER = 16;
 const SUM = 12;
 const PUT = 1;
 const OPERATION_HEADER = 8;
+
+/** Converts the journal into the database `db`, if there is one. */
+export async function takeOverJournal(disk: Disk, snapDirectory: string, logger: Logger): Promise<void> {
+  const journal = `${snapDirectory}/db.journal`;
+  if (!existsSync(journal)) return;
+  await rewriteDatabase(disk, readMemoryJournal(journal), `${snapDirectory}/db`);
+  await disk.remove(journal);
+  await disk.syncDirectory(snapDirectory);
+  logger.info("took over the journal of a server that ran in memory", { path: journal });
+}
 
 /** Reads the whole journal. Throws CorruptBackendError if any transaction but the last is corrupt. */
 export function readMemoryJournal(path: string): Iterable<StoredRecord> {

@@ -6,7 +6,7 @@
 // key to every codec, so others rely on `decode(bytes, key)`. Both must keep working, and the name of the
 // second parameter is the only thing that tells them apart. That is a guess, so it causes a warning.
 
-import { warnOnce } from "./warn-once.js";
+import { warnOnce } from "../warn-once.js";
 
 /** Matches a function's source up to its second parameter. The first one may be a destructuring pattern. */
 const SECOND_PARAMETER = /^[^(=]*\(\s*(?:\{[^}]*\}|\[[^\]]*\]|[^,()]*)\s*,\s*([\w$]+)/;
