@@ -29,6 +29,7 @@ const PURE = new Set([
   "auth",
   "cluster",
   "state",
+  "text",
   "diagnosis",
   "fairness",
 ]);

@@ -36,3 +36,20 @@ export function listenForAbort(signal: AbortSignal, callback: () => void): () =>
   listeners.add(callback);
   return () => listeners.remove(callback);
 }
+
+/**
+ * Settles like `work`, but rejects as soon as `signal` is aborted. That does not cancel `work`.
+ * @param errorOf returns the error for that case. By default it is the signal's reason.
+ */
+export function unlessAborted<T>(
+  work: Promise<T>,
+  signal: AbortSignal | undefined,
+  errorOf = (aborted: AbortSignal): unknown => aborted.reason,
+): Promise<T> {
+  if (signal === undefined) return work;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(errorOf(signal));
+    if (signal.aborted) abort();
+    work.then(resolve, reject).finally(listenForAbort(signal, abort));
+  });
+}

@@ -66,8 +66,3 @@ function hex(code: number, digits: number): string {
 export function hexId(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }
-
-/** Quotes a word for a POSIX shell if it needs it. */
-export function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}

@@ -2,7 +2,7 @@
 // listeners, combining signals, and waiting for a promise no longer than a deadline or a signal allows.
 
 import { setMaxListeners } from "node:events";
-import { listenForAbort } from "#base";
+import { type Clock, listenForAbort, unlessAborted, withDeadline } from "#base";
 import { mustBe } from "./check.js";
 import { canceled, deadlineExceeded } from "./errors.js";
 
@@ -76,16 +76,16 @@ export function within<T>(
   deadline: number | undefined,
   signal: AbortSignal | undefined,
 ): Promise<T> {
-  if (deadline === undefined && signal === undefined) return shared;
-  return new Promise((resolve, reject) => {
-    const stopListening = onAbort(signal, () => reject(canceled(signal)));
-    const timer =
-      deadline === undefined
-        ? undefined
-        : setTimeout(() => reject(deadlineExceeded()), timerMs(deadline - performance.now()));
-    shared.then(resolve, reject).finally(() => {
-      clearTimeout(timer);
-      stopListening();
-    });
+  shareSignal(signal);
+  const work = unlessAborted(shared, signal, canceled);
+  if (deadline === undefined) return work;
+  return withDeadline(work, GLOBAL_TIMERS, deadline - performance.now(), () => {
+    throw deadlineExceeded();
   });
 }
+
+/** Unlike NODE_CLOCK, it follows an application's fake timers, as `performance.now()` does. */
+const GLOBAL_TIMERS: Pick<Clock, "clearTimer" | "setTimer"> = {
+  setTimer: (ms, callback) => setTimeout(callback, timerMs(ms)),
+  clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
+};

@@ -2,7 +2,7 @@
 // serves the page. When `etcdctl console` serves the page, any member may respond, so the view keeps the
 // latest report of each.
 
-import { size } from "#diagnosis";
+import { size } from "#text";
 import { ApiError, call, session } from "./api.js";
 import { cluster } from "./cluster.js";
 import { type Child, fill, h, plural, table, timeText } from "./dom.js";

@@ -1,8 +1,8 @@
 // Builds the shell commands that the web console offers for copying into a terminal. They rely on the
 // ETCDCTL_ variables of that shell for the endpoints and the user.
 
+import { shellWord } from "#text";
 import type { Bytes } from "./bytes.js";
-import { textOf } from "./bytes.js";
 import { button, h } from "./dom.js";
 import { areReadsLocal } from "./reads.js";
 
@@ -32,25 +32,11 @@ export function undoCommand(prefix: Bytes, revision: number): HTMLElement {
 }
 
 function keyCommand(words: readonly string[], key: Bytes): HTMLElement {
-  const argument = shellWord(key);
-  if (argument === undefined)
+  if (key.includes("\0"))
     return h("p", { class: "quiet" }, "This key contains a zero byte, so it cannot be passed to etcdctl.");
+  const argument = shellWord(Uint8Array.from(key, (byte) => byte.charCodeAt(0)));
   // "--" keeps a key that starts with "-" from being parsed as a flag.
   return commandLine([...words, ...(key.startsWith("-") ? ["--"] : []), argument].join(" "));
-}
-
-/** Quotes a key for bash and zsh; undefined if it cannot be a shell argument. */
-export function shellWord(key: Bytes): string | undefined {
-  if (key.includes("\0")) return undefined;
-  if (/^[\w%+,./:@-]+$/.test(key)) return key;
-  const text = textOf(key);
-  if (text !== undefined && !/[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/u.test(text))
-    return `'${text.replaceAll("'", "'\\''")}'`;
-  const escaped = key.replace(
-    /[^ -~]|['\\]/g,
-    (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`,
-  );
-  return `$'${escaped}'`;
 }
 
 /**

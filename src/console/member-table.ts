@@ -5,13 +5,12 @@ import {
   behindOf,
   type ClusterFacts,
   certificatesOf,
-  duration,
   figureOf,
   labelOf,
   type MemberFacts,
-  size,
   withoutScheme,
 } from "#diagnosis";
+import { duration, size } from "#text";
 import { rates, syncTimes, writesOf } from "./cluster.js";
 import { h, table } from "./dom.js";
 import { COLOURS, type Line } from "./plot.js";

@@ -1,7 +1,8 @@
 // The Members view, which is the web console's start page. It shows the cluster's health, the faults that
 // were detected, a table of the members, and plots of the last few hours.
 
-import { duration, figureOf, gapTexts, type Health, type Listed, noResponse, size } from "#diagnosis";
+import { figureOf, gapTexts, type Health, type Listed, noResponse } from "#diagnosis";
+import { duration, size } from "#text";
 import { ApiError, call } from "./api.js";
 import { cluster, rates, type Sampled, syncTimes, writesOf } from "./cluster.js";
 import { fill, h, timeText, zoneText } from "./dom.js";

@@ -1,7 +1,7 @@
 // The pane of the web console that shows what takes up space: the bytes of keys and values in each directory
 // below a prefix, largest first.
 
-import { size } from "#diagnosis";
+import { size } from "#text";
 import type { KeyValue } from "./api.js";
 import { type Bytes, common, folderOf, prefixed, type Range } from "./bytes.js";
 import { type Child, fill, h, table } from "./dom.js";

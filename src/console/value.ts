@@ -1,7 +1,7 @@
 // Displays the value of a key in the web console: JSON is pretty-printed, text is shown as it is, and
 // anything else as a hex dump.
 
-import { size } from "#diagnosis";
+import { size } from "#text";
 import { type Bytes, hexDump, indentedJson, textOf } from "./bytes.js";
 import { button, fill, h } from "./dom.js";
 import { shownText } from "./names.js";

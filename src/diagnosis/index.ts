@@ -8,5 +8,4 @@ export * from "./facts.js";
 export * from "./findings.js";
 export * from "./members.js";
 export * from "./patience.js";
-export { duration, size } from "./texts.js";
 export * from "./verdict.js";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { size } from "./texts.js";
+import { size } from "#text";
 
 // As etcdctl prints them.
 test.each([

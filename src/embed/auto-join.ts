@@ -8,7 +8,7 @@ import {
   type RequestListener,
 } from "node:http";
 import { type Inventory, inventoryOf, newestArguments } from "#backup";
-import { errorText, type Logger, shellWord, splitUrl } from "#base";
+import { errorText, type Logger, splitUrl } from "#base";
 import { dataDirOf, type Environment, type EtcdConfig, withDefaults } from "#config";
 import { AUTO_JOIN_PATH } from "#peer";
 import { HTTP_LIMITS } from "#rpc";
@@ -23,6 +23,7 @@ import {
   type Server,
   waitText,
 } from "#server";
+import { shellWord } from "#text";
 import type { Listeners } from "./listeners.js";
 
 export type AutoJoinOptions = BootOptions & Environment & { readonly ask: Questions };

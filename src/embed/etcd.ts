@@ -7,7 +7,7 @@
 //   4. Once the server is ready, serve clients (`startServing`).
 
 import { Backups } from "#backup";
-import { BACKGROUND_CLOCK, NODE_CLOCK } from "#base";
+import { BACKGROUND_CLOCK, NODE_CLOCK, unlessAborted } from "#base";
 import { closeCertificates, loadCertificates, type ServerCertificates } from "#certificates";
 import type { Client, ClientConfig } from "#client";
 import { dataDirOf, type EtcdConfig, type EtcdSettings, type MemoryPlan, planMemory } from "#config";
@@ -268,16 +268,6 @@ export class Etcd {
     logger.info("closed etcd server", { name: config.name, "data-dir": dataDirOf(config) });
     this.closeLog();
   }
-}
-
-function unlessAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
-  if (signal === undefined) return work;
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
 }
 
 function createRpcServer(config: EtcdConfig, server: Server, logger: ZapShapedLogger): RpcServer {

@@ -1,7 +1,7 @@
 // Puts a deadline on each call that a store makes to its destination, and cancels all of them when the store
 // is closed.
 
-import type { Clock } from "#base";
+import { type Clock, unlessAborted, withDeadline } from "#base";
 
 /** A call fails if the destination is silent for this long. */
 export const SILENCE_MS = 60_000;
@@ -31,18 +31,16 @@ export class Deadlines {
     if (this.isClosed) throw this.closedError();
     const controller = new AbortController();
     const { signal } = controller;
-    const aborted = new Promise<never>((_, reject) => {
-      signal.addEventListener("abort", () => reject(signal.reason));
-    });
-    const timer = this.clock.setTimer(ms, () =>
-      controller.abort(new TimeoutError(`${this.location} did not respond within ${Math.round(ms / 1000)}s`)),
-    );
     this.pending.add(controller);
     try {
-      return await Promise.race([aborted, call(signal)]);
+      return await withDeadline(unlessAborted(call(signal), signal), this.clock, ms, () => {
+        controller.abort(
+          new TimeoutError(`${this.location} did not respond within ${Math.round(ms / 1000)}s`),
+        );
+        throw signal.reason;
+      });
     } finally {
       this.pending.delete(controller);
-      this.clock.clearTimer(timer);
     }
   }
 

@@ -62,15 +62,14 @@ function spawnable(command: readonly string[], env: Host["env"]): readonly strin
     isRaw(value) ? [`${name}=${value}`] : [],
   );
   if (variables.length === 0 && !command.some(isRaw)) return command;
-  return ["/bin/sh", "-c", `exec env ${[...variables, ...command].map(shellWord).join(" ")}`];
+  return ["/bin/sh", "-c", UNESCAPE_AND_EXEC, "sh", ...[...variables, ...command].map(printfEscaped)];
 }
 
-function shellWord(text: string): string {
-  const octal = (byte: number): string => `\\${byte.toString(8)}`;
-  return `'${text.replaceAll("'", "'\\''")}'`.replace(
-    /[\udc80-\udcff]+/gu,
-    (raw) => `'"$(printf '${[...rawBytes(raw)].map(octal).join("")}')"'`,
-  );
+/** Replaces each argument by what `printf %b` makes of it. The dot keeps trailing newlines. */
+const UNESCAPE_AND_EXEC = `for _word do shift; _word=$(printf %b. "$_word"); set -- "$@" "\${_word%.}"; done; exec env "$@"`;
+
+function printfEscaped(text: string): string {
+  return text.replace(/[\\\udc80-\udcff]/gu, (one) => `\\0${rawBytes(one)[0].toString(8)}`);
 }
 
 const GO_SIGNALS: Readonly<Record<string, string>> = {

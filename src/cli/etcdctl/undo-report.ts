@@ -2,6 +2,7 @@
 // always quoted, and values are never printed.
 
 import { formatTime, rawBytes } from "#base";
+import { shellWord } from "#text";
 import type { Plan, Prepared, Step, UndoWriter } from "#undo";
 import { hexId, quoteBytes } from "../print/index.js";
 import { fieldOf } from "./entries.js";
@@ -117,15 +118,5 @@ export function resultJson(writer: UndoWriter, command: readonly string[]): obje
 }
 
 function reverseCommand({ before, last }: UndoWriter, command: readonly string[]): string {
-  return `etcdctl undo --to-revision ${before} --until-revision ${last} ${command.map(shellWord).join(" ")}`;
-}
-
-/** Quotes a word for bash and zsh, in printable ASCII. */
-export function shellWord(word: string): string {
-  if (/^[\w%+,./:@-]+$/.test(word)) return word;
-  if (/^[ -&(-~]*$/.test(word)) return `'${word}'`;
-  const escaped = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`;
-  return `$'${Buffer.from(rawBytes(word))
-    .toString("latin1")
-    .replace(/[^ -~]|['\\!]/g, escaped)}'`;
+  return `etcdctl undo --to-revision ${before} --until-revision ${last} ${command.map(rawBytes).map(shellWord).join(" ")}`;
 }

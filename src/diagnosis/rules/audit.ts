@@ -1,7 +1,7 @@
 // The rules by which `etcdctl doctor` and the web console check the members' audit logs.
 
+import { duration } from "#text";
 import { figureOf } from "../facts.js";
-import { duration } from "../texts.js";
 import { perMember, type Rules } from "./rule.js";
 
 const STALLED_SECONDS_MAX = 10;

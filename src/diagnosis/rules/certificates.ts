@@ -1,10 +1,11 @@
 // The rules by which `etcdctl doctor` and the web console detect TLS problems: certificates that have expired
 // or soon will, a wrong CA, and a peer port that trusts the clients' CA.
 
+import { duration } from "#text";
 import { type ParamsOf, PEER_TLS_FILES } from "../causes.js";
 import { certificatesOf, figureOf, type MemberFacts } from "../facts.js";
 import type { Situation } from "../situation.js";
-import { duration, namesOf } from "../texts.js";
+import { namesOf } from "../texts.js";
 import { mismatchedPeers, tlsFailureOf } from "../tls-failures.js";
 import type { Match, Rules } from "./rule.js";
 

@@ -1,9 +1,10 @@
 // The rules by which `etcdctl doctor` and the web console detect problems with routine maintenance: backups,
 // clock synchronization, upgrades and downgrades.
 
+import { duration } from "#text";
 import { figureOf, labelOf, type MemberFacts } from "../facts.js";
 import type { Situation } from "../situation.js";
-import { duration, namesOf } from "../texts.js";
+import { namesOf } from "../texts.js";
 import { perMember, type Rules } from "./rule.js";
 
 const CLOCK_SKEW_MS = 3000;

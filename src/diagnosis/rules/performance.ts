@@ -1,9 +1,10 @@
 // The rules by which `etcdctl doctor` and the web console detect problems with latency and load: slow disks,
 // slow links, queued writes, and resources that are running out.
 
+import { duration } from "#text";
 import { figureOf, type MemberFacts, samplesOf } from "../facts.js";
 import { slowLinks } from "../links.js";
-import { duration, nameOf, percent } from "../texts.js";
+import { nameOf, percent } from "../texts.js";
 import { perMember, type Rules } from "./rule.js";
 
 const FSYNC_SECONDS_MAX = 0.1;

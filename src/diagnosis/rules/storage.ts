@@ -1,9 +1,10 @@
 // The rules by which `etcdctl doctor` and the web console check storage: alarms, hung and full disks, the
 // space quota, compaction, and whether the members hold the same data.
 
+import { duration, size } from "#text";
 import { figureOf, type MemberFacts, samplesOf } from "../facts.js";
 import type { Alarm } from "../situation.js";
-import { duration, percent, size } from "../texts.js";
+import { percent } from "../texts.js";
 import { perMember, type Rules } from "./rule.js";
 
 /** Fractions of the space quota. */

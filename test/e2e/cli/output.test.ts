@@ -75,14 +75,15 @@ test("each command of a script reads its own line of the passwords", async () =>
   expect(stdout.match(/Status: true/g)).toHaveLength(3);
 });
 
-test("variables keep bytes that are not UTF-8", async () => {
+test("variables and arguments keep bytes that are not UTF-8", async () => {
   await using etcd = await Etcd.start(
     { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
     { memory: true },
   );
-  const line = "export DIR=$'M\\xfcller'; etcdctl lock l printenv DIR";
+  const words = String.raw`'' "it's" 'a\c%s' $'\x817\x88\n'`;
+  const line = String.raw`export DIR=$'M\xfcller'; etcdctl lock l printenv DIR; etcdctl lock l printf '[%s]' ${words}`;
   const outcome = await sh(line, { ETCDCTL_ENDPOINTS: `127.0.0.1:${etcd.clientPort()}` });
-  expect(outcome).toEqual({ code: 0, stdout: "M\xfcller\n", stderr: "" });
+  expect(outcome).toEqual({ code: 0, stdout: "M\xfcller\n[][it's][a\\c%s][\x817\x88\n]", stderr: "" });
 });
 
 test("help texts and errors end quietly on a closed pipe too, and keep the exit code", async () => {

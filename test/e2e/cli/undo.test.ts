@@ -1,20 +1,17 @@
 // Tests `etcdctl history` and `undo`, and the past in `export` and `diff`, as an operator uses them.
 
-import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { inventoryOf } from "#backup";
-import { rawBytes } from "#base";
 import { Client, op } from "#client";
 import { Etcd } from "#embed";
 import { Operation, timelinepb } from "#proto";
 import { Recording } from "../../../src/backup/replay/testkit.js";
 import { LineReader } from "../../../src/cli/etcdctl/line-reader.js";
 import { runEtcdctl } from "../../../src/cli/etcdctl/run.js";
-import { shellWord } from "../../../src/cli/etcdctl/undo-report.js";
 import { have, newMember } from "../../support/index.js";
 import { type Outcome, runOurs, runOurUtl } from "./in-process.js";
 
@@ -231,13 +228,6 @@ test("values that exceed the server's request limit together are written in seve
   await kv.delete("/app/", { prefix: true });
   expect((await ctl("undo", "/app/", "--to-revision=6", "--yes")).code).toBe(0);
   expect(await keys()).toEqual(before);
-});
-
-test.runIf(have("bash"))("a printed command is safe to paste", () => {
-  for (const word of ["", "a b", "$(id)`id`", "it's!", "\\\n\x1b[2J", "ü\u202e", "\udcff", "~", "=ls", "*"]) {
-    expect(shellWord(word)).toMatch(/^[ -~]+$/);
-    expect(execFileSync("bash", ["-c", `printf %s ${shellWord(word)}`])).toEqual(Buffer.from(rawBytes(word)));
-  }
 });
 
 describe("from backups", () => {

@@ -2,8 +2,8 @@
 // and `etcdctl throttle list` print: the load that each client causes, and the rate limits in force.
 
 import { quoteText } from "#base";
-import { size } from "#diagnosis";
 import { type ClientLimit, type Rates, targetOf } from "#fairness";
+import { size } from "#text";
 import { draw } from "../../print/tables.js";
 import type { Report, ReportedClient } from "./reports.js";
 

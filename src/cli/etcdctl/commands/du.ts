@@ -3,7 +3,7 @@
 
 import { rawBytes } from "#base";
 import { pagesOf } from "#client";
-import { size } from "#diagnosis";
+import { size } from "#text";
 import { badArgs } from "../../command/command.js";
 import { flag } from "../../flags/index.js";
 import { quoteBytes } from "../../print/index.js";

@@ -4,7 +4,8 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { isatty } from "node:tty";
-import { behindOf, type ClusterFacts, figureOf, type MemberFacts, size } from "#diagnosis";
+import { behindOf, type ClusterFacts, figureOf, type MemberFacts } from "#diagnosis";
+import { size } from "#text";
 import { badArgs } from "../../command/command.js";
 import { flag, SECOND } from "../../flags/index.js";
 import { draw } from "../../print/tables.js";
