@@ -192,7 +192,7 @@ function standingIn(body: Uint8Array): Standing | undefined {
     history: typeof fields.history === "string" ? fields.history : undefined,
     isOtherHistory: fields.isOtherHistory === true,
     lastSegment: typeof fields.lastSegment === "string" ? fields.lastSegment : undefined,
-    isWalHung: fields.isWalHung === true,
+    isDiskHung: fields.isDiskHung === true,
     isDatabaseStalled: fields.isDatabaseStalled === true,
     disconnectedFrom: Array.isArray(fields.disconnectedFrom) ? fields.disconnectedFrom.map(String) : [],
   };

@@ -81,8 +81,8 @@ export interface Standing {
   readonly isOtherHistory?: boolean;
   /** The URL of the last segment that the responder has uploaded for --backup-continuous. */
   readonly lastSegment?: string | undefined;
-  /** True if the responder's WAL did not finish a write. This and the next two are sent only for a probe. */
-  readonly isWalHung?: boolean;
+  /** True if the responder's WAL or database hangs. This and the next two are sent only for a probe. */
+  readonly isDiskHung?: boolean;
   /** True if a commit of the responder's database has been pending for long. */
   readonly isDatabaseStalled?: boolean;
   /** The members that the responder has no connection to, as hexadecimal IDs. */

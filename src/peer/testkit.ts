@@ -54,7 +54,7 @@ export class TestHost implements PeerHost {
   }
 
   async probedStandingOf(id: MemberId): Promise<Standing> {
-    return { ...this.standingOf(id), isWalHung: true };
+    return { ...this.standingOf(id), isDiskHung: true };
   }
 
   standingOf(id: MemberId): Standing {

@@ -103,8 +103,9 @@ export const CONGESTION_POLL_MS = 2;
 export const QUEUED_ENTRY_BYTES = 256;
 /** What a write counts, for its messages and promises. */
 export const QUEUED_WRITE_BYTES = 1536;
-/** A WAL that does not finish a write in this time counts as hung. */
+/** A disk counts as hung if it does not finish a WAL write, or a database commit, in this time. */
 export const WAL_HUNG_MS = 2000;
+export const DATABASE_HUNG_MS = 5000;
 /** A leader stops waiting for its database when a WAL write that a quorum already has, or a commit of the
  *  database, has been pending for this long. */
 export const WAL_STALL_MS = 50;

@@ -27,7 +27,14 @@ import { Committer, type CommitterLog } from "./committer.js";
 import { prepareSnapshotTransfer, SnapshotReceiver } from "./database-snapshots.js";
 import { type DriverHost, RaftDriver } from "./driver.js";
 import { LeaderLog } from "./leader-log.js";
-import { DATABASE_STALL_MS, READS_MAX, REQUEST_TIMEOUT_MS, TICK_MS, WAL_HUNG_MS } from "./limits.js";
+import {
+  DATABASE_HUNG_MS,
+  DATABASE_STALL_MS,
+  READS_MAX,
+  REQUEST_TIMEOUT_MS,
+  TICK_MS,
+  WAL_HUNG_MS,
+} from "./limits.js";
 import { type CutLog, LogSnapshots } from "./log-snapshots.js";
 import { createNode, loadLog, type Origin } from "./origin.js";
 import type { Links, ReplicaEnvironment, ReplicaObserver, StateMachine } from "./ports.js";
@@ -355,8 +362,9 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     return this.committer.pendingMs >= DATABASE_STALL_MS;
   }
 
-  /** Writes to the WAL, and resolves to false if the disk hangs. */
-  probeDisk(): Promise<boolean> {
+  /** Writes to the WAL, and resolves to false if its disk hangs, or that of the database, which may be another. */
+  async probeDisk(): Promise<boolean> {
+    if (this.isOverrun || this.committer.pendingMs >= DATABASE_HUNG_MS) return false;
     return this.driver.appends.probe(WAL_HUNG_MS);
   }
 

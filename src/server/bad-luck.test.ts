@@ -1,9 +1,10 @@
 // Tests a real member, with its real WAL, on an in-memory disk that fails on demand. Every acknowledged write
 // must survive a restart, and nothing may be acknowledged after a failure.
 
-import { describe, expect, test } from "vitest";
-import { Panic, SeededRandom, utf8, WireWriter } from "#base";
+import { describe, expect, test, vi } from "vitest";
+import { NODE_CLOCK, Panic, SeededRandom, utf8, WireWriter } from "#base";
 import { decodeRangeRequest, ErrStopped, messageBytes, Operation, type RpcError, rpcpb } from "#proto";
+import { MemoryDisk } from "#storage";
 import { until } from "#testing";
 import { FaultyDisk } from "../sim/disk/faulty-disk.js";
 import { Life } from "./testkit.js";
@@ -215,4 +216,24 @@ test("a database read that fails during a range request is a panic, and not only
   expect(() => server.state.store.range(request, new WireWriter(64))).toThrow(Panic);
   disk.plan = () => ({});
   await server.stop();
+});
+
+test("the probe of the disk fails while a database commit hangs, although the WAL works", async () => {
+  const life = await Life.begin(new MemoryDisk());
+  const { replica } = life.server;
+  const commit = life.backend.commit.bind(life.backend);
+  let thaw = (): void => {};
+  const thawed = new Promise<void>((resolve) => {
+    thaw = resolve;
+  });
+  vi.spyOn(life.backend, "commit").mockImplementation((...args) => thawed.then(() => commit(...args)));
+  await life.put("key");
+  await expect.poll(() => replica.committer.pendingMs).toBeGreaterThan(0);
+  expect(await replica.probeDisk()).toBe(true);
+  const now = vi.spyOn(NODE_CLOCK, "now").mockReturnValue(NODE_CLOCK.now() + 5000);
+  const probed = replica.probeDisk();
+  now.mockRestore();
+  expect(await probed).toBe(false);
+  thaw();
+  await life.server.stop();
 });

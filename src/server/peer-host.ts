@@ -66,12 +66,12 @@ export function createPeerHost(
     rejectsHistory: (claim) => tasks.history.rejects(claim),
     standingOf: ownStanding,
     probedStandingOf: async (id, claim) => {
-      const isWalHung = !(await replica.probeDisk());
+      const isDiskHung = !(await replica.probeDisk());
       const others = members.list().filter((other) => other.id !== replica.localId);
       const disconnected = others.filter((other) => replica.links.activeSince(other.id) === undefined);
       return {
         ...ownStanding(id, claim),
-        isWalHung,
+        isDiskHung,
         isDatabaseStalled: replica.isDatabaseStalled,
         disconnectedFrom: disconnected.map((other) => hexId(other.id)),
       };

@@ -199,7 +199,7 @@ export class Reconfigure {
     if (id === replica.localId) return !(await replica.probeDisk());
     if (replica.links.activeSince(id) === undefined) return false;
     const standing = await this.askStanding(id, true);
-    return standing === undefined || (standing !== "unsupported" && standing.isWalHung === true);
+    return standing === undefined || (standing !== "unsupported" && standing.isDiskHung === true);
   }
 }
 

@@ -15,7 +15,7 @@ export type Report = Partial<Standing> | "unsupported" | undefined;
 export function objectionTo(report: Report, connected: readonly MemberId[]): string | undefined {
   if (report === undefined) return "it did not respond in time";
   if (report === "unsupported") return undefined;
-  if (report.isWalHung) return "the disk of its WAL hangs";
+  if (report.isDiskHung) return "its disk hangs";
   if (report.isDiskFull) return "its disk is full";
   if (report.isDatabaseStalled) return "the disk of its database is slow or hung";
   const missed = connected.map(hexId).filter((id) => report.disconnectedFrom?.includes(id));

@@ -50,12 +50,12 @@ function leaderOf(others: Other[]) {
 
 test.each<[string, Other[], MemberId[], MemberId[]]>([
   ["the highest priority", [{}, { leaderPriority: 1 }], [3n], [3n]],
-  ["a hung WAL", [{ isWalHung: true, leaderPriority: 1 }, {}], [3n], [3n]],
+  ["a hung WAL", [{ isDiskHung: true, leaderPriority: 1 }, {}], [3n], [3n]],
   ["a full disk", [{ isDiskFull: true }, "go"], [3n], [3n]],
   ["a hung database", [{ isDatabaseStalled: true }, {}], [3n], [3n]],
   ["a broken link", [{ disconnectedFrom: ["4"] }, {}, {}], [3n], [3n]],
   ["a member that is down for all", [{ disconnectedFrom: ["9"] }, {}], [2n], [2n]],
-  ["only unfit voters", [{ isWalHung: true }, { isDiskFull: true }], [], [3n]],
+  ["only unfit voters", [{ isDiskHung: true }, { isDiskFull: true }], [], [3n]],
   ["only a silent voter", ["silent"], [], [2n]],
 ])("a handover takes account of %s, and has a deadline", async (_, others, forFullDisk, atShutdown) => {
   for (const reason of ["full disk", "shutdown"] as const) {
@@ -88,7 +88,7 @@ test("a voter that fails to take over is offered leadership more and more rarely
 });
 
 test("a leader that is to be removed chooses the best of the voters that stay", async () => {
-  const { run, task } = leaderOf([{ leaderPriority: 9 }, { isWalHung: true }, {}, { leaderPriority: 1 }]);
+  const { run, task } = leaderOf([{ leaderPriority: 9 }, { isDiskHung: true }, {}, { leaderPriority: 1 }]);
   await run(200);
   expect(await task.successorAmong([3n, 4n, 5n])).toBe(5n);
   expect(await task.successorAmong([3n])).toBeUndefined();

@@ -118,7 +118,7 @@ export class PlaceLeader implements BackgroundTask {
       const report = await reports[i];
       const objection = objectionTo(report, connected);
       if (objection === undefined) return id;
-      if (typeof report === "object" && !report.isWalHung) fallback ??= id;
+      if (typeof report === "object" && !report.isDiskHung) fallback ??= id;
       objections.push(`${hexId(id)} cannot lead, because ${objection}`);
       this.placement.onUnfit(id);
     }
