@@ -33,6 +33,8 @@ export interface MemberStatus {
   readonly stateName: string;
   readonly isLearner: boolean;
   readonly recentActive: boolean;
+  /** How many ticks ago the leader last heard from the member. */
+  readonly silentTicks: number;
   readonly paused: boolean;
   readonly pendingSnapshot: number;
   readonly inflight: number;
@@ -73,6 +75,7 @@ export function fullStatus(raft: Raft): Status {
       stateName: PROGRESS_STATE_NAMES[member.state],
       isLearner: member.isLearner,
       recentActive: member.recentActive,
+      silentTicks: member.id === raft.id ? 0 : raft.ticksAsLeader - member.heardTick,
       paused: member.isPaused(),
       pendingSnapshot: member.pendingSnapshot,
       inflight: member.inflights.count,

@@ -152,7 +152,9 @@ function leaderWithLease() {
   const clock = new ManualClock();
   const options = { ttlMin: 1, revokeRetryMs: 5000, checkpoints: false, storesCheckpoints: () => false };
   const leases = new Lessor(new MemoryBuckets(), options);
-  const replica = { isLeader: true, hasAppliedInTerm: true, leadsForCertain: true, propose: vi.fn() };
+  const follower = { silentTicks: 0, isSilent: false };
+  const node = { status: () => ({ members: [follower] }) };
+  const replica = { isLeader: true, hasAppliedInTerm: true, leadsForCertain: true, propose: vi.fn(), node };
   const auth = { ownIdentity: () => ANONYMOUS };
   const task = new RevokeLeases(leases, auth, replica as unknown as Replica, environmentOf(clock));
   task.onApplied();
@@ -160,10 +162,11 @@ function leaderWithLease() {
   const run = (ms: number, stepMs = 100): void => {
     for (let left = ms; left > 0; left -= stepMs) {
       clock.advance(stepMs);
+      follower.silentTicks = follower.isSilent ? follower.silentTicks + 1 : 0;
       task.onTick();
     }
   };
-  return { clock, leases, replica, task, run };
+  return { clock, follower, leases, replica, task, run };
 }
 
 describe("a pause of the leader", () => {
@@ -174,6 +177,35 @@ describe("a pause of the leader", () => {
     run(800);
     expect(replica.propose).not.toHaveBeenCalled();
     run(700);
+    expect(replica.propose).toHaveBeenCalledOnce();
+  });
+
+  test("lasts until a follower that the same entry has paused responds again", () => {
+    const { follower, replica, run } = leaderWithLease();
+    run(500);
+    follower.isSilent = true;
+    run(3000, 3000);
+    run(5000);
+    follower.isSilent = false;
+    run(1000);
+    expect(replica.propose).not.toHaveBeenCalled();
+    run(1000);
+    expect(replica.propose).toHaveBeenCalledOnce();
+  });
+
+  test("ends although a follower stays silent", () => {
+    const { follower, replica, run } = leaderWithLease();
+    follower.isSilent = true;
+    run(1000, 1000);
+    run(5500);
+    expect(replica.propose).toHaveBeenCalledOnce();
+  });
+
+  test("is not extended for a follower that was down before", () => {
+    const { follower, replica, run } = leaderWithLease();
+    Object.assign(follower, { isSilent: true, silentTicks: 600 });
+    run(1000, 1000);
+    run(2500);
     expect(replica.propose).toHaveBeenCalledOnce();
   });
 

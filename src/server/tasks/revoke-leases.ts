@@ -4,7 +4,9 @@
 // for a revocation that is in progress.
 //
 // A member that does not run, because of a long request, a garbage collection or a frozen machine, reads no
-// renewals. That time does not count against any lease.
+// renewals. That time does not count against any lease. A large entry pauses every member, though not at the
+// same time or for equally long, and a paused follower forwards no renewals. So the pause lasts until the
+// followers respond again.
 
 import type { Auth } from "#auth";
 import type { Environment } from "#config";
@@ -16,11 +18,16 @@ import { outcomeOf } from "../audit/outcome.js";
 import { proposeAsLeader } from "../own-requests.js";
 import type { BackgroundTask } from "./background-task.js";
 
+/** How long the followers may stay paused after this member, as a multiple of its own pause. */
+const FOLLOWER_PAUSE_FACTOR = 3;
+
 export class RevokeLeases implements BackgroundTask {
   /** Callbacks that wait for a lease to be gone. */
   private readonly waiting = new Map<LeaseId, (() => void)[]>();
   /** The last time at which this member is known to have been running. */
   private awakeAtMs = Number.POSITIVE_INFINITY;
+  /** The end of the last pause, and for how long after that a silent follower may still be paused. */
+  private grace = { fromMs: 0, ms: 0 };
 
   constructor(
     private readonly leases: Lessor,
@@ -49,7 +56,11 @@ export class RevokeLeases implements BackgroundTask {
     const nowMs = clock.now();
     const hasPaused = nowMs - this.awakeAtMs > PAUSE_MS_MIN;
     // One tick always counts, so that leases expire even on a member that pauses all the time.
-    if (hasPaused) this.leases.discountPause(this.awakeAtMs + TICK_MS, nowMs);
+    if (hasPaused) {
+      this.leases.discountPause(this.awakeAtMs + TICK_MS, nowMs);
+      const ms = FOLLOWER_PAUSE_FACTOR * (nowMs - this.awakeAtMs);
+      if (nowMs + ms > this.grace.fromMs + this.grace.ms) this.grace = { fromMs: nowMs, ms };
+    }
     // Extending millions of leases must not count as the next pause.
     this.awakeAtMs = hasPaused ? clock.now() : nowMs;
     return nowMs;
@@ -72,8 +83,22 @@ export class RevokeLeases implements BackgroundTask {
   }
 
   onTick(): void {
+    const nowMs = this.nowAfterPause();
+    if (this.isFollowerPaused(nowMs)) {
+      this.leases.discountPause(nowMs - TICK_MS, nowMs);
+      this.awakeAtMs = this.environment.clock.now();
+    }
     this.revokeExpired();
     this.proposeCheckpoints();
+  }
+
+  /** A follower that has been silent for longer than the grace period is down for another reason. */
+  private isFollowerPaused(nowMs: number): boolean {
+    const { fromMs, ms } = this.grace;
+    if (nowMs >= fromMs + ms) return false;
+    const { heartbeatIntervalMs } = this.environment.config;
+    const { members } = this.replica.node.status();
+    return members.some(({ silentTicks }) => silentTicks > 1 && silentTicks * heartbeatIntervalMs <= ms);
   }
 
   private callBack(isOver: (id: LeaseId) => boolean): void {
