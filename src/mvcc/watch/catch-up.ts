@@ -20,7 +20,7 @@ import { type BaseStream, VARIANTS, type Watcher, type WatcherGroup } from "./wa
 import type { WatcherIndex } from "./watcher-index.js";
 
 export class CatchUp {
-  /** The streams that have lagging watchers and space in their queue, in round-robin order. */
+  /** The streams that have lagging watchers and space in their queue. */
   private readonly streams = new Set<BaseStream>();
 
   // The state of the slice being read.
@@ -49,10 +49,6 @@ export class CatchUp {
 
   get size(): number {
     return this.index.size;
-  }
-
-  get pending(): boolean {
-    return this.streams.size > 0;
   }
 
   /**
@@ -96,9 +92,9 @@ export class CatchUp {
    * Processes one slice. Returns the watchers that have reached `revision`, the hub's revision, and have been
    * removed from catch-up.
    */
-  step(records: number, revision: number, chosen: BaseStream | undefined): readonly Watcher[] {
-    const stream = this.nextStream(chosen === undefined ? this.streams : [chosen]);
-    if (stream === undefined) return [];
+  step(records: number, revision: number, stream: BaseStream): readonly Watcher[] {
+    for (const watcher of stream.lagging) this.endIfCompacted(watcher);
+    if (!stream.catchingUp) return [];
     this.revision = revision;
     this.from = oldestCursor(stream);
     this.read(records);
@@ -109,18 +105,6 @@ export class CatchUp {
   private pause(stream: BaseStream): void {
     stream.catchingUp = false;
     this.streams.delete(stream);
-  }
-
-  /** Returns the next stream that still has lagging watchers, and moves it to the back of the line. */
-  private nextStream(candidates: Iterable<BaseStream>): BaseStream | undefined {
-    for (const stream of candidates) {
-      for (const watcher of stream.lagging) this.endIfCompacted(watcher);
-      if (!stream.catchingUp) continue;
-      this.streams.delete(stream);
-      this.streams.add(stream);
-      return stream;
-    }
-    return undefined;
   }
 
   /**

@@ -151,21 +151,15 @@ export class WatchHub implements EventSink {
     this.nextProgressMs = next;
   }
 
-  /** True if `syncStep` has work to do, because a lagging watcher's stream has space in its queue. */
-  get syncPending(): boolean {
-    return this.catchUp.pending;
-  }
-
   /**
-   * Reads one slice of history for the lagging watchers.
+   * Reads one slice of history for a stream that is catching up, and for the others that need it.
    * @param records the approximate number of revision log records to read
-   * @param stream the stream to read for; by default the one that has waited longest
-   * @returns true if there is more work to do right away
+   * @returns true if there is more to do for the stream right away
    */
-  syncStep(records = CATCH_UP_RECORDS, stream?: BaseStream): boolean {
+  syncStep(stream: BaseStream, records = CATCH_UP_RECORDS): boolean {
     this.flush();
     for (const watcher of this.catchUp.step(records, this.revision, stream)) this.fanOut.add(watcher);
-    return this.syncPending;
+    return stream.catchingUp;
   }
 
   /**

@@ -24,7 +24,7 @@ class Session {
     txn: (args) => this.apply(args.join(" ").split(";")),
     snapshot: (args) => this.snapshot(args.join(" ").split(";")),
     compact: ([revision]) => this.compact(Number(revision)),
-    sync: ([records]) => `more=${this.hub.syncStep(records === undefined ? undefined : Number(records))}`,
+    sync: ([records]) => this.sync(records === undefined ? undefined : Number(records)),
     tick: ([now]) => this.tick(Number(now)),
     pull: ([name, count]) => this.pull(name, count === undefined ? 1000 : Number(count)),
     ready: () => this.ready.splice(0).join(" "),
@@ -64,6 +64,14 @@ class Session {
     const stream = new WatchStream(this.hub, () => this.ready.push(name), 0);
     this.streams.set(name, stream);
     return "";
+  }
+
+  /** Reads a slice for the first stream that is catching up. */
+  private sync(records: number | undefined): string {
+    const next = () => [...this.streams.values()].find(({ catchingUp }) => catchingUp);
+    const stream = next();
+    if (stream !== undefined) this.hub.syncStep(stream, records);
+    return `more=${next() !== undefined}`;
   }
 
   private close(name: string): string {

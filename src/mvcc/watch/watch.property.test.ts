@@ -6,6 +6,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { SeededRandom, utf8 } from "#base";
+import { Lane } from "#fairness";
 import { cases } from "#testing";
 import { WatchHub, WatchStream } from "./index.js";
 import {
@@ -112,6 +113,10 @@ class Run {
   private readonly hub: WatchHub;
   private readonly streams: WatchStream[] = [];
   private readonly expectations = new Map<WatchStream, Map<bigint, Expectation>>();
+  /** As in the server, a lane decides which stream catches up next. `sync` runs its next turn. */
+  private readonly turns: (() => void)[] = [];
+  private readonly lane = new Lane({ setNext: (turn) => void this.turns.push(turn) }, 0);
+  private records = 0;
   private nowMs = 0;
   private readonly prompt: boolean;
 
@@ -144,7 +149,7 @@ class Run {
         this.pull(this.streams[operation.stream], operation.count);
         break;
       case "sync":
-        this.hub.syncStep(operation.records);
+        this.sync(operation.records);
         break;
       case "turnEnd":
         this.hub.flush();
@@ -191,7 +196,8 @@ class Run {
       }
       each.close();
     }
-    const { watchers, slowWatchers, syncPending } = this.hub;
+    const { watchers, slowWatchers } = this.hub;
+    const syncPending = this.streams.some(({ catchingUp }) => catchingUp);
     const streams = this.hub.streams.size;
     const left = { watchers, streams, slowWatchers, pendingEvents, syncPending };
     check(watchers + streams + slowWatchers + pendingEvents === 0 && !syncPending, "something is left", left);
@@ -204,6 +210,14 @@ class Run {
       this.expectations.delete(old);
     }
     const fresh = new WatchStream(this.hub, () => {}, this.nowMs);
+    const task = {
+      account: { client: `client ${index % 2}` },
+      get isDone() {
+        return !fresh.catchingUp;
+      },
+      step: () => this.hub.syncStep(fresh, this.records),
+    };
+    fresh.onCatchingUp = () => this.lane.add(task);
     this.streams[index] = fresh;
     this.expectations.set(fresh, new Map());
   }
@@ -256,9 +270,14 @@ class Run {
   private drain(target: WatchStream): void {
     for (;;) {
       this.pull(target, 1000);
-      if (!this.hub.syncPending) return;
-      this.hub.syncStep(3);
+      if (this.turns.length === 0) return;
+      this.sync(3);
     }
+  }
+
+  private sync(records: number): void {
+    this.records = records;
+    this.turns.shift()?.();
   }
 
   private pull(target: WatchStream, count: number): void {

@@ -170,7 +170,7 @@ class WatchSession implements CallObserver, Task {
   }
 
   step(records: number): boolean {
-    this.hub.syncStep(records, this.stream);
+    this.hub.syncStep(this.stream, records);
     this.service.pump();
     return !this.isDone;
   }

@@ -244,9 +244,10 @@ export class Server implements Leases {
   private deliverEvents(): void {
     const out = new WireWriter(256);
     do {
-      this.hub.syncStep();
-      for (const [stream, send] of this.watches)
+      for (const [stream, send] of this.watches) {
+        this.hub.syncStep(stream);
         for (out.reset(); stream.next(out); out.reset()) send(Buffer.concat([out.view(), stream.body]));
-    } while (this.hub.syncPending);
+      }
+    } while ([...this.watches.keys()].some(({ catchingUp }) => catchingUp));
   }
 }
