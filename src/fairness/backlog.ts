@@ -12,10 +12,10 @@ export interface Work {
   readonly cost: number;
   /** The size of the request that is kept while the work waits. */
   readonly bytes: number;
-  /** True if no client waits for the result any more. Such work is dropped without being charged. */
-  readonly isAbandoned: boolean;
+  /** Work whose call is cancelled is dropped without being charged. */
+  readonly call: { readonly cancelled: boolean };
   start(): void;
-  /** Called instead of `start`, if the work is abandoned or the backlog is full. */
+  /** Called instead of `start`, if the call is cancelled or the backlog is full. */
   drop(): void;
 }
 
@@ -31,24 +31,26 @@ export class Backlog extends FairQueue<Work> {
     super();
   }
 
-  /** Queues the work. If the backlog is full, this or other work is dropped within the call. */
-  offer(work: Work): void {
+  /** Returns whether the work was queued. If the backlog is full, it or other work is dropped at once. */
+  offer(work: Work): boolean {
     const { limits } = this;
     // One request of any size fits into a backlog that is not full.
     const isOverfull = (): boolean => this.length > limits.length || this.bytes - work.bytes >= limits.bytes;
     this.push(work.account, work);
     if (isOverfull()) this.dropAbandoned();
-    for (let dropped: Work | undefined; dropped !== work && isOverfull(); ) {
-      dropped = this.take(heaviest(heaviest(this.parties.heap).flows.heap), "pop");
+    while (isOverfull()) {
+      const dropped = this.take(heaviest(heaviest(this.parties.heap).flows.heap), "pop");
       dropped.drop();
+      if (dropped === work) return false;
     }
+    return true;
   }
 
-  /** Removes and charges the next work that is not abandoned. */
+  /** Removes and charges the next work that is not cancelled. */
   next(): Work | undefined {
     while (this.length > 0) {
       const work = this.shift();
-      if (!work.isAbandoned) {
+      if (!work.call.cancelled) {
         this.charge(work.account, work.cost);
         return work;
       }
@@ -67,7 +69,7 @@ export class Backlog extends FairQueue<Work> {
   /** Deadlines expire at the front of each connection's queue. */
   private dropAbandoned(): void {
     for (const flow of this.parties.heap.flatMap(({ flows }) => flows.heap))
-      while (flow.waiting.peek()?.isAbandoned === true) this.take(flow, "shift").drop();
+      while (flow.waiting.peek()?.call.cancelled === true) this.take(flow, "shift").drop();
   }
 }
 

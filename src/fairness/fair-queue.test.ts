@@ -20,7 +20,7 @@ class Connection implements Account {
 }
 
 class Job implements Work {
-  isAbandoned = false;
+  readonly call = { cancelled: false };
   onDrop = (): void => {};
   readonly cost: number;
 
@@ -33,14 +33,16 @@ class Job implements Work {
   }
 
   start(): void {
-    expect(this.account.waiting.shift() === this && !this.isAbandoned).toBe(true);
+    expect(this.account.waiting.shift() === this && !this.call.cancelled).toBe(true);
     this.account.served += this.cost;
   }
 
   drop(): void {
     this.onDrop();
     const { waiting } = this.account;
-    expect((this.isAbandoned && waiting[0] === this ? waiting.shift() : waiting.pop()) === this).toBe(true);
+    expect((this.call.cancelled && waiting[0] === this ? waiting.shift() : waiting.pop()) === this).toBe(
+      true,
+    );
   }
 }
 
@@ -102,7 +104,7 @@ test("every job leaves once and in the order of its connection, however clients 
       const action = random.below(10);
       if (action < 5) serve(backlog);
       else if (action === 5) backlog.charge(connection, costOf(random.below(BYTES_MAX)));
-      else if (action === 6) for (const job of connection.waiting.slice(0, 2)) job.isAbandoned = true;
+      else if (action === 6) for (const job of connection.waiting.slice(0, 2)) job.call.cancelled = true;
       else for (let i = random.below(5); i >= 0; i--) backlog.offer(jobOf(connection, random));
     }
     while (serve(backlog) !== undefined);

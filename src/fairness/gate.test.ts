@@ -111,7 +111,7 @@ class ModelMember {
       });
     };
     if (gate === undefined || gate.tryEnter(flow, cost)) start();
-    else gate.enqueue({ account: flow, cost, bytes: cost, isAbandoned: false, start, drop() {} });
+    else gate.enqueue({ account: flow, cost, bytes: cost, call: { cancelled: false }, start, drop() {} });
   }
 }
 
@@ -251,7 +251,7 @@ describe("with a full window", () => {
       account,
       cost,
       bytes: 0,
-      isAbandoned: name === "abandoned",
+      call: { cancelled: name === "abandoned" },
       start: () => void events.push(`start ${name}`),
       drop: () => void events.push(`drop ${name}`),
     });

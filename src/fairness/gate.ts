@@ -47,8 +47,13 @@ export class Gate {
 
   /** Queues work that `tryEnter` has turned down. */
   enqueue(work: Work): void {
-    this.delayed++;
-    this.backlog.offer(work);
+    if (this.backlog.offer(work)) this.delayed++;
+  }
+
+  /** Starts the work now, or queues it. */
+  admit(work: Work): void {
+    if (this.tryEnter(work.account, work.cost)) work.start();
+    else this.enqueue(work);
   }
 
   /** Work has ended. Waiting work may start within this call. */

@@ -48,7 +48,14 @@ test.each(seeds(0, 10))("a flood is served in order, at the lower of the two rat
       const start = (): void => void started.push(id);
       if (limiter.tryStart(bytes, nowMs)) start();
       else
-        limiter.backlog.offer({ account: OWN_ACCOUNT, cost: 1, bytes, isAbandoned: false, start, drop() {} });
+        limiter.backlog.offer({
+          account: OWN_ACCOUNT,
+          cost: 1,
+          bytes,
+          call: { cancelled: false },
+          start,
+          drop() {},
+        });
     }
   }
   const perSecond = Math.min(limit.requestsPerSecond, limit.bytesPerSecond / bytes);
@@ -70,12 +77,13 @@ test("only a full queue rejects calls, and abandoned calls free their space", ()
     account: OWN_ACCOUNT,
     cost: 1,
     bytes: 1,
-    isAbandoned: false,
+    call: { cancelled: false },
     start() {},
     drop: () => void dropped.push(id),
   }));
-  for (const call of calls.slice(0, -1)) limiter.backlog.offer(call);
-  calls[0].isAbandoned = true;
-  limiter.backlog.offer(calls.at(-1)!);
+  const queued = calls.slice(0, -1).filter((call) => limiter.backlog.offer(call));
+  expect(queued).toHaveLength(THROTTLE_BACKLOG.length);
+  calls[0].call.cancelled = true;
+  expect(limiter.backlog.offer(calls.at(-1)!)).toBe(true);
   expect(dropped).toEqual([THROTTLE_BACKLOG.length, 0]);
 });

@@ -69,17 +69,19 @@ export class WriteGate {
     const { clock } = this;
     const arrivedMs = clock.now();
     // The follower has reported a timeout by then, and the write could overwrite a later one.
-    const isLate = (): boolean => clock.now() - arrivedMs >= REQUEST_TIMEOUT_MS;
+    const call = {
+      get cancelled() {
+        return clock.now() - arrivedMs >= REQUEST_TIMEOUT_MS;
+      },
+    };
     this.gate.enqueue({
       account,
       cost,
       bytes: cost,
-      get isAbandoned() {
-        return isLate();
-      },
+      call,
       // The message is lost, as it may be in the network, and its requests time out.
       drop: () => {
-        if (!isLate()) this.overloadLog.rejected(account, "log");
+        if (!call.cancelled) this.overloadLog.rejected(account, "log");
       },
       start: () => {
         if (this.released.push(message) === 1) clock.setNext(() => this.appendReleased());

@@ -22,9 +22,9 @@ interface QueuedCall {
 }
 
 export class CallQueue {
-  readonly calls = new Ring<QueuedCall>(4);
-  /** The urgent calls in the chunk that is being read, which overtake `calls`. */
-  urgent: QueuedCall[] = [];
+  private readonly calls = new Ring<QueuedCall>(4);
+  /** These overtake `calls`, but wait for the connection's turn like them. */
+  private readonly urgent = new Ring<QueuedCall>(2);
   /** The total size of the queued messages, and how many calls at the front have their own copy of theirs. */
   private bytes = 0;
   private owned = 0;
@@ -32,9 +32,6 @@ export class CallQueue {
   private callsInFlight = 0;
   private bytesInFlight = 0;
   private urgentInFlight = 0;
-
-  /** While true, the connection is not read and its flow-control window is not replenished. */
-  isFull = false;
 
   /** The connection's part of the memory of all requests, and of those in flight. */
   readonly memory: Holding;
@@ -45,9 +42,20 @@ export class CallQueue {
     this.inFlight = new Holding(group.inFlight, connection);
   }
 
-  /** Whether another call may be dispatched. It always may if none is in flight. */
-  get hasRoom(): boolean {
+  get length(): number {
+    return this.calls.length + this.urgent.length;
+  }
+
+  /** While true, the connection is not read and its flow-control window is not replenished. */
+  get isFull(): boolean {
+    return this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
+  }
+
+  /** Whether a call waits that may be dispatched. It always may if none is in flight. */
+  get hasNext(): boolean {
+    if (this.urgent.length > 0) return true;
     return (
+      this.calls.length > 0 &&
       this.callsInFlight < BUDGETS.callsInFlight &&
       this.bytesInFlight < BUDGETS.callBytesInFlight &&
       this.inFlight.admits(0)
@@ -56,44 +64,35 @@ export class CallQueue {
 
   /** Whether there is memory to queue the call. */
   accepts(call: QueuedCall): boolean {
-    return this.memory.admits(memoryOf(call)) || (call.method.isUrgent && this.mayOvertake(call));
+    return this.memory.admits(memoryOf(call)) || this.mayOvertake(call);
   }
 
   /** Drops the queued calls of a closed connection. */
   clear(): void {
-    while (this.calls.length > 0) this.shift();
+    while (this.length > 0) this.shift();
   }
 
   push(call: QueuedCall): void {
-    if (call.method.isUrgent && this.mayOvertake(call)) this.urgent.push(call);
-    else this.append(call);
+    this.bytes += call.messageBytes;
+    this.memory.add(memoryOf(call));
+    if (!this.mayOvertake(call)) return this.calls.push(call);
+    call.pending = copyBytes(call.pending!);
+    this.urgent.push(call);
   }
 
   /** Urgent calls have a small allowance of their own. Beyond it, they queue like any other call. */
-  private mayOvertake({ messageBytes }: QueuedCall): boolean {
-    if (messageBytes > BUDGETS.urgentCallBytes) return false;
+  private mayOvertake({ messageBytes, method }: QueuedCall): boolean {
+    if (!method.isUrgent || messageBytes > BUDGETS.urgentCallBytes) return false;
     return this.urgentInFlight + this.urgent.length < BUDGETS.urgentCalls;
   }
 
-  /** Puts a call at the end of the queue, even if it is urgent. */
-  append(call: QueuedCall): void {
-    this.calls.push(call);
-    this.bytes += call.messageBytes;
-    this.memory.add(memoryOf(call));
-    this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
-  }
-
-  /** Removes and returns the next call that has not been cancelled. */
+  /** Removes the next call, which must exist, and returns it unless it has been cancelled. */
   shift(): QueuedCall | undefined {
-    for (;;) {
-      const call = this.calls.shift();
-      if (call === undefined) return undefined;
-      if (this.owned > 0) this.owned--;
-      this.bytes -= call.messageBytes;
-      this.memory.add(-memoryOf(call));
-      this.isFull = this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
-      if (call.pending !== undefined && !call.ended) return call;
-    }
+    if (this.urgent.length === 0 && this.owned > 0) this.owned--;
+    const call = this.urgent.shift() ?? this.calls.shift()!;
+    this.bytes -= call.messageBytes;
+    this.memory.add(-memoryOf(call));
+    return call.pending !== undefined && !call.ended ? call : undefined;
   }
 
   /**

@@ -245,6 +245,26 @@ test("an urgent call overtakes the calls that wait on its connection", async () 
   expect(held.length).toBeLessThanOrEqual(BUDGETS.callsInFlight);
 });
 
+test("a flood of urgent calls on many connections takes turns with another client", async () => {
+  server.register("t.S", "Status", "unary", (rpc, bytes) => {
+    costly++;
+    clock.work(20);
+    rpc.reply(bytes);
+  }).isUrgent = true;
+  let servedBefore = Number.NaN;
+  server.register("t.S", "Light", "unary", (rpc, bytes) => {
+    servedBefore = costly;
+    rpc.reply(bytes);
+  });
+  const light = await openAs("light");
+  const greedy = await Promise.all(Array.from({ length: 10 }, open));
+  for (const client of greedy) client.send(all(10, (stream) => call(stream, "x", "/t.S/Status")));
+  light.send(call(3, "x", "/t.S/Light"));
+  expect(await answered(light, 3)).toBe(true);
+  expect(servedBefore).toBeLessThan(10);
+  await expect.poll(() => costly).toBe(100);
+});
+
 test("large messages in progress are bounded by their total size", async () => {
   const client = await open();
   client.send(all(1_000, (stream) => call(stream, Buffer.alloc(16_000), "/t.S/Hold")));

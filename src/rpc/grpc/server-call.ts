@@ -534,7 +534,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
       const { queue } = this.owner;
       this.isInFlight = false;
       queue.countInFlight(-1, this);
-      if (queue.calls.length > 0) this.owner.awaitTurn();
+      if (queue.length > 0) this.owner.awaitTurn();
     }
     const { stats, timer } = this.method;
     stats.handled[code]++;

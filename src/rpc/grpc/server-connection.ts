@@ -276,23 +276,11 @@ export class ServerConnection extends Http2Connection {
     if (this.opening.length > 0) this.beginStreams();
     const { inbox, queue } = this;
     inbox.onChunkEnd();
-    if (queue.urgent.length > 0) this.dispatchUrgent();
-    if (queue.calls.length + inbox.length === 0) return;
+    if (queue.length + inbox.length === 0) return;
     // After a large chunk there is more to read, and resets of these calls may be in it.
     if (this.chunkBytes >= BUDGETS.largeChunkBytes) this.awaitTurn();
     else if (!this.awaitsTurn) this.group.dispatcher.serveOnArrival(this);
-    if (queue.calls.length > 0) queue.ownMessages();
-  }
-
-  private dispatchUrgent(): void {
-    const { queue } = this;
-    const calls = queue.urgent;
-    queue.urgent = [];
-    for (const call of calls) {
-      if (call.pending === undefined || call.ended) continue;
-      if (this.sender.queuedBytes > BUDGETS.parkCallsBytes) queue.append(call);
-      else call.dispatch();
-    }
+    queue.ownMessages();
   }
 
   private beginStreams(): void {
@@ -316,8 +304,8 @@ export class ServerConnection extends Http2Connection {
     for (let nowMs = beginMs; this.awaitsTurn; ) {
       // Calls wait while the connection has too much unread output or too many calls in flight, and while
       // reading is paused, because their resets may not have been read yet.
-      const mayCall = sender.queuedBytes <= BUDGETS.parkCallsBytes && queue.hasRoom && !this.restsFromReading;
-      this.awaitsTurn = !this.stopped && (inbox.length > 0 || (mayCall && queue.calls.length > 0));
+      const mayCall = sender.queuedBytes <= BUDGETS.parkCallsBytes && !this.restsFromReading;
+      this.awaitsTurn = !this.stopped && (inbox.length > 0 || (mayCall && queue.hasNext));
       if (!this.awaitsTurn || nowMs >= endMs) break;
       if (inbox.length > 0) {
         inbox.deliverNext();
@@ -336,7 +324,7 @@ export class ServerConnection extends Http2Connection {
   }
 
   protected override onReadingAgain(): void {
-    if (this.queue.calls.length > 0) this.awaitTurn();
+    if (this.queue.length > 0) this.awaitTurn();
   }
 
   /**
@@ -435,7 +423,7 @@ export class ServerConnection extends Http2Connection {
       return this.cut("socket-stalled", "the peer does not read");
     this.queueWatch.sample(sender.queuedBytes, sender.bytesSent, second);
     // Queued calls may be waiting for capacity that other connections have freed in the meantime.
-    if (this.queue.calls.length > 0) this.awaitTurn();
+    if (this.queue.length > 0) this.awaitTurn();
     if (this.drain === DRAIN_ANNOUNCED && second - this.drainAnnouncedAt > sweeps(BUDGETS.drainPingMs)) {
       this.decideDrain();
       if (this.stopped) return;

@@ -126,9 +126,7 @@ export class Admission {
       // The connections of a throttled client take turns after every call.
       cost: QUANTUM,
       bytes: message.length,
-      get isAbandoned() {
-        return call.cancelled;
-      },
+      call,
       start: () => late.onReady(),
       drop: () => {
         if (!call.cancelled) this.throttling.rejected++;

@@ -20,6 +20,7 @@ import {
 import type { CallObserver } from "#rpc";
 import { AlarmType, type State } from "#state";
 import type { BackendView } from "#storage";
+import { accountOf } from "../clients/session.js";
 import {
   HASHES_AT_ONCE,
   SNAPSHOT_TURN_BLOBS,
@@ -166,7 +167,7 @@ export class MaintenanceService {
     const began = clock.now();
     // Older clients assume that the header's revision is the one that was hashed, so it is read beforehand.
     const { currentRevision } = this.state.store;
-    replyAfter(call, hashKv(Number(request.revision), call), (found) => {
+    replyAfter(call, hashKv(Number(request.revision), call, accountOf(call)), (found) => {
       statistics.hashRevision.observe((clock.now() - began) / 1000);
       const { hash, compactRevision, revision } = found;
       const body = messageBytes(rpcpb.HashKVResponseSchema, {

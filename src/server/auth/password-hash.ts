@@ -131,29 +131,17 @@ export class PasswordHasher {
     this.bcrypt ??= loadBcrypt();
     const { bcrypt } = this;
     if (bcrypt === undefined) return ErrNoBcrypt;
-    if (!this.threads.tryEnter(claimant.account, QUANTUM) && !(await this.waitForThread(claimant)))
-      return claimant.rejection();
+    const { account, call } = claimant;
+    const hasThread = await new Promise((resolve) => {
+      const [start, drop] = [() => resolve(true), () => resolve(false)];
+      this.threads.admit({ account, call, cost: QUANTUM, bytes: 0, start, drop });
+    });
+    if (!hasThread) return claimant.rejection();
     try {
       return await work(bcrypt);
     } finally {
       this.threads.leave(QUANTUM);
     }
-  }
-
-  /** Resolves with false if the request is dropped from the queue. */
-  private waitForThread({ account, call }: Claimant): Promise<boolean> {
-    return new Promise((resolve) =>
-      this.threads.enqueue({
-        account,
-        cost: QUANTUM,
-        bytes: 0,
-        get isAbandoned() {
-          return call.cancelled;
-        },
-        start: () => resolve(true),
-        drop: () => resolve(false),
-      }),
-    );
   }
 
   /** A well-formed hash of no known password. */

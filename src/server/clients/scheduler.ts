@@ -62,7 +62,6 @@ export class Scheduler {
   ): void {
     bindToCall(waiter, call);
     this.reads.company.noteBystander();
-    if (isMaintenance(operation)) return this.replica.propose(operation, body, waiter, caller);
     const write = new Write(this, call, operation, body, waiter, caller, costOf(body.length) + workCost);
     if (this.writes.tryEnter(write.account, write.cost)) return write.start();
     write.keepBody();
@@ -73,9 +72,7 @@ export class Scheduler {
   read(call: Call, waiter: ReadWaiter, cost: number): void {
     this.writes.company.noteBystander();
     if (this.replica.readableNow) return this.replica.read(waiter);
-    const read = new Read(this, call, waiter, cost);
-    if (this.reads.tryEnter(read.account, cost)) read.start();
-    else this.reads.enqueue(read);
+    this.reads.admit(new Read(this, call, waiter, cost));
   }
 
   onTick(nowMs: number): void {
@@ -103,11 +100,8 @@ export class Scheduler {
   }
 }
 
-function isMaintenance(operation: LogOperation): boolean {
-  return operation === Operation.Alarm || operation === Operation.Compaction;
-}
-
 class Write extends Waiter implements Work {
+  readonly account: Account;
   readonly bytes: number;
   private enteredMs = 0;
 
@@ -121,16 +115,9 @@ class Write extends Waiter implements Work {
     readonly cost: number,
   ) {
     super();
+    this.account = accountOf(call);
     this.bytes = body.length;
     this.requiresLeader = waiter.requiresLeader;
-  }
-
-  get account(): Account {
-    return accountOf(this.call);
-  }
-
-  get isAbandoned(): boolean {
-    return this.call.cancelled;
   }
 
   /** A login may be proposed more than once, so the status of its call is audited instead of its entry. */
@@ -180,25 +167,19 @@ class Write extends Waiter implements Work {
 }
 
 class Read extends ReadWaiter implements Work {
+  readonly account: Account;
   readonly bytes = 0;
   private enteredMs = 0;
 
   constructor(
     private readonly scheduler: Scheduler,
-    private readonly call: Call,
+    readonly call: Call,
     private readonly waiter: ReadWaiter,
     readonly cost: number,
   ) {
     super();
+    this.account = accountOf(call);
     this.requiresLeader = waiter.requiresLeader;
-  }
-
-  get account(): Account {
-    return accountOf(this.call);
-  }
-
-  get isAbandoned(): boolean {
-    return this.call.cancelled;
   }
 
   start(): void {

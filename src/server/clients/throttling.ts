@@ -66,8 +66,7 @@ export class Throttling {
 
   /** Starts the call when the limit allows it, unless it is cancelled by then or the backlog is full. */
   delay(limiter: RateLimiter, call: Work): void {
-    this.delayed++;
-    limiter.backlog.offer(call);
+    if (limiter.backlog.offer(call)) this.delayed++;
     if (!this.timers.has(limiter)) this.schedule(limiter);
   }
 

@@ -46,14 +46,10 @@ class MessageReply extends RangeReply implements Work {
   /** @param request may be a view of the client's message: the first step copies it */
   constructor(
     ranges: Ranges,
-    private readonly call: UnaryCall,
+    readonly call: UnaryCall,
     request: RangeRequest,
   ) {
     super(ranges, call, request, RANGE_SLICE_BYTES);
-  }
-
-  get isAbandoned(): boolean {
-    return this.call.cancelled;
   }
 
   start(): void {
