@@ -1,11 +1,12 @@
 #!/usr/bin/env node
 // Fails the build when the manual has gone stale in a way that a script can see: a relative link in a
-// Markdown file or in an alert leads to no file or heading, or docs/troubleshooting.md lists an error text
-// that the source does not contain.
+// Markdown file or in an alert leads to no file or heading, a page names a test suite that does not exist, or
+// docs/troubleshooting.md lists an error text that the source does not contain.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { SUITES } from "./suites.mjs";
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), "..");
 const DIRECTORIES = ["docs", "src", "tools", "contrib", "examples"];
@@ -51,6 +52,12 @@ function unknownErrorTexts(sourceFiles) {
     .map((text) => `${TROUBLESHOOTING}: no file in src/ contains the error text "${text}"`);
 }
 
+function unknownSuites(file) {
+  return captures(read(file), /npm run suite ([a-z][a-z-]*)/g)
+    .filter((name) => !Object.hasOwn(SUITES, name))
+    .map((name) => `${file}: scripts/suites.mjs has no suite ${name}`);
+}
+
 const files = [
   ...readdirSync(root),
   ...DIRECTORIES.flatMap((directory) =>
@@ -60,6 +67,7 @@ const files = [
 const pages = files.filter((file) => file.endsWith(".md"));
 const problems = [
   ...pages.flatMap((page) => brokenLinks(page, captures(proseOf(page), /\]\(([^)\s]+)\)/g))),
+  ...[...pages, ".ci/run"].flatMap(unknownSuites),
   ...brokenLinks(ALERTS, captures(read(ALERTS), /^ +guide: (\S+)$/gm), "."),
   ...unknownErrorTexts(files.filter((file) => /^src\/.*(?<!\.test)\.ts$/.test(file))),
 ];

@@ -4,7 +4,7 @@
 //
 // The decoders accept what every etcd release writes. The encoders write the fields in order of their
 // numbers, and write scalar fields even if they are zero, because etcd up to 3.6 does so and Go's log tools
-// compare bytes. Entry and RaftMessage are on the hot path of every write (`npm run bench:raft`).
+// compare bytes. Entry and RaftMessage are on the hot path of every write (`node tools/bench-raft.mjs`).
 
 import { EMPTY_BYTES, varintSize, WireError, WireReader, WireWriter } from "#base";
 

@@ -3,7 +3,7 @@
 // go. Their events and the hash of all keys are compared periodically. The first differences are printed with
 // the seed that reproduces them.
 //
-//   npm run test:differential -- --seed 7 --ops 100000        (see run.mjs)
+//   npm run suite differential -- --seed 7 --ops 100000        (see run.mjs)
 //
 // DIFF_SIDES=reference,reference compares the reference with itself: a check of this test.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:differential -- --seed 7 --ops 100000 [--sides reference,process]
+// npm run suite differential -- --seed 7 --ops 100000 [--sides reference,process]
 
 import { runSeeded } from "../../support/run-seeded.mjs";
 

@@ -4,7 +4,7 @@
 //
 // CI runs one seed, and restores every fifth of its 100 revisions. This restores all of them:
 //
-//   ARCHIVE_SEEDS=20 npm run test:archive
+//   ARCHIVE_SEEDS=20 npm run suite archive
 
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

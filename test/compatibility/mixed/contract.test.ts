@@ -1,5 +1,5 @@
 // Runs the contract against every member of a cluster of three, because a follower must respond like the
-// leader. MIXED_KINDS selects the members, as in `MIXED_KINDS=reference,process,process npm run test:mixed`.
+// leader. MIXED_KINDS selects the members, as in `MIXED_KINDS=reference,process,process npm run suite mixed`.
 // MIXED_DEAD=1 kills the first member beforehand, and tests the others.
 
 import { afterAll, beforeAll } from "vitest";

@@ -2,7 +2,7 @@
 // or deny it with the same message. In between, users and roles are changed at random members, and must read
 // the same on all of them.
 //
-//   MIXED_SEED=7 MIXED_DECISIONS=10000 npm run test:mixed -- decisions
+//   MIXED_SEED=7 MIXED_DECISIONS=10000 npm run suite mixed -- decisions
 
 import { create, type DescMethodUnary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -3,7 +3,7 @@
 // user who may touch only some keys. Then the Go member receives such requests. After each one, both members
 // must hold the same state.
 //
-//   REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.6) TEST_CASES=20 npm run test:mixed -- encodings
+//   REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.6) TEST_CASES=20 npm run suite mixed -- encodings
 
 import { type DescMessage, type DescMethodUnary, fromBinary, toJsonString } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -1,7 +1,7 @@
 // Writes of every kind while the leader hands over, is killed, and a member is replaced by one with an empty
 // directory. In the end `etcdctl endpoint hashkv --cluster` prints the same hash for all members.
 //
-//   HASHKV_OPS=100000 HASHKV_SEED=7 npm run test:mixed -- hashkv
+//   HASHKV_OPS=100000 HASHKV_SEED=7 npm run suite mixed -- hashkv
 
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -2,7 +2,7 @@
 // crash, the next start must have the whole state. The snapshot comes from an etcd-ts member and from a Go
 // member.
 //
-//   INSTALL_STEPS=all npm run test:mixed -- install-crash      every step; otherwise each third
+//   INSTALL_STEPS=all npm run suite mixed -- install-crash      every step; otherwise each third
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

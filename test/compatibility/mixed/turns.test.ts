@@ -1,7 +1,7 @@
 // Tests that etcd 3.7 and etcd-ts can take turns on the same data directories while clients write. The files
 // have etcd's own formats, so nothing is converted.
 //
-//   REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.7) TURNS=100 npm run test:mixed -- turns
+//   REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.7) TURNS=100 npm run suite mixed -- turns
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -1,7 +1,7 @@
 // Runs the client tests and examples of every release against today's built package:
 //
-//   npm run test:released-clients                         # all releases
-//   npm run test:released-clients -- --project fafbd25b   # one
+//   npm run suite released-clients                         # all releases
+//   npm run suite released-clients -- --project fafbd25b   # one
 //
 // Each release's tests come from the git history, and are unpacked into a directory whose package.json, bin
 // and dist are today's. A test that imports a public module gets today's build. Modules that were never

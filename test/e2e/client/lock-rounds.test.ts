@@ -1,5 +1,5 @@
-// Many kinds of clients compete for one lock, on our member and on the reference's. `npm run test:world --
-// --only locks` is the long run.
+// Many kinds of clients compete for one lock, on our member and on the reference's. The long run is
+// `npm run suite applications -- --only locks`.
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { have, newMember, type ProcessMember, selectedTargets } from "../../support/index.js";

@@ -1,7 +1,7 @@
 // A trial beside three members of the Go etcd with TLS and RBAC, for TRIAL_ENTRIES entries of every kind
 // (default: a million), while members are restarted, killed and defragmented and the leader changes.
 //
-//   REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.7) TRIAL_SEED=7 npm run test:trial -- million
+//   REFERENCE_ETCD_BIN=$(scripts/reference-etcd-3.7) TRIAL_SEED=7 npm run suite trial -- million
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// npm run test:world -- [--only kubernetes|patroni|...]: other people's software on this etcd. Each folder
-// here is one of them.
+// npm run suite applications -- [--only kubernetes|patroni|...]: other people's software on this etcd. Each
+// folder here is one of them.
 
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

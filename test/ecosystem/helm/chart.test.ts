@@ -1,4 +1,4 @@
-// What can be checked of the Helm chart without a cluster. `npm run test:helm` runs it in one.
+// What can be checked of the Helm chart without a cluster. `npm run suite helm` runs it in one.
 
 import { execFile } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,5 +1,6 @@
-// `npm run test:helm`, which run.mjs starts in namespaces of its own. This process starts the control plane, and
-// stands in for everything that runs on the nodes: the kubelet, the pod network, DNS and the volume provisioner.
+// `npm run suite helm`, which run.mjs starts in namespaces of its own. This process starts the control plane,
+// and stands in for everything that runs on the nodes: the kubelet, the pod network, DNS and the volume
+// provisioner.
 
 import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";

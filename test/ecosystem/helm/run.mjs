@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:helm [-- OPTIONS] [SCENARIO...]
+// npm run suite helm [-- OPTIONS] [SCENARIO...]
 //
 // Runs the commands of docs/helm.md against a real control plane, under writes. Needs root on Linux, the Go etcd
 // (REFERENCE_ETCD_BIN), scripts/kubernetes and scripts/helm.

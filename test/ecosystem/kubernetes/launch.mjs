@@ -22,7 +22,7 @@ export function fail(message) {
  * @param input its entry points by name. `main` is started, and gets `options` and its directory as JSON.
  */
 export async function launch(name, input, options) {
-  if (process.platform !== "linux" || process.getuid() !== 0) fail(`run test:${name} as root on Linux`);
+  if (process.platform !== "linux" || process.getuid() !== 0) fail(`run the suite ${name} as root on Linux`);
   if (!existsSync(options.archive))
     fail(`${options.archive} is missing: npm run release -- linux-${process.arch}`);
 

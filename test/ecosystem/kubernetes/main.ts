@@ -1,6 +1,6 @@
-// The scenario of `npm run test:kubernetes`, which run.mjs starts in namespaces of its own. A kubeadm cluster goes
-// from the Go etcd to our image, is upgraded and restored, and goes back. The version of the Go etcd decides which
-// of the guide's ways back is taken.
+// The scenario of `npm run suite kubernetes`, which run.mjs starts in namespaces of its own. A kubeadm
+// cluster goes from the Go etcd to our image, is upgraded and restored, and goes back. The version of the Go
+// etcd decides which of the guide's ways back is taken.
 
 import { execFileSync } from "node:child_process";
 import { join, resolve } from "node:path";

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:kubernetes [-- OPTIONS]
+// npm run suite kubernetes [-- OPTIONS]
 //
 // Runs the commands of docs/kubernetes.md on a kubeadm cluster of three nodes, under writes through the API
 // server. Needs root on Linux, the Go etcd (REFERENCE_ETCD_BIN) and Kubernetes (scripts/kubernetes, or KUBE_BIN).

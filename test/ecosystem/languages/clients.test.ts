@@ -1,5 +1,5 @@
 // Runs official and well-known clients in other languages against etcd-ts and the Go etcd (`npm run
-// test:clients`): put, get, transaction, watch, lease, and a lock if the client has one. Each client is
+// suite languages`): put, get, transaction, watch, lease, and a lock if the client has one. Each client is
 // installed from its package registry, and build caches stay in the languages' usual directories.
 
 import { execFileSync } from "node:child_process";

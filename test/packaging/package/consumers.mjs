@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:package [-- NAME...]: the package as projects use it. Packs this checkout, installs the file
+// npm run suite package [-- NAME...]: the package as projects use it. Packs this checkout, installs the file
 // beside the tools of Node projects into an empty folder, and runs each kind of program there: one row per
 // kind, exit code 1 if one fails. A runtime that npm has no binary of for this platform is left out, and the
 // row says so.

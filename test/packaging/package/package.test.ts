@@ -30,7 +30,7 @@ const PROGRAM = `
 let folder: string;
 let user: string;
 
-/** Packs what is built. `npm run test:package` also has npm build it. */
+/** Packs what is built. `npm run suite package` also has npm build it. */
 function pack(): string {
   const copy = join(folder, "copy");
   cpSync(ROOT, copy, {

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:release: installs each file of release/ where there is no Node, and runs it. As root, on
+// npm run suite release: installs each file of release/ where there is no Node, and runs it. As root, on
 // Debian with debootstrap, qemu-user-static, libstdc++6-arm64-cross and libatomic1-arm64-cross.
 //
 // The Debian package goes into an empty Debian root; three members with TLS start there, one is killed, and

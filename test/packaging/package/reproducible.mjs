@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// npm run test:reproducible [-- SYSTEM...]: builds the current commit in two fresh clones, whose paths, umasks,
-// time zones and locales differ, and compares the checksums of all release files.
+// npm run suite reproducible [-- SYSTEM...]: builds the current commit in two fresh clones, whose paths,
+// umasks, time zones and locales differ, and compares the checksums of all release files.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";

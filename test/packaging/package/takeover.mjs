@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:takeover: the Debian package of release/ takes the place of Debian 12's own etcd-server, with
+// npm run suite takeover: the Debian package of release/ takes the place of Debian 12's own etcd-server, with
 // its data, and gives it back. As root, on Debian with debootstrap.
 //
 // No systemd runs there. The test starts what the installed unit names, with its environment and as its user.

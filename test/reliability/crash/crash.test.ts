@@ -1,7 +1,7 @@
 // Kills a single member under load at random moments, sometimes during startup or with SIGTERM. The
 // simulation's checkers then verify what its clients have seen.
 //
-//   npm run test:crash -- --cycles 200 --seed 7        (see run.mjs)
+//   npm run suite crash -- --cycles 200 --seed 7        (see run.mjs)
 //
 // The seed decides the load and the moments of the kills; what the kill hits depends on the machine, so a
 // seed that failed need not fail again. CRASH_TARGET=reference runs the same against the reference: a check

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:crash -- --cycles 200 --seed 7 [--target process]
+// npm run suite crash -- --cycles 200 --seed 7 [--target process]
 //
 // Kills a member under load at random moments, sometimes while it starts. After each restart every
 // acknowledged write is there, nothing is there that was not sent, revisions did not go back, and leases live

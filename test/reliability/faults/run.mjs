@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:faults -- --runs 300 --seed 7 --parallel 3 [--target reference]
+// npm run suite faults -- --runs 300 --seed 7 --parallel 3 [--target reference]
 //
 // Clusters of 3 and 5 processes, with 8 clients that read and write and 8 that watch. Members are killed,
 // paused, replaced, partitioned by a proxy, or left behind until they need a database snapshot; the quorum is

@@ -1,7 +1,7 @@
 // Floods a real member that runs in a memory cgroup. After each flood, the member must be alive and serve a
 // write and a read, and every error that the flood got must be one that clients retry. It needs root.
 //
-//   npm run test:memory -- [--limit-mib 256] [--seconds 8] [--only largePuts,largeLists] [--etcd FILE]
+//   npm run suite memory -- [--limit-mib 256] [--seconds 8] [--only largePuts,largeLists] [--etcd FILE]
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

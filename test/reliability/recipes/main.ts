@@ -73,7 +73,7 @@ async function runModel(name: string, first: number, last: number, isVerbose: bo
   );
   for (const [kind, seeds] of seedsByViolation) {
     console.log(`  FAILED: ${kind} (${seeds.length} seeds: ${seeds.slice(0, 5).join(", ")})`);
-    console.log(`    npm run test:recipes -- --models ${name} --seeds ${seeds[0]}-${seeds[0]} --trace`);
+    console.log(`    npm run suite recipes -- --models ${name} --seeds ${seeds[0]}-${seeds[0]} --trace`);
   }
   return failures;
 }

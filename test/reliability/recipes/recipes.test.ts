@@ -1,4 +1,4 @@
-// A few seeds of every model. `npm run test:recipes` runs more.
+// A few seeds of every model. `npm run suite recipes` runs more.
 
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";

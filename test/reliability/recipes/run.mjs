@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:recipes -- --seeds 1-5000 [--models queue,lock] [--trace] [--library FILE]
+// npm run suite recipes -- --seeds 1-5000 [--models queue,lock] [--trace] [--library FILE]
 //
 // Runs the model-based tests of the client's recipes on a virtual clock.
 //

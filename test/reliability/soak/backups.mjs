@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:backups -- --minutes 60 [--interval SECONDS] [--rate N] [--seed N] [--dir FOLDER] [--keep]
+// npm run suite backups -- --minutes 60 [--interval SECONDS] [--rate N] [--seed N] [--dir FOLDER] [--keep]
 //
 // Three members save scheduled backups into one directory while clients write. The members are killed in
 // turn, every second time while a backup is being written. The run fails on any of these:

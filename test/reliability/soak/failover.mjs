@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:failover -- --rounds 50 [--seed N] [--ttl SECONDS]
+// npm run suite failover -- --rounds 50 [--seed N] [--ttl SECONDS]
 //
 // Programs hold locks, leases and registrations while the leader of their cluster is cut off, frozen or
 // killed, again and again, at another moment between two renewals each time. Another member leads soon and

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:queue -- --jobs 10000 --faults 50 [--seed N]
+// npm run suite queue -- --jobs 10000 --faults 50 [--seed N]
 //
 // Four workers do jobs on three members, while workers and members are killed, frozen and cut off, one fault
 // after the other. What makes it fail: a job that is lost, one that is completed twice although it was added

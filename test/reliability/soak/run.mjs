@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:soak -- --minutes 30 [--keys N] [--value-bytes N] [--retention 30s] [--seed N]
+// npm run suite soak -- --minutes 30 [--keys N] [--value-bytes N] [--retention 30s] [--seed N]
 //                      [--dir FOLDER] [--keep]
 //
 // Runs one member at full write rate, with puts and deletes of random keys. It compacts automatically, and

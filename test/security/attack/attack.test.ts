@@ -2,11 +2,11 @@
 // not exit or lose its leadership, the honest client must be served, attackers must be disconnected, and
 // memory must be released afterwards.
 //
-//   npm run test:attack                          all, full size
-//   npm run test:attack -- --size short          the same in about a minute
-//   npm run test:attack -- --only put-flood      one, or several with commas
-//   npm run test:attack -- --port tls            over TLS
-//   npm run test:attack -- --members 3           on the leader of a cluster of three
+//   npm run suite attack                          all, full size
+//   npm run suite attack -- --size short          the same in about a minute
+//   npm run suite attack -- --only put-flood      one, or several with commas
+//   npm run suite attack -- --port tls            over TLS
+//   npm run suite attack -- --members 3           on the leader of a cluster of three
 //
 // How long things take is printed beside its limit, and not judged: that depends on the machine.
 

@@ -1,4 +1,4 @@
-// The table of all attacks that `npm run test:attack` runs, by name.
+// The table of all attacks that `npm run suite attack` runs, by name.
 
 import { idleConnections, unfinishedHandshakes } from "./connections.js";
 import {

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// npm run test:attack -- [--size short] [--only NAME,NAME] [--port tls] [--members 3]
+// npm run suite attack -- [--size short] [--only NAME,NAME] [--port tls] [--members 3]
 //
 // Runs the attacks of attacks.ts against one member, or the leader of three, one after another. Beside them
 // an honest client makes 200 requests a second. `--size short` takes about a minute; `--port tls` puts

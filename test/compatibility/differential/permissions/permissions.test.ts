@@ -2,7 +2,7 @@
 // kind of user, on etcd-ts and on the Go etcd. Both must permit it, or deny it with the same message. A new
 // method fails this test until requests.ts has a request for it.
 //
-// `npm test` asks every 10th cell, `npm run test:permissions` all of them.
+// `npm test` asks every 10th cell, `npm run suite permissions` all of them.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

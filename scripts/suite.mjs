@@ -1,0 +1,36 @@
+#!/usr/bin/env node
+// Runs one of the test suites of suites.mjs, or lists them.
+//
+// usage: npm run suite [NAME [-- [--short] [OPTIONS]]]
+//
+// The header comment of a suite's runner lists its options. Those of a vitest command select tests.
+
+import { spawnSync } from "node:child_process";
+import { resolve } from "node:path";
+import { SUITES } from "./suites.mjs";
+
+function list() {
+  console.log("usage: npm run suite NAME [-- OPTIONS]");
+  for (const [name, { shows, needs, takes, ci }] of Object.entries(SUITES))
+    console.log(`\n${name}\n  ${shows}\n  needs: ${needs}\n  takes: ${takes}\n  in CI: ${ci}`);
+}
+
+function reject(message) {
+  console.error(`suite: ${message}`);
+  process.exit(2);
+}
+
+function run(name, options) {
+  if (!Object.hasOwn(SUITES, name))
+    reject(`there is no suite ${JSON.stringify(name)}. The suites are: ${Object.keys(SUITES).join(", ")}`);
+  const { prepare = "node scripts/build.mjs", command, short } = SUITES[name];
+  if (options.includes("--short") && short === undefined) reject(`${name} has no short form`);
+  const words = options.flatMap((word) => (word === "--short" ? short.split(" ") : word));
+  const script = ["node scripts/setup.mjs", prepare, `${command} "$@"`].filter(Boolean).join(" && ");
+  const cwd = resolve(import.meta.dirname, "..");
+  process.exitCode = spawnSync("sh", ["-c", script, name, ...words], { cwd, stdio: "inherit" }).status ?? 1;
+}
+
+const [name, ...options] = process.argv.slice(2);
+if (name === undefined || name === "--help") list();
+else run(name, options);
