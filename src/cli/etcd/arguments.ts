@@ -131,6 +131,7 @@ function configure(
   try {
     if (file !== "") applyFile(new ConfigFile(file, readFile), values, flags, notices);
     else if (!applyVariables(values, flags, env, notices)) return { kind: "fatal", notices };
+    if (file === "") notices.push(...[...given.replacedLists].map(repetitionWarning));
     for (const fields of translateOldFlags(values))
       notices.push(warning("flag of an earlier etcd release", { ...fields }));
     const config = configOf(values, file !== "");
@@ -286,6 +287,13 @@ function warnings(values: FlagValues, config: EtcdConfig): Notice[] {
     );
   }
   return list;
+}
+
+/** The lists are not joined, because units and charts override a flag by repeating it, as etcd allows. */
+function repetitionWarning(flag: string): Notice {
+  return warning(`--${flag} is given more than once, and its earlier values are ignored`, {
+    remedy: "to use all of them, give the flag once, with commas between the values",
+  });
 }
 
 function fileNotice(path: string): Notice {

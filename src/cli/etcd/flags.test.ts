@@ -34,6 +34,19 @@ const WITHOUT_SETTING = [
   ...["backend-bbolt-freelist-type", "discovery-fallback", "v2-deprecation"],
 ];
 
+test.each([
+  ["--backup-recipients=age1a --backup-recipients=age1b", ["--backup-recipients"]],
+  ["--audit-log-read-prefixes=/a/ --audit-log-read-prefixes=/b/", ["--audit-log-read-prefixes"]],
+  ["--audit-log-read-prefixes=/a/ --audit-log-read-prefixes=/b/,/a/", []],
+  ["--name=a --name=b", []],
+])("%s warns about the lost entries of %j", (line, flags) => {
+  const parsed = parseArguments(["--audit-log=-", ...line.split(" ")], {}, "0");
+  const messages = "notices" in parsed ? parsed.notices.map(({ message }) => message) : undefined;
+  expect(messages?.filter((message) => message.includes("more than once"))).toEqual(
+    flags.map((flag) => expect.stringContaining(flag)),
+  );
+});
+
 describe("the table of flags", () => {
   test("has each of etcd's flags once, and its own", () => {
     const names = ETCD_FLAGS.map((flag) => flag.name);
@@ -140,6 +153,7 @@ const INTRODUCTION = `# Configuration of \`etcd\`
 Names and meanings are those of etcd 3.7.
 
 - **Flags**: \`--name value\` or \`--name=value\`. Boolean flags need the \`=\`: \`--pre-vote=false\`. Durations look like \`100ms\`, \`5s\` or \`1h30m\`.
+  A list has commas between its entries. If a flag is repeated, only the last one counts, and for a list the member logs a warning.
 - **Environment**: \`--${EXAMPLE.name}\` is \`${envName("ETCD", EXAMPLE)}\`. Different values for both are rejected. An empty variable counts as none.
 - **File**: with \`--config-file FILE\` everything else is ignored. The file is YAML or JSON. Its keys are the names of the flags, or those in
   parentheses. Durations are whole nanoseconds, URLs are text with commas, lists are YAML lists.

@@ -106,6 +106,8 @@ export function envName(prefix: string, flag: Flag): string {
  * throws.
  */
 export class FlagValues {
+  /** The list flags that have lost entries, because a repetition of the flag has replaced them. */
+  readonly replacedLists = new Set<string>();
   private readonly rows = new Map<string, Flag>();
   private readonly values = new Map<string, FlagValue>();
   private readonly given = new Set<string>();

@@ -46,10 +46,22 @@ export function readNamed(
 export function assign(values: FlagValues, flag: Flag, text: string, syntax: FlagSyntax): void {
   try {
     const value = parseValue(flag, text);
-    const isMore = syntax.joinsLists && values.has(flag.name) && Array.isArray(value);
-    values.set(flag.name, isMore ? [...values.list(flag.name), ...value] : value);
+    const isRepeated = values.has(flag.name) && Array.isArray(value);
+    values.set(flag.name, isRepeated ? repeatedList(values, flag, value, syntax) : value);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     throw new FlagError(syntax.invalid(flag, text, error));
   }
+}
+
+function repeatedList(
+  values: FlagValues,
+  { name }: Flag,
+  later: readonly string[],
+  syntax: FlagSyntax,
+): readonly string[] {
+  const earlier = values.list(name);
+  if (syntax.joinsLists) return [...earlier, ...later];
+  if (earlier.some((entry) => !later.includes(entry))) values.replacedLists.add(name);
+  return later;
 }
