@@ -119,6 +119,22 @@ describe.each([
   });
 });
 
+test("does not compress a rotated file that still receives lines", async () => {
+  const rotation = { ...ROTATION, compresses: true };
+  const file = new FileWriter(path, { rotation, isAudit: false, warn: () => {} });
+  runSync(file.open());
+  fail("open", "EMFILE");
+  for (const line of ["a\n", "b\n"]) {
+    runSync(file.prepare(line.length));
+    runSync(file.append(utf8(line)));
+  }
+  vi.restoreAllMocks();
+  await file.rotated?.tidying;
+  runSync(file.append(utf8("c\n")));
+  runSync(file.close());
+  expect(contents()).toEqual(["a\nb\nc\n"]);
+});
+
 test("waits for the reader of a full pipe, and loses nothing", async () => {
   execFileSync("mkfifo", [path]);
   const reader = await fs.promises.open(path, "r+");

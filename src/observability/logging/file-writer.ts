@@ -40,8 +40,6 @@ export class FileWriter {
   private isTorn = false;
   /** False for a file system that does not count links, and for a file whose deletion was reported. */
   private wasLinked = false;
-  /** The new name of the open file, if it was rotated and its successor is not open yet. */
-  private renamed: string | undefined;
   /** The actions that failed at their last attempt, and were reported then. */
   private readonly failing = new Set<string>();
 
@@ -69,6 +67,7 @@ export class FileWriter {
     }
     this.fd = fd;
     if (previous >= 0) yield* call("close", previous);
+    this.rotated?.tidy();
   }
 
   /**
@@ -146,14 +145,8 @@ export class FileWriter {
   }
 
   private *rotate(): Steps {
-    const renamed = this.rotated!.nextPath();
-    try {
-      yield* call("rename", this.path, renamed);
-      this.renamed = renamed;
-    } catch (error) {
-      // Another process may have renamed the file.
-      if (errorCode(error) !== "ENOENT") throw error;
-    }
+    // Another process may have renamed the file.
+    yield* unless(["ENOENT"], call("rename", this.path, this.rotated!.nextPath()));
     this.mustReopen = true;
   }
 
@@ -166,8 +159,6 @@ export class FileWriter {
       this.mustReopen = true;
       throw error;
     }
-    if (this.renamed !== undefined) this.rotated!.tidy(this.renamed);
-    this.renamed = undefined;
   }
 
   /** Warns only once for a series of consecutive failures. */

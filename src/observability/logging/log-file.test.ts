@@ -11,6 +11,7 @@ import {
   readlinkSync,
   renameSync,
   rmSync,
+  writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -70,6 +71,17 @@ test("rotates before a line would exceed the size limit, compresses, and keeps t
   ]);
   expect(readFileSync(path, "utf8")).toBe(`4${LINE}`);
   expect(gunzipSync(readFileSync(join(folder, names[1]))).toString()).toBe(`3${LINE}`);
+});
+
+test("a start deletes old files, and finishes the compressions of an earlier run", async () => {
+  const [old, truncated, drafted] = [1, 2, 3].map((day) => `etcd-2020-01-0${day}T00-00-00.000.log`);
+  const other = ".etcd-audit-2020-01-01T00-00-00.000.log.0123abcd.partial";
+  for (const name of [old, truncated, `${truncated}.gz`, drafted, `.${drafted}.0123abcd.partial`, other])
+    writeFileSync(join(folder, name), name);
+  await new LogFile(path, ROTATION).settle();
+  expect(readdirSync(folder).sort()).toEqual([other, `${truncated}.gz`, `${drafted}.gz`, "etcd.log"]);
+  for (const name of [truncated, drafted])
+    expect(gunzipSync(readFileSync(join(folder, `${name}.gz`))).toString()).toBe(name);
 });
 
 test("never rotates a pipe", () => {

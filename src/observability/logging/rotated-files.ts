@@ -1,8 +1,9 @@
 // Manages the rotated files of one log. Each gets a timestamp in its name, as in
 // `etcd-2026-12-17T09-30-00.000.log`, and they are compressed and deleted in the background.
 
+import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { open, readdir, rm, stat } from "node:fs/promises";
+import { open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
@@ -21,12 +22,22 @@ export interface Rotation {
   readonly compresses: boolean;
 }
 
+interface RotatedFile {
+  readonly path: string;
+  readonly time: string;
+  readonly kind: "plain" | "draft" | "compressed";
+}
+
 const COMPRESSED = ".gz";
+/** The name of an unfinished compressed copy. Its random part keeps two processes from sharing one. */
+const DRAFT = /^\.(.+)\.[0-9a-f]{8}\.partial$/;
 
 export class RotatedFiles {
   /** The queue of compressions and deletions, which run one at a time. */
   tidying: Promise<void> = Promise.resolve();
   private lastMs = 0;
+  /** The name of the last rotated file, which receives lines until its successor is open. */
+  private stillOpen: string | undefined;
 
   constructor(
     private readonly path: string,
@@ -40,38 +51,62 @@ export class RotatedFiles {
     this.lastMs = Math.max(Date.now(), this.lastMs + 1);
     const extension = extname(this.path);
     const stem = this.path.slice(0, this.path.length - extension.length);
-    return `${stem}-${timeInName(new Date(this.lastMs), this.rotation.isLocalTime)}${extension}`;
+    const next = `${stem}-${timeInName(new Date(this.lastMs), this.rotation.isLocalTime)}${extension}`;
+    this.stillOpen = basename(next);
+    return next;
   }
 
-  /** Compresses a rotated file and deletes old ones, in the background. */
-  tidy(renamed: string): void {
-    const { rotation } = this;
+  /**
+   * Deletes old rotated files and compresses the others, in the background. That includes those which an earlier
+   * process has left. Call it only when no rotated file is open any more.
+   */
+  tidy(): void {
+    this.stillOpen = undefined;
+    const { compresses, maxAgeMs, maxBackups } = this.rotation;
+    if (maxAgeMs > 0 || maxBackups > 0) this.enqueue("delete old rotated files", () => this.removeOld());
+    if (compresses) this.enqueue("compress a rotated file", () => this.compressAll());
+  }
+
+  private enqueue(action: string, work: () => Promise<void>): void {
     this.tidying = this.tidying
-      .then(() => (rotation.compresses ? compress(renamed, this.warn) : undefined))
-      .catch((error: unknown) => this.warn(`cannot compress a rotated file: ${errorText(error)}`))
-      .then(() => this.removeOld(rotation))
-      .catch((error: unknown) => this.warn(`cannot delete old rotated files: ${errorText(error)}`));
+      .then(work)
+      .catch((error: unknown) => this.warn(`cannot ${action}: ${errorText(error)}`));
   }
 
-  private async removeOld({ isLocalTime, maxAgeMs, maxBackups }: Rotation): Promise<void> {
-    const rotated = (await this.rotated()).sort((a, b) => b.time.localeCompare(a.time));
+  private async removeOld(): Promise<void> {
+    const { isLocalTime, maxAgeMs, maxBackups } = this.rotation;
+    const files = await this.rotated();
+    // A file and its compressed copy count as one.
+    const times = [...new Set(files.map(({ time }) => time))];
     const oldest = timeInName(new Date(Date.now() - maxAgeMs), isLocalTime);
-    const isOld = (time: string, i: number): boolean =>
-      (maxBackups > 0 && i >= maxBackups) || (maxAgeMs > 0 && time < oldest);
-    for (const [i, { path, time }] of rotated.entries()) if (isOld(time, i)) await rm(path, { force: true });
+    const isOld = (time: string): boolean =>
+      (maxBackups > 0 && times.indexOf(time) >= maxBackups) || (maxAgeMs > 0 && time < oldest);
+    for (const { path, time } of files) if (isOld(time)) await rm(path, { force: true });
   }
 
-  private async rotated(): Promise<{ readonly path: string; readonly time: string }[]> {
+  private async compressAll(): Promise<void> {
+    const files = await this.rotated();
+    for (const { path, kind } of files) if (kind === "draft") await rm(path, { force: true });
+    for (const { path, kind } of files) if (kind === "plain") await compress(path, this.warn);
+  }
+
+  /** Returns the files that are no longer written to, newest first. Symlinks are left alone. */
+  private async rotated(): Promise<RotatedFile[]> {
     const directory = dirname(this.path);
     const extension = extname(this.path);
     const start = `${basename(this.path, extension)}-`;
-    const names = await readdir(directory);
-    return names.flatMap((name) => {
-      const bare = name.endsWith(COMPRESSED) ? name.slice(0, -COMPRESSED.length) : name;
+    const entries = await readdir(directory, { withFileTypes: true });
+    const files = entries.flatMap((entry): RotatedFile[] => {
+      const { name } = entry;
+      const drafted = DRAFT.exec(name)?.[1];
+      const bare = drafted ?? (name.endsWith(COMPRESSED) ? name.slice(0, -COMPRESSED.length) : name);
       const time = bare.slice(start.length, bare.length - extension.length);
       const isRotated = bare.startsWith(start) && bare.endsWith(extension) && TIME_IN_NAME.test(time);
-      return isRotated ? [{ path: join(directory, name), time }] : [];
+      if (!isRotated || !entry.isFile() || name === this.stillOpen) return [];
+      const kind = drafted !== undefined ? "draft" : bare === name ? "plain" : "compressed";
+      return [{ path: join(directory, name), time, kind }];
     });
+    return files.sort((a, b) => b.time.localeCompare(a.time));
   }
 }
 
@@ -82,17 +117,19 @@ function timeInName(time: Date, isLocal: boolean): string {
   return shown.toISOString().slice(0, -1).replaceAll(":", "-");
 }
 
-/** If it fails, the uncompressed file is kept. */
+/** If it fails or the process ends, the uncompressed file is kept, and no shipper sees a truncated copy. */
 async function compress(path: string, warn: (problem: string) => void): Promise<void> {
-  const file = await open(path + COMPRESSED, "wx", 0o600);
+  const draft = join(dirname(path), `.${basename(path)}.${randomBytes(4).toString("hex")}.partial`);
+  const file = await open(draft, "wx", 0o600);
   try {
     await runAsync(copyAccess(file.fd, await stat(path), warn));
     await pipeline(createReadStream(path), createGzip(), async (chunks: AsyncIterable<Uint8Array>) => {
       for await (const chunk of chunks) await file.appendFile(chunk);
     });
     await file.datasync();
+    await rename(draft, path + COMPRESSED);
   } catch (error) {
-    await rm(path + COMPRESSED, { force: true });
+    await rm(draft, { force: true });
     throw error;
   } finally {
     await file.close();
