@@ -1,4 +1,4 @@
-import { chmodSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -33,3 +33,14 @@ test("the target of a symlink in a shared directory stays private", async () => 
   await shareWithGroup(root, join(root, "link"));
   expect(modeOf("private")).toBe("600");
 });
+
+test.runIf(process.getuid?.() === 0)(
+  "a file gets the shared group even if it has not inherited it",
+  async () => {
+    writeFileSync(join(root, "file"), "", { mode: 0o600 });
+    chownSync(root, 0, 4000);
+    chmodSync(root, 0o2770);
+    await shareWithGroup(root, join(root, "file"));
+    expect([statSync(join(root, "file")).gid, modeOf("file")]).toEqual([4000, "640"]);
+  },
+);

@@ -8,18 +8,22 @@ import { errorCode } from "#base";
 const SHARED = 0o2020;
 const SHARED_DIRECTORY = 0o2770;
 const SHARED_FILE = 0o640;
+const UNCHANGED = -1;
 
-/** The path belongs to another member, was removed by one, is a symlink, or has a mode that the mount fixes. */
-const NOT_OURS = ["EPERM", "EACCES", "ENOENT", "ELOOP", "ENOTSUP"];
+/** The path belongs to another member, was removed by one or is a symlink, or the mount fixes its access. */
+const NOT_OURS = ["EPERM", "EACCES", "ENOENT", "ELOOP", "ENOTSUP", "EINVAL"];
 
 /** Opens a file or subdirectory to the group whatever the umask is, if the backup directory `root` is shared. */
 export async function shareWithGroup(root: string, path: string): Promise<void> {
-  if (((await stat(root)).mode & SHARED) !== SHARED) return;
+  const { mode, gid } = await stat(root);
+  if ((mode & SHARED) !== SHARED) return;
   try {
     // Another user of the directory could replace the path by a symlink to one of the member's own files.
     const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
       const found = await handle.stat();
+      // A subdirectory from before the root was shared is not setgid, and gives files their writer's group.
+      if (found.gid !== gid) await handle.chown(UNCHANGED, gid);
       const wanted = found.isDirectory() ? SHARED_DIRECTORY : SHARED_FILE;
       if ((found.mode & wanted) !== wanted) await handle.chmod((found.mode & 0o7777) | wanted);
     } finally {
