@@ -12,6 +12,7 @@ test.each<[Settings, Settings, Partial<S3Settings>]>([
   [OWN, { "s3.addressing_style": "virtual" }, { forcePathStyle: false }],
   [{ AWS_S3_ADDRESSING_STYLE: "path" }, { "s3.addressing_style": "virtual" }, { forcePathStyle: true }],
   [{ AWS_CA_BUNDLE: "" }, { ca_bundle: "ca.pem" }, { caBundle: "ca.pem" }],
+  [{ HOME: "/home/a" }, { ca_bundle: "~/ca.pem" }, { caBundle: "/home/a/ca.pem" }],
 ])("the variables %j and the profile %j give %j", (env, profile, expected) => {
   expect(s3Settings(env, profile)).toMatchObject(expected);
 });

@@ -24,7 +24,8 @@ export function s3Settings(env: Settings, profile: Settings): S3Settings {
     region: env.AWS_REGION || env.AWS_DEFAULT_REGION || profileRegion || defaultRegion,
     // Few self-hosted servers have a DNS name for each bucket.
     forcePathStyle: style === "path" || (style !== "virtual" && hasOwnServer),
-    caBundle: env.AWS_CA_BUNDLE || profile.ca_bundle || undefined,
+    caBundle:
+      (env.AWS_CA_BUNDLE || profile.ca_bundle)?.replace(/^~(?=\/)/, () => env.HOME || "~") || undefined,
   };
 }
 
