@@ -10,6 +10,7 @@ import { SeededRandom } from "#base";
 import { Client } from "#client";
 import type { EtcdSettings } from "#config";
 import { type AuditLine, HOSTILE, parseLines, unescaped } from "#testing";
+import { doubtAbout } from "./audit-log.js";
 import { Etcd } from "./etcd.js";
 
 const SECRET = "hunter2";
@@ -292,4 +293,21 @@ test("rejects an unusable path at startup", async () => {
   await expect(start({ auditLog: directory })).rejects.toThrow(
     /cannot open --audit-log .*is a directory. Name a file/,
   );
+});
+
+test("a prefix that looks like a list or a pattern gets a warning, and an ordinary one does not", () => {
+  const mistyped = [
+    "/a/*/b",
+    "/a/.*",
+    "^/a/",
+    "/a/ /b/",
+    "/a/;/b/",
+    "/a/,/b/",
+    "[/a/",
+    '"/b/"]',
+    '"/a/',
+    "{/a/",
+  ];
+  expect(mistyped.filter((prefix) => doubtAbout(prefix) === undefined)).toEqual([]);
+  expect(["/a/", "/a/*", "*", "app.*", "/a/b.c:d"].flatMap((prefix) => doubtAbout(prefix) ?? [])).toEqual([]);
 });

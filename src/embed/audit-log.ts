@@ -39,8 +39,8 @@ export async function openAuditLog(
   const rotation = enableLogRotation ? parseRotation(logRotation) : undefined;
   const output = await openAuditOutput(path, logger, { rotation, reserve });
   for (const prefix of config.auditLogReadPrefixes ?? []) {
-    if (/\*[^*]/.test(prefix))
-      logger.warn("audit log: a * inside a prefix is not a wildcard, and matches only itself", { prefix });
+    const doubt = doubtAbout(prefix);
+    if (doubt !== undefined) logger.warn(`audit log: ${doubt}`, { prefix });
   }
   const queue = new AuditQueue(output, name, NODE_CLOCK, logger);
   if (queues.size === 0) process.prependListener("exit", flushAll);
@@ -51,4 +51,13 @@ export async function openAuditLog(
     if (queues.size === 0) process.off("exit", flushAll);
   };
   return { queue, reopen: () => output.reopen(), close };
+}
+
+/** Any text is a valid prefix, so one that is probably mistyped gets only a warning. */
+export function doubtAbout(prefix: string): string | undefined {
+  if (/\*[^*]/.test(prefix)) return "a * inside a prefix is not a wildcard, and matches only itself";
+  if (/^\^|\/\.\*$/.test(prefix)) return "a prefix is not a regular expression, and matches only itself";
+  if (/[\s;,]|^["'[{]|["'\]}]$/.test(prefix))
+    return "this is taken as one prefix; write a list as /a/,/b/ without quotes or brackets";
+  return undefined;
 }
