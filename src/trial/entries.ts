@@ -2,6 +2,7 @@
 // concerns a given key, lease, user or member, so that a difference can be traced to an entry. This file is
 // pure.
 
+import { Identity } from "#auth";
 import { crc32c, latin1Text } from "#base";
 import {
   DeleteRangeRequest,
@@ -40,6 +41,12 @@ export function kindOf({ type, data }: Entry): string {
   if (data.length === 0) return "Empty";
   parseRequest(data, parsed);
   return KINDS.get(parsed.field) ?? "Unknown";
+}
+
+/** Returns the user who sent the request in an entry. */
+export function senderOf({ data }: Entry): Identity {
+  parseRequest(data, parsed);
+  return new Identity(parsed.username, parsed.authRevision);
 }
 
 /** Decodes a put, a delete or a transaction. Returns undefined for any other entry. */

@@ -2,10 +2,22 @@
 // version show them. docs/differences.md and docs/limits.md describe each. This file is pure.
 
 import { parseVersion } from "#cluster";
-import { DeleteRangeRequest, type Entry, needsRangeGuards, SOUND_3_5, TxnRequest } from "#proto";
+import { txnCost } from "#mvcc";
+import {
+  ConfChangeType,
+  DeleteRangeRequest,
+  decodeConfChange,
+  type Entry,
+  EntryType,
+  needsRangeGuards,
+  PutRequest,
+  RangeRequest,
+  SOUND_3_5,
+  TxnRequest,
+} from "#proto";
 import { findV2Keys } from "#server";
 import { type State, V2_REMEDY } from "#state";
-import { writeIn } from "./entries.js";
+import { senderOf, writeIn } from "./entries.js";
 import type { Finding } from "./report.js";
 
 const LARGE_DELETE_KEYS = 100_000;
@@ -20,6 +32,15 @@ const TOO_LARGE = obstacle(
 const READS_REVISION = note(
   "a transaction that writes also reads at a given revision. If that is compacted, members of etcd 3.5 and 3.6 diverge from the rest (docs/migrating-from-etcd.md)",
 );
+const DENIED_READ = note(
+  "a transaction that writes was denied only for a read. The other members of etcd 3.5 and 3.6 still apply its writes, and diverge from the one that received it (docs/migrating-from-etcd.md)",
+);
+const NESTED_PUT = note(
+  "a transaction has all its puts in nested transactions. Under a NOSPACE alarm, members of etcd 3.5 apply it and diverge from the rest (docs/migrating-from-etcd.md)",
+);
+const LEARNER_UPDATE = note(
+  "a learner's peer URLs were updated. etcd 3.5 then lists it as a voter, which shows as a difference (docs/migrating-from-etcd.md)",
+);
 const LARGE_DELETE = note(
   `one write changed more than ${LARGE_DELETE_KEYS} keys, which pauses every member of etcd-ts (docs/limits.md)`,
 );
@@ -32,13 +53,37 @@ const INVALID_NAME = note(
 );
 
 /** @param state the state before the entry is applied */
-export function findingInEntry(entry: Entry, kind: string, { store }: State): Finding | undefined {
+export function findingInEntry(entry: Entry, kind: string, state: State): Finding | undefined {
+  if (entry.type === EntryType.ConfChange) return findingInConfChange(entry, state);
   if (kind === "V2Request") return findV2Keys(undefined, [entry], 0).length > 0 ? V2_KEYS : undefined;
   if (kind !== "Txn" && kind !== "DeleteRange") return undefined;
   const write = writeIn(entry);
   if (!(write instanceof TxnRequest || write instanceof DeleteRangeRequest)) return undefined;
-  if (store.writeRefusal(write) !== undefined) return TOO_LARGE;
-  return write instanceof TxnRequest && needsRangeGuards(write, false) ? READS_REVISION : undefined;
+  if (state.store.writeRefusal(write) !== undefined) return TOO_LARGE;
+  return write instanceof TxnRequest ? findingInTxn(entry, write, state) : undefined;
+}
+
+function findingInTxn(entry: Entry, txn: TxnRequest, state: State): Finding | undefined {
+  const { mayBeBefore36, mayBeBefore37 } = state.members;
+  if (mayBeBefore37 && isDeniedOnlyForRanges(entry, txn, state)) return DENIED_READ;
+  const hasOwnPut = [...txn.success, ...txn.failure].some((op) => op instanceof PutRequest);
+  if (mayBeBefore36 && !hasOwnPut && txnCost(txn) > 0) return NESTED_PUT;
+  return needsRangeGuards(txn, false) ? READS_REVISION : undefined;
+}
+
+function isDeniedOnlyForRanges(entry: Entry, txn: TxnRequest, { auth }: State): boolean {
+  if (!auth.enabled || auth.checkRequest(senderOf(entry), txn) === undefined) return false;
+  const [success, failure] = [txn.success, txn.failure].map((branch) =>
+    branch.filter((op) => !(op instanceof RangeRequest)),
+  );
+  const writes = Object.assign(new TxnRequest(), { compare: txn.compare, success, failure });
+  return auth.checkRequest(senderOf(entry), writes) === undefined;
+}
+
+function findingInConfChange({ data }: Entry, { members }: State): Finding | undefined {
+  const { type, nodeId } = decodeConfChange(data);
+  const updatesLearner = type === ConfChangeType.UpdateNode && members.member(nodeId)?.isLearner === true;
+  return updatesLearner && members.mayBeBefore36 ? LEARNER_UPDATE : undefined;
 }
 
 export function findingInRevision(changes: number): Finding | undefined {

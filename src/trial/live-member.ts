@@ -4,7 +4,7 @@ import { PermissionType } from "#auth";
 import { errorText } from "#base";
 import { type CallOptions, type Client, EtcdError, type StatusResponse } from "#client";
 import { hexId } from "#cluster";
-import { ErrRoleNotFound, ErrUserNotFound, type RpcError } from "#proto";
+import { ErrAuthFailed, ErrRoleNotFound, ErrUserNotFound, type RpcError } from "#proto";
 import { HASH_TIMEOUT_MS, SNAPSHOT_SILENCE_MS } from "./limits.js";
 import { type Member, MemberError, type Status, TrialError } from "./ports.js";
 
@@ -95,6 +95,9 @@ async function* snapshotOf(client: Client): AsyncGenerator<Uint8Array> {
 
 function call<T>(response: Promise<T>): Promise<T> {
   return response.catch((error: unknown) => {
+    // Retrying cannot help, and each attempt would cost the member a bcrypt hash.
+    if (error instanceof EtcdError && error.row === ErrAuthFailed)
+      throw new TrialError("the member no longer accepts the trial's user and password");
     throw new MemberError(errorText(error), { cause: error });
   });
 }

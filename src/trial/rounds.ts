@@ -202,6 +202,10 @@ export class Rounds {
     else await this.follower.catchUpWithCommitted(() => (isThere() ? hash() : undefined));
     if (ours?.hash === theirs.hash) return;
     if (!hasKeys) throw new MemberError("etcd's hash of no keys depends on the progress of its compaction");
+    if (ours === undefined && theirs.compactRevision < 0 && store.compactedRevision >= 0)
+      throw new MemberError(
+        "etcd repeats the hash of a compaction at revision 0. Restarting the member ends that",
+      );
     await this.searchKey();
     const at = `revision ${theirs.revision}, compacted at ${theirs.compactRevision}`;
     const description =

@@ -182,6 +182,17 @@ describe("beside a member with the same data", () => {
     ]);
     expect(nextStep).toContain("obstacles");
   });
+
+  test("the hash that etcd keeps from a compaction at revision 0 is not taken for a difference", async () => {
+    const member = await start();
+    member.isWriting = false;
+    const api = member.environment.member;
+    await member.commit([payload(Operation.Compaction, { revision: BigInt(member.replayer.revision - 1) })]);
+    const hash = async () => ({ ...(await api.hash()), hash: 1, compactRevision: -1 });
+    const report = await run(member, { member: { ...api, hash } });
+    expect(report.verdict).toBe("incomplete");
+    expect(report.comparisons.hash.notCompared).toContain("compaction at revision 0");
+  });
 });
 
 describe("beside a member that applies one entry differently", () => {

@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, wr
 import { getPriority } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { op } from "#client";
 import { DIST, patched } from "../../../src/sim/bugs/build.js";
 import { runOurs } from "../../e2e/cli/in-process.js";
 import { BUGS } from "../../e2e/trial/bugs.js";
@@ -17,7 +18,7 @@ import {
 } from "../../e2e/trial/command.js";
 import { Load } from "../../e2e/trial/load.js";
 import { writeTlsFiles } from "../../ecosystem/applications/tls-files.js";
-import { have, referenceRelease } from "../../support/index.js";
+import { freePort, have, referenceRelease } from "../../support/index.js";
 
 const FAST_START = ["--heartbeat-interval=10", "--election-timeout=100"];
 
@@ -155,6 +156,69 @@ describe.runIf(have("reference"))("etcdctl trial", () => {
       : [];
     expect((await trial.report()).findings).toEqual(expected);
     expect(await trial.exited).toBe(hasV2 ? 11 : 12);
+  });
+
+  test.runIf(referenceRelease() === "3.5")(
+    "reports a flag with which etcd-ts does not start as an obstacle of that member alone",
+    async () => {
+      const clusters = await Promise.all([
+        startCluster(1, [...FAST_START, "--experimental-enable-v2v3=/v2"]),
+        startCluster(1, FAST_START),
+      ]);
+      const [trial, other] = clusters.map(
+        ({ cluster }) => new TrialProcess(cluster.members[0], { flags: ["--for=1ms"] }),
+      );
+      expect((await trial.report()).findings).toEqual([
+        { isObstacle: true, description: expect.stringContaining("experimental-enable-v2v3") },
+      ]);
+      expect(await trial.exited).toBe(11);
+      expect((await other.report()).findings).toEqual([]);
+    },
+  );
+
+  test("names the requests that older versions of etcd apply differently", async () => {
+    const flags = [...FAST_START, "--bcrypt-cost=4", "--strict-reconfig-check=false"];
+    const { cluster, connect } = await startCluster(1, flags);
+    const { auth } = connect();
+    for (const user of ["root", "writer"]) await auth.addUser(user, "password");
+    await auth.addRole("writer");
+    await auth.grantPermission("writer", "readwrite", "a");
+    for (const user of ["root", "writer"]) await auth.grantRole(user, user);
+    await auth.enable();
+    const [root, writer] = ["root", "writer"].map((username) => connect({ username, password: "password" }));
+    const trial = new TrialProcess(cluster.members[0], { flags: ["--user=root:password"] });
+    await trial.untilFollowing();
+
+    await writer.kv.txn({ success: [op.put("a", "1"), op.txn({ success: [op.get("a")] })] });
+    await writer.kv.txn({ success: [op.txn({ success: [op.put("a", "2")] })] });
+    for (const key of ["a", "b"])
+      await expect(writer.kv.txn({ success: [op.put(key, "3"), op.get("b")] })).rejects.toThrow(
+        "permission denied",
+      );
+    const { member } = await root.cluster.addAsLearner([`http://127.0.0.1:${await freePort()}`]);
+    await root.cluster.update(member.id, [`http://127.0.0.1:${await freePort()}`]);
+    const notes =
+      { "3.5": ["nested transactions", "only for a read", "learner"], "3.6": ["only for a read"] }[
+        referenceRelease() as string
+      ] ?? [];
+    const { findings } = await trial.finish();
+    expect(findings).toMatchObject(
+      notes.map((text) => ({ description: expect.stringContaining(text), entries: { count: 1 } })),
+    );
+  });
+
+  test("ends when its password changes", async () => {
+    const { cluster, connect } = await startCluster(1, [...FAST_START, "--bcrypt-cost=4"]);
+    const { auth } = connect();
+    await auth.addUser("root", "password");
+    await auth.grantRole("root", "root");
+    await auth.enable();
+    const trial = new TrialProcess(cluster.members[0], { flags: ["--user=root:password"] });
+    await trial.untilFollowing();
+    expect(trial.reportSoFar()).toMatchObject({ verdict: "incomplete", isFinished: false });
+    await connect({ username: "root", password: "password" }).auth.changePassword("root", "another");
+    expect((await trial.report()).failure).toContain("no longer accepts");
+    expect(trial.output).not.toContain("retrying");
   });
 
   test("rejects bad input with the cause and the remedy", async () => {

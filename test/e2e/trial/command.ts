@@ -99,6 +99,10 @@ export class TrialProcess {
     return this.exited;
   }
 
+  reportSoFar(): Report {
+    return JSON.parse(readFileSync(this.reportPath, "utf8"));
+  }
+
   /** Waits for the end, and checks that neither a value was printed nor the copy was left. */
   async report(): Promise<Report> {
     await this.exited;

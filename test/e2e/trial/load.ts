@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { SeededRandom } from "#base";
 import { type Client, compare, EtcdError, op } from "#client";
 import { rpcpb } from "#proto";
-import { freePort } from "../../support/index.js";
+import { freePort, referenceRelease } from "../../support/index.js";
 
 /** Every value begins with this, so that a test can look for values in a report. */
 export const SECRET = "s3cret";
@@ -50,7 +50,8 @@ export class Load {
     await this.tolerate(cluster.addAsLearner([first], OPTIONS));
     const list = await this.tolerate(cluster.list(OPTIONS));
     for (const { id } of list?.members.filter(({ isLearner }) => isLearner) ?? []) {
-      await this.tolerate(cluster.update(id, [second], OPTIONS));
+      // etcd 3.5 would then list the learner as a voter, which is a real difference.
+      if (referenceRelease() !== "3.5") await this.tolerate(cluster.update(id, [second], OPTIONS));
       await this.tolerate(cluster.remove(id, OPTIONS));
     }
     const alarm = {

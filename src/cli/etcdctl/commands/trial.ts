@@ -17,7 +17,7 @@ const PROGRESS_INTERVAL_MS = 30_000;
 /** They differ from the exit codes of etcdctl's errors. */
 const EXIT_CODES = { different: 10, obstacles: 11, incomplete: 12 } as const;
 const NOT_CHECKED =
-  "the member's flags and v2 keys were NOT checked, because its process was not found or its flags were not understood. Run `etcdctl doctor --takeover` on the host, as root";
+  "the member's flags and v2 keys were NOT checked, because its process was not found. Run `etcdctl doctor --takeover` on the host, as root";
 
 export const TRIAL: CtlCommand = {
   long: `Checks etcd-ts against the real writes of a running member of etcd 3.5 to 3.7, on that member's machine.
@@ -57,9 +57,12 @@ async function trial(context: Context): Promise<undefined> {
   const report = await run(context).catch((error: unknown) => {
     throw error instanceof TrialError ? new ExitError(ExitCode.Error, error.message) : error;
   });
-  // The report is printed first, so that a day's result is not lost if the file cannot be written.
-  context.streams.out(wantsJson ? `${JSON.stringify(report)}\n` : reportText(report));
-  if (context.flags.text("report") !== "") writeReport(context.flags.text("report"), report);
+  // A day's result must survive a failure of either output. A failure of standard output ends the process.
+  try {
+    if (context.flags.text("report") !== "") writeReport(context.flags.text("report"), report);
+  } finally {
+    context.streams.out(wantsJson ? `${JSON.stringify(report)}\n` : reportText(report));
+  }
   const hasObstacles = report.findings.some(({ isObstacle }) => isObstacle);
   if (report.verdict === "different") throw new ExitError(EXIT_CODES.different);
   if (hasObstacles) throw new ExitError(EXIT_CODES.obstacles);
@@ -76,12 +79,15 @@ async function run(context: Context): Promise<Report> {
     walDirectory,
     endpoints: await context.endpoints(),
     options: context.timeout,
-    // The trial repeats what fails at its own pace.
-    open: (endpoint) => context.client([endpoint], { maxUnaryRetries: 3 }),
+    // The trial repeats what fails at its own pace, and reports it in its own words.
+    open: (endpoint) => context.client([endpoint], { maxUnaryRetries: 3, onAttemptFailed: undefined }),
   });
   giveWay(say);
   useNativeCrc32c();
-  const obstacles = await obstaclesOfRunning((path) => isSameFile(path, dataDir));
+  const obstacles = await obstaclesOfRunning(
+    (path) => isSameFile(path, dataDir),
+    (path) => isSameFile(path, `${dataDirPaths(dataDir).snap}/db`),
+  );
   const workspace = await Workspace.create(parent, say);
   try {
     const { directory } = workspace;
@@ -114,6 +120,8 @@ function pathsOf({ flags }: Context): { dataDir: string; walDirectory: string; p
 /** Runs the trial with its progress lines and signals. An exit removes the copy (see `Workspace`). */
 async function supervise(context: Context, trial: Trial, say: (text: string) => void): Promise<Report> {
   const path = context.flags.text("report");
+  // The verdict of an earlier trial must not pass for that of this one.
+  if (path !== "") writeReport(path, trial.report());
   const timer = setInterval(() => {
     say(progressText(trial.report()));
     try {

@@ -10,6 +10,7 @@ import { ExitError } from "../../command/command.js";
 import { become } from "../../command/privileges.js";
 import type { Context } from "../context.js";
 import { type Found, findEtcd } from "./find.js";
+import { namesIn, THIS_MACHINE } from "./machine.js";
 import { type Member, obstaclesOf, reportOf } from "./report.js";
 
 const CONFIG_BYTES_MAX = 1 << 20;
@@ -32,19 +33,25 @@ export async function printTakeover(context: Context): Promise<void> {
 /**
  * Returns what must be fixed before etcd-ts can replace one running member, or undefined if its process was
  * not found. The data of other members is not read.
+ * @param isDatabase recognizes the member by an open file, if etcd-ts rejects the flags that name its directory
  */
 export async function obstaclesOfRunning(
   isDataDir: (path: string) => boolean,
+  isDatabase: (path: string) => boolean,
 ): Promise<string[] | undefined> {
   for (const etcd of findEtcd().filter(({ pid }) => pid !== undefined)) {
     let member = await memberOf(etcd, isDataDir);
-    if (member.dataDir === "") continue;
+    if (member.dataDir === "" && !(member.refused.length > 0 && openFiles(etcd).some(isDatabase))) continue;
     // A read can collide with a write or a purge of the WAL.
     for (let i = 1; i < READ_ATTEMPTS && member.refused.some((text) => text.startsWith(UNREADABLE)); i++)
       member = await memberOf(etcd, isDataDir);
     return obstaclesOf(etcd, member);
   }
   return undefined;
+}
+
+function openFiles({ pid }: Found): string[] {
+  return namesIn(THIS_MACHINE, `/proc/${pid}/fd`).map((fd) => `/proc/${pid}/fd/${fd}`);
 }
 
 /**

@@ -18,8 +18,9 @@ import { badArgs } from "../../command/command.js";
 /** False if either path leads nowhere, or may not be followed. */
 export function isSameFile(a: string, b: string): boolean {
   if (!existsSync(a) || !existsSync(b)) return false;
-  const [one, other] = [a, b].map((path) => statSync(path, { bigint: true }));
-  return one.dev === other.dev && one.ino === other.ino;
+  // A descriptor in /proc may be closed at any moment.
+  const [one, other] = [a, b].map((path) => statSync(path, { bigint: true, throwIfNoEntry: false }));
+  return one !== undefined && one.dev === other?.dev && one.ino === other.ino;
 }
 
 /** Rejects a directory that is one of the member's or below one, also by a link or a bind mount. */
