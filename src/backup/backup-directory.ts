@@ -2,9 +2,12 @@
 // database followed by its SHA-256. A backup gets its final name only after it has been fsynced, read back
 // and verified. Members may share a directory, in which case only one of them writes at a time.
 //
-//   etcd-CLUSTER-TIME.db             a backup (backup-files.ts)
-//   etcd-CLUSTER-MEMBER.partial      a backup that a member is still writing
+//   etcd-CLUSTER-TIME.db              a backup (backup-files.ts)
+//   etcd-CLUSTER-RUN-MEMBER.partial   a backup that a member is still writing
+//
+// RUN is random, because another cluster can have the same IDs, and one must never rename the other's file.
 
+import { randomBytes } from "node:crypto";
 import { NODE_CLOCK } from "#base";
 import type { DatabaseSnapshot, MemberId } from "#proto";
 import { type DataReserve, WorkerHost, workerFile } from "#storage";
@@ -17,7 +20,7 @@ import {
   throwIfStopped,
 } from "./backup-files.js";
 import { Deadlines } from "./store/deadlines.js";
-import { DirectoryStore } from "./store/directory-store.js";
+import { type DirectoryEntry, DirectoryStore } from "./store/directory-store.js";
 import { type Encoding, PLAIN } from "./store/index.js";
 
 /**
@@ -36,6 +39,9 @@ export class BackupDirectory {
   private readonly deadlines: Deadlines;
   private readonly clusterId: string;
   private readonly partial: string;
+  /** Ends the name of every partial file with this member's ID. */
+  private readonly ownSuffix: string;
+  private readonly startedAtMs = Date.now();
   private readonly abandonedMs: number;
 
   /**
@@ -54,7 +60,8 @@ export class BackupDirectory {
     this.store = new DirectoryStore(directory, NODE_CLOCK, undefined, reserve);
     this.deadlines = new Deadlines(directory, NODE_CLOCK);
     this.clusterId = clusterId.toString(16);
-    this.partial = `etcd-${this.clusterId}-${memberId.toString(16)}.partial`;
+    this.ownSuffix = `-${memberId.toString(16)}.partial`;
+    this.partial = `etcd-${this.clusterId}-${randomBytes(8).toString("hex")}${this.ownSuffix}`;
     this.abandonedMs = Math.min(ABANDONED_MS, intervalMs);
   }
 
@@ -75,6 +82,7 @@ export class BackupDirectory {
     claim: Claim = async () => true,
   ): Promise<string | undefined> {
     const { store, encoding } = this;
+    await this.removeLeftovers();
     return store.withDraft(this.partial, async (draft) => {
       if (await this.isAnotherMemberWriting()) return undefined;
       if (encoding.suffix === "") await store.checkSpace(image.size);
@@ -96,14 +104,28 @@ export class BackupDirectory {
     this.deadlines.close();
   }
 
+  /** Removes the partial files of this member's earlier runs. */
+  private async removeLeftovers(): Promise<void> {
+    for (const { name, modifiedMs } of await this.otherPartials())
+      if (name.endsWith(this.ownSuffix) && (modifiedMs < this.startedAtMs || this.isAbandoned(modifiedMs)))
+        await this.store.delete(name);
+  }
+
   /** Whether another member is writing. If two start together, the one whose file name sorts first wins. */
   private async isAnotherMemberWriting(): Promise<boolean> {
+    return (await this.otherPartials()).some(
+      ({ name, bytes, modifiedMs }) => !this.isAbandoned(modifiedMs) && (bytes > 0 || name < this.partial),
+    );
+  }
+
+  private async otherPartials(): Promise<DirectoryEntry[]> {
     const entries = await this.store.list("", `etcd-${this.clusterId}-`);
-    return entries.some(({ name, bytes, modifiedMs }) => {
-      if (!name.endsWith(".partial") || name === this.partial) return false;
-      // A modification time in the future comes from a clock that was ahead.
-      return Math.abs(Date.now() - modifiedMs) <= this.abandonedMs && (bytes > 0 || name < this.partial);
-    });
+    return entries.filter(({ name }) => name.endsWith(".partial") && name !== this.partial);
+  }
+
+  /** A modification time in the future comes from a clock that was ahead. */
+  private isAbandoned(modifiedMs: number): boolean {
+    return Math.abs(Date.now() - modifiedMs) > this.abandonedMs;
   }
 }
 

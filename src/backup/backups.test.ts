@@ -22,7 +22,11 @@ import { snapshotStatus } from "#offline";
 import type { DatabaseSnapshot } from "#proto";
 import { until } from "#testing";
 import { BackupDirectory, tryToLoad } from "./backup-directory.js";
-import { backupsIn } from "./backup-files.js";
+import { backupName, backupsIn } from "./backup-files.js";
+import { backupLabelPath, loadLabels } from "./labels.js";
+import { DirectoryStore } from "./store/directory-store.js";
+
+const HOUR_MS = 3_600_000;
 
 let root: string;
 let lines: string[];
@@ -39,14 +43,14 @@ afterEach(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-async function start(backupDir: string, dataDir?: string): Promise<string> {
+async function start(backupDir: string, dataDir?: string, backupIntervalMs = 1000): Promise<string> {
   const logger = new ZapShapedLogger("warn", "json", { write: (line) => void lines.push(line) });
   etcd = await Etcd.start(
     {
       listenPeerUrls: [],
       listenClientUrls: ["http://127.0.0.1:0"],
       backupDir,
-      backupIntervalMs: 1000,
+      backupIntervalMs,
       backupKeep: 2,
       ...(dataDir && { dataDir }),
     },
@@ -102,6 +106,24 @@ test("a member keeps running and warns while its directory is missing, and saves
   expect(await metric(url, "etcd_backup_failures_total")).toBeGreaterThan(0);
   mkdirSync(folder);
   await expect.poll(() => backupsIn(folder)).not.toEqual([]);
+});
+
+test("a member applies a lower --backup-keep when it starts, although no backup is due", async () => {
+  const dataDir = join(root, "data");
+  await start(root, dataDir);
+  await expect.poll(() => backupsIn(root)).not.toEqual([]);
+  await etcd?.stop();
+  const saved = await backupsIn(root);
+  const { name, clusterId, madeAt } = saved.at(-1)!;
+  const store = new DirectoryStore(root);
+  const [label] = (await loadLabels(store)).backups;
+  for (const hours of [1, 2, 3]) {
+    const backup = backupName(clusterId, madeAt - hours * HOUR_MS);
+    copyFileSync(join(root, name), join(root, backup));
+    await store.write(backupLabelPath({ ...label, backup }), []);
+  }
+  await start(root, dataDir, HOUR_MS);
+  await expect.poll(async () => (await backupsIn(root)).slice(0, -1)).toEqual(saved);
 });
 
 test("a partitioned member saves no backup, because the others may have moved on", async () => {
@@ -189,6 +211,21 @@ test("members that share a directory write one after the other", async () => {
   expect(await two.write(image(), 3e12, goesOn)).toBeUndefined();
   const often = new BackupDirectory(root, 0xcn, 2n, undefined, 50_000);
   expect(await often.write(image(), 3e12, goesOn)).toBe("etcd-c-20650124T052000Z.db");
+});
+
+test("a cluster with the same IDs does not take over a partial file, and a leftover one is removed", async () => {
+  const leftovers = ["etcd-c-1.partial", "etcd-c-00ff-1.partial"].map((name) => join(root, name));
+  const aMinuteAgo = Date.now() / 1000 - 60;
+  for (const path of leftovers) {
+    writeFileSync(path, "begun by an earlier run");
+    utimesSync(path, aMinuteAgo, aMinuteAgo);
+  }
+  const one = new BackupDirectory(root, 0xcn, 1n);
+  const twin = new BackupDirectory(root, 0xcn, 1n);
+  const seen: (string | undefined)[] = [];
+  const claim = async (): Promise<boolean> => seen.push(await twin.write(image(), 2e12, goesOn)) > 0;
+  const name = await one.write(image(), 1e12, goesOn, claim);
+  expect([readdirSync(root), seen]).toEqual([[name], [undefined]]);
 });
 
 test("a backup that no member could start from does not get its final name", async () => {

@@ -75,7 +75,7 @@ export class Backups {
   private startedAtMs = 0;
   /** The delay of the next check, if it has to come sooner than usual. */
   private soonMs: number | undefined;
-  /** After a start or a failure, the next backup may fit only once retention has been applied. */
+  /** After a start or a failure, the next backup or segment may fit only once retention has been applied. */
   private prunesFirst = true;
   private isPostponing = false;
   /** The last check that found a recent backup, and the history and directory for which it did. */
@@ -245,9 +245,13 @@ export class Backups {
       return;
     }
     try {
-      if (!(await this.isDue())) return;
+      const isDue = await this.isDue();
       let deleted = this.prunesFirst ? await this.keeper.prune() : 0;
       this.prunesFirst = false;
+      if (!isDue) {
+        if (deleted > 0) await this.survey();
+        return;
+      }
       const name = await this.write();
       if (name === undefined) {
         if (this.archiver !== undefined || this.figures.newestAt === 0)
