@@ -10,6 +10,8 @@ import { type BackupStore, openStore } from "./store/index.js";
 export const STOPPING = "the member is stopping";
 const NAME = /^etcd-([0-9a-f]+)-\d{8}T\d{6}Z\.db(?:\.gz)?(?:\.age)?$/;
 const STEM = /^etcd-[0-9a-f]+-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z/;
+/** A smaller file beside a backup cannot be a copy of it. It is most likely a checksum. */
+const COPY_BYTES_MIN = 300;
 
 export interface Backup {
   readonly name: string;
@@ -27,6 +29,16 @@ export type Claim = (name: string) => Promise<boolean>;
 export function backupOf(name: string, bytes: number): Backup | undefined {
   const clusterId = NAME.exec(name)?.[1];
   return clusterId === undefined ? undefined : { name, clusterId, madeAt: madeAtOf(name), bytes };
+}
+
+/** Parses any name that starts like that of a backup, such as NAME.db.zst or NAME.db.sha256. */
+export function lookalikeOf(name: string, bytes: number): Backup | undefined {
+  return STEM.test(name) ? { name, clusterId: name.split("-")[1], madeAt: madeAtOf(name), bytes } : undefined;
+}
+
+/** Whether such a file is large enough to hold the backup. */
+export function isCopy({ bytes }: Backup): boolean {
+  return bytes >= COPY_BYTES_MIN;
 }
 
 /** Returns `etcd-CLUSTER-TIME`, which identifies a backup under any suffix. Any other name is its own stem. */

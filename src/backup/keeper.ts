@@ -7,7 +7,7 @@
 import { type Clock, errorText, type Logger, systemErrorText } from "#base";
 import { listGroup, listHistories, listHistory, listNewest } from "./archive/listing.js";
 import { archiveDirectory, lastPart } from "./archive/names.js";
-import { type Backup, backupOf, madeAtOf, stemOf } from "./backup-files.js";
+import { type Backup, backupOf, lookalikeOf, stemOf } from "./backup-files.js";
 import { type Evidence, newlyDiverged } from "./divergence.js";
 import {
   archiveLabelPath,
@@ -167,9 +167,9 @@ export class Keeper {
     const { store, clusterId } = this.options;
     const [backups, unrecognized]: Backup[][] = [[], []];
     for (const { name, bytes, isDirectory } of await store.list("", `etcd-${clusterId}-`)) {
-      const [backup, madeAt] = [isDirectory ? undefined : backupOf(name, bytes), madeAtOf(name)];
+      const [backup, other] = [isDirectory ? undefined : backupOf(name, bytes), lookalikeOf(name, bytes)];
       if (backup !== undefined) backups.push(backup);
-      else if (!Number.isNaN(madeAt)) unrecognized.push({ name, clusterId, madeAt, bytes });
+      else if (other !== undefined) unrecognized.push(other);
     }
     return { backups: backups.sort((a, b) => b.madeAt - a.madeAt), unrecognized };
   }

@@ -8,7 +8,7 @@
 // Only files that are provably this cluster's are deleted (ownership.ts), and only for their age. That a file
 // is missing proves nothing, because another program may have moved it for a while.
 
-import { type Backup, madeAtOf, stemOf } from "./backup-files.js";
+import { type Backup, isCopy, madeAtOf, stemOf } from "./backup-files.js";
 import { type ArchiveDirectory, type Holdings, type Owner, Ownership } from "./ownership.js";
 
 export interface Policy {
@@ -35,9 +35,6 @@ export interface Cut {
   readonly bases: readonly string[];
 }
 
-/** A smaller file beside a backup cannot be a copy of it. It is most likely a checksum. */
-const COPY_BYTES_MIN = 300;
-
 /** @param nowMs serves only to recognize the backups that a wrong clock has dated in the future */
 export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, nowMs: number): Plan {
   const ownership = new Ownership(holdings, owner);
@@ -62,8 +59,8 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
   const newest = directories.findLast(({ name }) => ownership.ofDirectory(name) === ownership.ownId);
   const cuts = directories.map((directory) => {
     const id = ownership.ofDirectory(directory.name);
-    const isOver = directory !== newest && ages.isBeforeSpan(directory.tip?.timeMs ?? 0, id);
-    return cutOf(directory, (name) => isGone(name, id), isOver);
+    const isBeforeSpan = (timeMs: number): boolean => ages.isBeforeSpan(timeMs, id);
+    return cutOf(directory, (name) => isGone(name, id), isBeforeSpan, directory === newest);
   });
 
   const oldLabels = holdings.labels.backups.filter(
@@ -85,7 +82,7 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
 
 /** Returns the backups that another program has converted to an unknown format. */
 export function copiesOf({ unrecognized }: Holdings): Backup[] {
-  return unrecognized.filter(({ bytes }) => bytes >= COPY_BYTES_MIN);
+  return unrecognized.filter(isCopy);
 }
 
 /** Whether a backup was dated by a clock that was ahead. One interval allows for clock skew. */
@@ -158,7 +155,8 @@ function neededBases(
 function cutOf(
   { name, bases, tip }: ArchiveDirectory,
   isGone: (backup: string) => boolean,
-  isOver: boolean,
+  isBeforeSpan: (timeMs: number) => boolean,
+  isNewest: boolean,
 ): Cut {
   const held = bases.filter((base) => !isGone(base.name));
   const cut = {
@@ -166,7 +164,10 @@ function cutOf(
     bases: bases.filter((base) => !held.includes(base)).map(({ path }) => path),
   };
   // Without a base, a member that still writes the directory is about to add one.
+  const isOver = !isNewest && isBeforeSpan(tip?.timeMs ?? 0);
   if (held.length === 0) return { ...cut, beforeIndex: isOver ? (tip?.last ?? -1) + 1 : 0 };
+  // The segments before the first base may belong to a base whose file is missing.
+  if (!held.some((base) => isBeforeSpan(madeAtOf(base.name)))) return { ...cut, beforeIndex: 0 };
   // The members recognize a directory by its last segment, even if a full backup is ahead of that.
   return { ...cut, beforeIndex: Math.min(tip?.last ?? 0, ...held.map(({ index }) => index)) };
 }

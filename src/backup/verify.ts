@@ -98,6 +98,8 @@ export async function verifyLocation(location: string, options: SourceOptions): 
 async function verifyListed(source: BackupSource, options: SourceOptions): Promise<Inventory> {
   const { inventory, store, name: location } = source;
   if (inventory === undefined) throw new OfflineError(`${location} is not a backup directory or S3 prefix`);
+  for (const { name } of inventory.converted)
+    source.warn(`${name} is in an unknown format, and is not verified`);
   const failures = await failuresIn(source, inventory);
   const listAgain = async (): Promise<Inventory> => select(await loadInventory(store), options);
   // A listing is not atomic, so a file counts as missing only if two of them lack it.

@@ -59,14 +59,16 @@ export function select(all: Inventory, { history = "", clusterId = "", running }
   );
   const lone = loneBackups(all).filter((one) => keeps(one, lineageOfBackup(labels, one.name)?.id, false));
   const backups = all.backups.filter((one) => lone.includes(one) || histories.some((of) => hasBase(of, one)));
+  const converted = all.converted.filter((one) => keeps(one, lineageOfBackup(labels, one.name)?.id, false));
   if (histories.length + backups.length > 0)
-    return { ...all, histories, backups, running: running ?? all.running };
+    return { ...all, histories, backups, converted, running: running ?? all.running };
   if (foreign !== undefined) {
     throw new OfflineError(
       `the backups in ${location} are not of this cluster's history: they have the history ID ${foreign}, and the cluster has ${ids[0]}. ` +
         'To copy keys from them, use "etcdctl export --from" and "etcdctl import"',
     );
   }
+  if (converted.length > 0) throw new OfflineError(convertedText(location, converted[0]));
   const wanted = `${history && ` of history ${history}`}${cluster && ` of cluster ${cluster}`}`;
   const hint = wanted && ': "etcdctl backup list" shows what is there';
   const copy =
@@ -183,6 +185,12 @@ function newest(inventory: Inventory, nowMs: number): Choice {
   const { history, backups } = lines[0];
   assertOneLine(inventory, "newest", (line) => line.history === history && line.backups[0] === backups[0]);
   assertNoneHidden(inventory, lines[0], nowMs);
+  const converted = inventory.converted.find(({ madeAt }) => madeAt > lines[0].endMs);
+  if (converted !== undefined) {
+    throw new OfflineError(
+      `${convertedText(inventory.location, converted)}. For an older state, name its file, time or revision`,
+    );
+  }
   if (history === undefined) return { backup: backups[0] };
   const span = history.spans.at(-1);
   if (span !== undefined && (history.segments.at(-1)?.last ?? 0) <= span.to.index) return { history, span };
@@ -194,6 +202,10 @@ function newest(inventory: Inventory, nowMs: number): Choice {
       ? backup && `. The newest full backup is ${backup.name}`
       : `. The newest point that can be restored is ${pointText(older.span.to)}: ask for that revision, with --history ${older.history.id}`;
   throw new OfflineError(`the newest state in ${inventory.location} is incomplete: ${cause}${remedy ?? ""}`);
+}
+
+function convertedText(location: string, { name }: Backup): string {
+  return `the newest backup in ${location}, ${name}, is in an unknown format: convert it back`;
 }
 
 /** A date in the future hides the full backups that were saved later. Only an archive orders its own. */

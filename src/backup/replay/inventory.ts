@@ -3,7 +3,7 @@
 
 import { errorText, formatTime } from "#base";
 import { type Base, catalogOf, type History, loadCatalog, type Point, parseBase } from "../archive/index.js";
-import { type Backup, backupOf } from "../backup-files.js";
+import { type Backup, backupOf, isCopy, lookalikeOf, stemOf } from "../backup-files.js";
 import { type Labels, lineageOfArchive, loadLabels, NO_LABELS } from "../labels.js";
 import { type BackupStore, openStore, type StoreEntry, splitEncoding } from "../store/index.js";
 
@@ -11,6 +11,8 @@ export interface Inventory {
   readonly location: string;
   /** All full backups, newest first. */
   readonly backups: readonly Backup[];
+  /** The full backups that exist only in an unknown format, such as NAME.db.zst, newest first. */
+  readonly converted: readonly Backup[];
   readonly histories: readonly History[];
   /** The bases whose full backup is missing, ordered by index. */
   readonly lostBases: readonly Base[];
@@ -51,6 +53,10 @@ export async function loadInventory(store: BackupStore): Promise<Inventory> {
   const backups = files.flatMap(({ name, bytes }) => backupOf(name, bytes) ?? []);
   const names = new Set(backups.map(({ name }) => splitEncoding(name).plainName));
   const bases = files.flatMap(({ name }) => parseBase(name) ?? []);
+  const stems = new Set(backups.map(({ name }) => stemOf(name)));
+  const converted = files
+    .flatMap(({ name, bytes }) => lookalikeOf(name, bytes) ?? [])
+    .filter((file) => isCopy(file) && !stems.has(stemOf(file.name)));
   let warning: string | undefined;
   const labels = await loadLabels(store).catch((error: unknown) => {
     warning = `unrelated histories cannot be told apart, because their labels cannot be listed: ${errorText(error)}`;
@@ -61,6 +67,7 @@ export async function loadInventory(store: BackupStore): Promise<Inventory> {
     warning,
     location: store.location,
     backups: backups.sort((a, b) => b.madeAt - a.madeAt),
+    converted: converted.sort((a, b) => b.madeAt - a.madeAt),
     histories,
     lostBases: bases
       .filter(({ name }) => !names.has(splitEncoding(name).plainName))

@@ -21,7 +21,7 @@ import {
 import { FullBackup } from "./full-backup.js";
 import { type Inventory, loadInventory } from "./inventory.js";
 import { lastPointText } from "./last-point.js";
-import { areDistinct, hasBackup, type Line, linesOf, loneBackups } from "./lines.js";
+import { areDistinct, areUnrelated, hasBackup, type Line, linesOf, loneBackups } from "./lines.js";
 import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
 import { findRoute, type Route, rebased, replay } from "./route.js";
@@ -314,7 +314,9 @@ export class BackupSource {
     const routes: Route[] = [];
     for (const { name, madeAt } of backups) {
       const line = lines.find((one) => hasBackup(one, { name }))!;
-      if (searched.some((one) => inventory.running !== undefined || !areDistinct(one, line))) continue;
+      const isOther = (one: Line): boolean =>
+        areDistinct(one, line) || areUnrelated(inventory.labels, one, line);
+      if (searched.some((one) => inventory.running !== undefined || one === line || !isOther(one))) continue;
       const backup = await this.fullBackup(name).catch((error: unknown) => {
         if (!isFileFault(error)) throw error;
         fault ??= { error, name };

@@ -1,7 +1,7 @@
 // Tests that a restore, a verification and a history claim only what the backups prove: which time was reached,
 // whose data it is, and what was left out.
 
-import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
@@ -314,6 +314,35 @@ describe("at a location with several clusters", () => {
     );
     expect((await bump(21)).code).toBe(0);
   });
+});
+
+test("a backup in an unknown format is neither passed over nor taken as verified", async () => {
+  const recording = await Recording.open(newPath(), 1);
+  for (let i = 0; i < 2; i++) {
+    put(recording);
+    recording.mark();
+    await recording.backUp(false);
+  }
+  const { location, backups } = recording;
+  const convert = (name: string): void => renameSync(join(location, name), join(location, `${name}.zst`));
+  convert(backups[1]);
+  expect((await restore(location)).stderr).toContain(`${backups[1]}.zst, is in an unknown format`);
+  expect((await restore(location, "--at-revision=2")).code).toBe(0);
+  expect((await runOurUtl("snapshot", "verify", location)).stderr).toContain(".zst is in an unknown format");
+  convert(backups[0]);
+  expect((await restore(location)).stderr).toContain("is in an unknown format");
+});
+
+test("an empty cluster does not hide the revisions of earlier backups without a history ID", async () => {
+  const old = await Recording.open(newPath(), 1);
+  put(old);
+  old.mark();
+  await old.backUp(false);
+  const empty = await Recording.open(old.location, 2, { startMs: START_MS + HOUR_MS });
+  empty.mark();
+  await empty.backUp(false);
+  empty.label(A, "bootstrap");
+  expect((await restore(old.location, "--at-revision=2")).stderr).toContain(`the file ${old.backups[0]}`);
 });
 
 test("the printed arguments give the same entries in another member's directory, or fail", async () => {
