@@ -131,7 +131,7 @@ export class Past {
     const all = await this.open();
     const found = await orExit(ExitCode.IO, () => all.resolve(point));
     const reader = all.within(found.history ?? found.backup);
-    const result = ({ revision: end }: ResolvedPoint): Found => ({
+    const result = (end: number): Found => ({
       revision: found.revision,
       timeMs: found.timeMs,
       backups: { reader, end },
@@ -144,7 +144,7 @@ export class Past {
       try {
         const end = await orExit(ExitCode.IO, () => reader.resolve("newest"));
         await this.checkSameHistory(reader, end);
-        return result(end);
+        return result(await orExit(ExitCode.IO, () => unbrokenEnd(reader, found, end.revision)));
       } catch (error) {
         // The point can be good although a later file is not, or although the cluster left this history later.
         const [, ...ancestors] = await this.cluster.historyIds();
@@ -156,7 +156,7 @@ export class Past {
     await this.checkSameHistory(reader, found);
     if (cause !== undefined)
       this.sources.warn(`the backups are read only up to revision ${found.revision}: ${cause}`);
-    return result(found);
+    return result(found.revision);
   }
 
   private open(): Promise<BackupReader> {
@@ -219,6 +219,15 @@ export class Past {
       `neither a history ID nor the selected keys show that revision ${revision} in ${this.location} is one that this cluster had.`,
     );
   }
+}
+
+/** Returns the last revision up to `newest` that no gap of the archive separates from a point. */
+async function unbrokenEnd(reader: BackupReader, point: ResolvedPoint, newest: number): Promise<number> {
+  const { revision, history } = point;
+  if (history === undefined || (await reader.reaches(revision, { revision: newest }))) return newest;
+  const { earlier } = await reader.beginning({ revision: newest });
+  const spans = earlier.flatMap((part) => ("history" in part && part.history === history ? part : []));
+  return Math.max(revision, spans.find(({ from }) => from.revision <= revision)?.to.revision ?? 0);
 }
 
 /** Turns an error of the backups, whose message names the file and the cause, into an exit. */

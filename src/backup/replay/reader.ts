@@ -146,13 +146,25 @@ class Reader implements BackupReader {
 
   /** Returns a route to `to` that passes through `start`, or that begins as early as its span allows. */
   private async routeBetween(start: ResolvedPoint | undefined, to: RestorePoint): Promise<Route> {
-    const end = await this.routeTo(to);
+    const end = await this.inFirstSpan(await this.routeTo(to));
     if (start !== undefined) this.checkSameLog(start, end);
     const { history, base } = end;
     const span = base && history?.spans.findLast(({ from }) => from.index <= base.index);
     const revision = Math.min(start?.revision ?? 0, base?.revision ?? 0);
     const earlier = history && span && rebased(end, baseFor({ history, span }, { revision }));
     return this.intact(earlier ?? end);
+  }
+
+  /**
+   * A full backup that is ahead of the segments begins a span. After an election in an idle cluster, that lasts
+   * until the next write, and the span before it has the same revision.
+   */
+  private async inFirstSpan(route: Route): Promise<Route> {
+    const { history, base, revision } = route;
+    if (history === undefined || base === undefined || revision === undefined) return route;
+    const span = history.spans.find(({ from, to }) => from.revision <= revision && revision <= to.revision);
+    if (span === undefined || span.to.index >= base.index) return route;
+    return this.source.routeIn({ history, span }, { revision }, { revision });
   }
 
   private intact(route: Route): Promise<Route> {

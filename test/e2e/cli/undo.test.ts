@@ -322,6 +322,39 @@ describe("from backups", () => {
     expect((await ctl(...args, ...words)).stdout).toContain("deleted");
   });
 
+  test.each([
+    ["an election", ""],
+    ["a write that is not archived", "The single changes of revisions 5 to 5 are unknown.\n"],
+  ])("a full backup that follows %s does not hide the archive before it", async (cause, gap) => {
+    const recording = await Recording.open(mkdtempSync(join(directory, "ahead-")), 1);
+    const { kv, ctl } = await start();
+    const put = async (key: string): Promise<void> => {
+      recording.apply(Operation.Put, { key: Buffer.from(key) });
+      await kv.put(key, "");
+    };
+    await recording.begin();
+    await put("/app/a");
+    recording.apply(Operation.DeleteRange, { key: Buffer.from("/app/a") });
+    await kv.delete("/app/a");
+    await put("/app/b");
+    const compact = async (): Promise<void> => {
+      recording.apply(Operation.Compaction, { revision: BigInt(recording.revision) });
+      await kv.compact(recording.revision);
+    };
+    await compact();
+    recording.mark();
+    await recording.archive();
+    if (cause === "an election") recording.elect();
+    else await put("/other").then(compact);
+    recording.mark();
+    await recording.backUp();
+    const from = ["/app/", "--from", recording.location, "--cluster-id=c1"];
+    expect((await ctl("undo", ...from, "--to-revision=2", "--dry-run")).stdout).toContain(
+      `first to change these keys.\n${gap}\ncreate    "/app/a"\n`,
+    );
+    expect((await ctl("history", ...from)).stdout.includes("deleted")).toBe(gap === "");
+  });
+
   test("deletions after the mistake are conflicts, whether a full backup has them or they are in a gap", async () => {
     const { client, kv, ctl, keys } = await start();
     await expect.poll(() => hasHistoryId(client)).toBe(true);
