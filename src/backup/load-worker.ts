@@ -4,10 +4,10 @@
 import { parentPort } from "node:worker_threads";
 import { assert } from "#base";
 import { loadDatabase } from "#offline";
-import { giveWay, serveRequests } from "#storage";
+import { lowerThreadPriority, serveRequests } from "#storage";
 
 assert(parentPort !== null, "a backup is read in a worker thread");
 serveRequests(parentPort, (_, path) => {
-  giveWay();
+  lowerThreadPriority();
   return loadDatabase(path as string);
 });

@@ -63,8 +63,8 @@ export interface Call extends PickCriteria {
    * a connection does not.
    */
   attempt: number;
-  tokenRefusals: number;
-  leaderRefusals: number;
+  tokenRejections: number;
+  leaderRejections: number;
   /** The error of the last failed attempt. */
   last: EtcdError | undefined;
 }
@@ -93,8 +93,8 @@ export function beginCall(
     isRepeatable,
     isMovable: endpoint === undefined && isRepeatable,
     attempt: 0,
-    tokenRefusals: 0,
-    leaderRefusals: 0,
+    tokenRejections: 0,
+    leaderRejections: 0,
     last: undefined,
   };
 }

@@ -43,10 +43,10 @@ import { CallFailure, type CallSettings, type StreamObserver } from "./transport
 import { onAbort, within } from "./within.js";
 
 /** How often a call is retried because its token was rejected. For a stream this includes redirections. */
-const TOKEN_REFUSALS_MAX = 5;
+const TOKEN_REJECTIONS_MAX = 5;
 
 /** How often a call is retried because a member has no leader, while other members appear to have one. */
-const LEADER_REFUSALS_MAX = 100;
+const LEADER_REJECTIONS_MAX = 100;
 
 /** Streams that their owners reopen on another connection after a failure. */
 const RESUMED: ReadonlySet<string> = new Set([
@@ -185,9 +185,9 @@ export class Caller {
         if (!(error instanceof EtcdError)) throw error;
         // The transport reports only that the stream ended, not that the application canceled it.
         if (options.signal?.aborted || this.balancer.isClosed) throw canceled(options.signal);
-        const isRefused =
-          this.credentials.isRefusal(error.text, options.metadata) || this.isForOthers(error.text, options);
-        if (hasResponded || !isRefused || rejections >= TOKEN_REFUSALS_MAX) throw error;
+        const isRejected =
+          this.credentials.isRejection(error.text, options.metadata) || this.isForOthers(error.text, options);
+        if (hasResponded || !isRejected || rejections >= TOKEN_REJECTIONS_MAX) throw error;
       }
     }
   }
@@ -254,12 +254,12 @@ export class Caller {
       this.report(call.path, endpoint, attempt, statusText(failure.code, failure.detail));
     this.throwIfOver(failure, endpoint, call);
     // The call was not executed. It waits for a member with a leader, as other calls wait for a connection.
-    if (call.needsLeader && isLeaderless(failure) && call.leaderRefusals++ < LEADER_REFUSALS_MAX) return;
+    if (call.needsLeader && isLeaderless(failure) && call.leaderRejections++ < LEADER_REJECTIONS_MAX) return;
     const error = errorOf(failure);
     call.last = error;
     call.attempt++;
-    if (call.tokenRefusals < TOKEN_REFUSALS_MAX && this.credentials.isRefusal(failure.detail, metadata))
-      call.tokenRefusals++;
+    if (call.tokenRejections < TOKEN_REJECTIONS_MAX && this.credentials.isRejection(failure.detail, metadata))
+      call.tokenRejections++;
     else if (call.attempt >= this.config.maxUnaryRetries) throw error;
     else if (!mayRepeat(failure, call) && !this.isForOthers(failure.detail, call)) throw error;
   }

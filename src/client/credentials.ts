@@ -62,14 +62,14 @@ export class Credentials {
    * @param detail the server's error message
    * @param metadata what the failed call was sent with; by default, the metadata of the latest token
    */
-  isRefusal(detail: string, metadata?: CallMetadata): boolean {
+  isRejection(detail: string, metadata?: CallMetadata): boolean {
     if (detail === ErrAuthOldRevision.message && this.config.token === undefined && !this.canLogIn)
       return true;
     if (!this.canLogIn) return false;
     // Authentication may have been enabled since the last login. Without a token, the server then uses the
     // client certificate's user, who may lack the permission.
     const wasOff = detail === ErrPermissionDenied.message && this.plain["token"] === undefined;
-    if (!wasOff && !REFUSALS.has(detail)) return false;
+    if (!wasOff && !REJECTIONS.has(detail)) return false;
     // Another call may already have fetched a new token.
     if (metadata === undefined || metadata === this.plain || metadata === this.leader)
       this.isTokenWanted = true;
@@ -119,7 +119,7 @@ export class Credentials {
   }
 }
 
-const REFUSALS: ReadonlySet<string> = new Set([
+const REJECTIONS: ReadonlySet<string> = new Set([
   ErrInvalidAuthToken.message,
   ErrAuthOldRevision.message,
   ErrUserEmpty.message,

@@ -76,8 +76,8 @@ function codeOf(error: SocketError | undefined): string {
 function tlsCause(error: SocketError | undefined, hasIdentity: boolean): Cause | undefined {
   const fault = explainTlsError(error?.errors?.[0] ?? error);
   if (fault === undefined) return undefined;
-  const isRefused = hasIdentity && fault.kind === "certificate required";
-  const remedy = fault.kind && !isRefused ? REMEDIES[fault.kind] : undefined;
+  const isRejected = hasIdentity && fault.kind === "certificate required";
+  const remedy = fault.kind && !isRejected ? REMEDIES[fault.kind] : undefined;
   return {
     go: `authentication handshake failed: ${fault.go}`,
     reason: remedy === undefined ? fault.reason : `${fault.reason}; ${remedy}`,

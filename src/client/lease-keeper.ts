@@ -190,9 +190,9 @@ export class LeaseKeeper implements StreamObserver {
 
   onEnd(failure: CallFailure | undefined): void {
     this.lastError = failure === undefined ? undefined : errorOf(failure);
-    if (failure !== undefined) this.caller.credentials.isRefusal(failure.detail);
+    if (failure !== undefined) this.caller.credentials.isRejection(failure.detail);
     this.retryAt = performance.now() + TICK_MS;
-    this.postponeUnanswered();
+    this.postponePending();
     this.disconnect();
   }
 
@@ -200,7 +200,7 @@ export class LeaseKeeper implements StreamObserver {
    * The server closes the stream at a lease that the user may not renew. That is probably the first lease
    * without a response, so it moves to the end and cannot block the others on the next stream.
    */
-  private postponeUnanswered(): void {
+  private postponePending(): void {
     for (const [id, lease] of this.kept) {
       if (lease.sentAt === undefined) continue;
       this.kept.delete(id);

@@ -34,7 +34,7 @@ const REOPENING: Backoff = { firstMs: 10, maxMs: 100 };
  * How many consecutive streams may be rejected, for their token or by an unsuitable member, before watches
  * fail.
  */
-const REFUSALS_MAX = 5;
+const REJECTIONS_MAX = 5;
 const NO_ID = -1n;
 
 class Entry {
@@ -74,7 +74,7 @@ export class WatchStream implements StreamObserver {
   /** True while the stream is paused because its only watch has too many unread responses. */
   private paused = false;
   private reopenings = 0;
-  private refusals = 0;
+  private rejections = 0;
   private progressWanted = false;
   private closed = false;
 
@@ -164,7 +164,7 @@ export class WatchStream implements StreamObserver {
       return;
     }
     if (response.canceled) return this.onCanceled(entry, response);
-    this.refusals = 0;
+    this.rejections = 0;
     entry.id = response.watchId;
     this.byId.set(entry.id, entry);
     const header = headerOf(response.header);
@@ -322,11 +322,11 @@ export class WatchStream implements StreamObserver {
   }
 
   private isRetryableRejection(text: string): boolean {
-    if (this.refusals >= REFUSALS_MAX) return false;
+    if (this.rejections >= REJECTIONS_MAX) return false;
     const { caller } = this;
     const reason = plainReason(text);
-    if (!caller.isForOthers(reason) && !caller.credentials.isRefusal(reason)) return false;
-    this.refusals++;
+    if (!caller.isForOthers(reason) && !caller.credentials.isRejection(reason)) return false;
+    this.rejections++;
     return true;
   }
 

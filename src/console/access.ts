@@ -81,7 +81,7 @@ function order(a: string, b: string): number {
 }
 
 /** Explains a "permission denied" by listing what the user may read. */
-export async function refusalView(signal: AbortSignal): Promise<HTMLElement> {
+export async function rejectionView(signal: AbortSignal): Promise<HTMLElement> {
   const ranges = await readableRanges(signal);
   const text = `The roles of ${session?.user ?? "this client"} do not allow reading this key.`;
   if (ranges === undefined || ranges.length === 0) return h("div", {}, h("p", {}, text), rightsText(ranges));

@@ -1,7 +1,7 @@
 // The web console's detail pane for one key: its value, updated live; an editor that never overwrites a
 // change that the user has not seen; and its history.
 
-import { refusalView } from "./access.js";
+import { rejectionView } from "./access.js";
 import { ApiError, change, follow, type KeyValue, type WatchEvent } from "./api.js";
 import { type Bytes, bytesOf, textOf } from "./bytes.js";
 import { getCommand } from "./command.js";
@@ -31,7 +31,7 @@ export async function showKey(
   const fail = async (error: unknown): Promise<void> => {
     if (signal.aborted) return;
     const isDenied = error instanceof ApiError && error.isDenied;
-    const allowed = isDenied && (await refusalView(signal).catch(() => undefined));
+    const allowed = isDenied && (await rejectionView(signal).catch(() => undefined));
     fill(body, allowed || h("p", { class: "failure", role: "alert" }, messageOf(error)));
   };
   const onEvents = (events: readonly WatchEvent[]): void => {

@@ -13,13 +13,13 @@ import { dataDirOf, type Environment, type EtcdConfig, withDefaults } from "#con
 import { AUTO_JOIN_PATH } from "#peer";
 import { HTTP_LIMITS } from "#rpc";
 import {
-  answer,
   type Booted,
   type BootOptions,
   type Identity,
   Joiner,
   type Questions,
-  refuse,
+  respond,
+  respondWithError,
   type Server,
   waitText,
 } from "#server";
@@ -73,10 +73,10 @@ export class AutoJoin {
   private serveWhileWaiting(joiner: Joiner, config: EtcdConfig): void {
     this.serve("peers", (request, response) => {
       if (request.method === "GET" && request.url === AUTO_JOIN_PATH)
-        return answer(response, 200, "application/json", joiner.report());
+        return respond(response, 200, "application/json", joiner.report());
       if (request.headers["x-etcd-cluster-id"] !== undefined)
         joiner.onPeerTraffic(isAddressed(request, config));
-      refuse(response, 503, "this member is waiting to join its cluster");
+      respondWithError(response, 503, "this member is waiting to join its cluster");
     });
     this.serve("metrics", (request, response) => {
       const [path, query] = (request.url ?? "").split("?");
@@ -87,8 +87,12 @@ export class AutoJoin {
         wait?.needsOnlyRestarts === true && new URLSearchParams(query).getAll("exclude").includes("listed");
       if (isExcused) this.listeners.rejectClients();
       if (path === "/livez" || (path === "/readyz" && isExcused))
-        return answer(response, 200, "text/plain; charset=utf-8", "ok\n");
-      refuse(response, 503, `auto-join: ${wait === undefined ? "starting" : waitText(wait).reason}`);
+        return respond(response, 200, "text/plain; charset=utf-8", "ok\n");
+      respondWithError(
+        response,
+        503,
+        `auto-join: ${wait === undefined ? "starting" : waitText(wait).reason}`,
+      );
     });
   }
 

@@ -61,7 +61,7 @@ export class Expiry {
    * Records that a revocation was rejected, for example during a leadership transfer. It is retried after one
    * scan interval.
    */
-  refused(lease: Lease, nowMs: number): void {
+  rejected(lease: Lease, nowMs: number): void {
     if (this.inFlight.has(lease)) this.inFlight.set(lease, nowMs + EXPIRY_PASS_MS);
   }
 

@@ -297,7 +297,7 @@ export class Lessor {
   /** Records that a revocation returned by `expired` was rejected, so that it is retried soon. */
   revocationRefused(id: LeaseId, nowMs: number): void {
     const lease = this.leases.get(id);
-    if (lease !== undefined) this.expiry.refused(lease, nowMs);
+    if (lease !== undefined) this.expiry.rejected(lease, nowMs);
   }
 
   /** Returns the checkpoints to propose now, as one entry. Call it on every tick. */

@@ -296,14 +296,14 @@ export class RangeReader implements Pin, RangeSource {
   }
 
   /** Returns an error if the read's revision is no longer available. */
-  private refusal(): RpcError | undefined {
+  private rejection(): RpcError | undefined {
     if (this.pinnedRevision > this.state.currentRevision) return ErrFutureRev;
     return this.pinnedRevision < this.state.compactedRevision ? ErrCompacted : undefined;
   }
 
   private wake(): void {
     const { cursor, state } = this;
-    if (!this.holdsCompaction || this.epoch !== state.epoch) this.error = this.refusal();
+    if (!this.holdsCompaction || this.epoch !== state.epoch) this.error = this.rejection();
     if (this.error !== undefined) this.phase = Phase.Done;
     this.epoch = state.epoch;
     cursor.index = state.index;

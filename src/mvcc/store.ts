@@ -141,7 +141,7 @@ export class Store implements History {
    * write takes effect and its client gets the same error.
    */
   writeRefusal(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
-    return this.size.refusal(req);
+    return this.size.rejection(req);
   }
 
   /**
@@ -159,7 +159,7 @@ export class Store implements History {
   /** Applies a Put. The response body is written to `out`, which is undefined if no client is waiting. */
   applyPut(req: PutRequest, out: WireWriter | undefined): ApplyResult {
     const found = this.state.index.find(req.key);
-    const error = this.txns.putRefusal(req, found);
+    const error = this.txns.putRejection(req, found);
     if (error !== undefined) return this.refused(error);
     this.write.begin(out);
     this.write.put(req, found, out);

@@ -131,7 +131,7 @@ export class TxnRunner {
     for (const op of ops) {
       let error: RpcError | undefined;
       if (op instanceof RangeRequest) error = this.checkRange(op);
-      else if (op instanceof PutRequest) error = this.putRefusal(op, this.state.index.find(op.key));
+      else if (op instanceof PutRequest) error = this.putRejection(op, this.state.index.find(op.key));
       else if (isTxn(op)) error = this.check(op);
       if (error !== undefined) return error;
     }
@@ -153,7 +153,7 @@ export class TxnRunner {
    * does not exist.
    * @param found the result of `index.find(req.key)`
    */
-  putRefusal(req: PutRequest, found: number): RpcError | undefined {
+  putRejection(req: PutRequest, found: number): RpcError | undefined {
     if (req.lease !== NO_LEASE && !this.leases.exists(req.lease)) return ErrLeaseNotFound;
     if ((req.ignoreValue || req.ignoreLease) && !this.state.index.isLive(found)) return ErrKeyNotFound;
     return undefined;
@@ -165,12 +165,12 @@ export class TxnRunner {
     for (const op of succeeded ? req.success : req.failure) {
       // Once the response is too large to send, stop building it, but still make all the writes.
       if (out === undefined || this.write.room(out) < 0) this.perform(op, undefined);
-      else this.answer(op, out);
+      else this.respond(op, out);
     }
   }
 
   /** Executes `op` and appends its ResponseOp, whose header carries the revision after the operation. */
-  private answer(op: RequestOp, out: WireWriter): void {
+  private respond(op: RequestOp, out: WireWriter): void {
     const mark = beginMessage(out, TAG_RESPONSES);
     const response = beginMessage(out, responseTag(op));
     writeRevisionHeader(out, this.revisionAfter(op));

@@ -53,7 +53,7 @@ export class WriteSize {
   }
 
   /** Returns an error if the write exceeds a limit and must not be proposed. */
-  refusal(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
+  rejection(req: TxnRequest | DeleteRangeRequest): RpcError | undefined {
     this.keys = 0;
     this.puts = 0;
     if (isSmall(req)) return undefined;

@@ -48,7 +48,7 @@ export class WriteTxn {
   /** Receives the changes of every revision; set by `Store.publishTo`. */
   sink: EventSink | undefined = undefined;
   /** The length of the output buffer beyond which the response is too large. */
-  private answerEnd = 0;
+  private responseEnd = 0;
   private events: StoreEvent[] = [];
   private readonly records = new RecordWriter();
   private readonly cursor: KeyCursor;
@@ -57,7 +57,7 @@ export class WriteTxn {
   constructor(
     private readonly state: StoreState,
     private readonly leases: Leases,
-    private readonly answerBytesMax: number,
+    private readonly responseBytesMax: number,
   ) {
     this.cursor = new KeyCursor(state.index);
   }
@@ -66,7 +66,7 @@ export class WriteTxn {
   begin(out: WireWriter | undefined): void {
     this.main = this.state.currentRevision + 1;
     this.changes = 0;
-    this.answerEnd = out === undefined ? 0 : out.length + this.answerBytesMax;
+    this.responseEnd = out === undefined ? 0 : out.length + this.responseBytesMax;
   }
 
   /**
@@ -74,7 +74,7 @@ export class WriteTxn {
    * large.
    */
   room(out: WireWriter): number {
-    return this.answerEnd - out.length;
+    return this.responseEnd - out.length;
   }
 
   /**
@@ -83,8 +83,8 @@ export class WriteTxn {
    */
   tooLong(out: WireWriter | undefined): RpcError | undefined {
     if (out === undefined || this.room(out) >= 0) return undefined;
-    const error = messageTooLarge(this.answerBytesMax - this.room(out), this.answerBytesMax);
-    out.length = this.answerEnd - this.answerBytesMax;
+    const error = messageTooLarge(this.responseBytesMax - this.room(out), this.responseBytesMax);
+    out.length = this.responseEnd - this.responseBytesMax;
     return error;
   }
 

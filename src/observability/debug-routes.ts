@@ -6,7 +6,7 @@ import { Session } from "node:inspector/promises";
 import type { LogLevel } from "#base";
 import { withoutPasswords } from "#config";
 import type { Replica } from "#replica";
-import { answer, type Exchange, type Route, refuse } from "#server";
+import { type Exchange, type Route, respond, respondWithError } from "#server";
 import type { ZapShapedLogger } from "./logging/logger.js";
 
 const JSON_TYPE = "application/json; charset=utf-8";
@@ -17,7 +17,7 @@ const LEVEL_BYTES_MAX = 1024;
 export function debugRoutes(replica: Replica, logger: ZapShapedLogger, withProfiles: boolean): Route[] {
   const variables: Route = {
     path: "/debug/vars",
-    serve: ({ response }) => answer(response, 200, JSON_TYPE, variablesOf(replica)),
+    serve: ({ response }) => respond(response, 200, JSON_TYPE, variablesOf(replica)),
   };
   if (!withProfiles) return [variables];
   return [
@@ -74,19 +74,20 @@ cmdline               the command line
 async function serveProfile({ response, url }: Exchange): Promise<void> {
   const name = url.pathname.slice("/debug/pprof/".length);
   const seconds = Number(url.searchParams.get("seconds") ?? 30);
-  if (name === "") return answer(response, 200, "text/plain; charset=utf-8", INDEX);
+  if (name === "") return respond(response, 200, "text/plain; charset=utf-8", INDEX);
   if (name === "cmdline")
-    return answer(response, 200, "text/plain; charset=utf-8", withoutPasswords(process.argv).join("\0"));
-  if (name !== "profile" && name !== "heap") return refuse(response, 404, `Unknown profile ${name}`);
-  if (!(seconds > 0)) return refuse(response, 400, "seconds must be a number above 0");
+    return respond(response, 200, "text/plain; charset=utf-8", withoutPasswords(process.argv).join("\0"));
+  if (name !== "profile" && name !== "heap")
+    return respondWithError(response, 404, `Unknown profile ${name}`);
+  if (!(seconds > 0)) return respondWithError(response, 400, "seconds must be a number above 0");
   let profile: Profile;
   try {
     profile = await recordProfile(name === "profile" ? "cpu" : "heap", seconds);
   } catch (error) {
-    return refuse(response, 500, `Could not record a profile: ${String(error)}`);
+    return respondWithError(response, 500, `Could not record a profile: ${String(error)}`);
   }
   response.setHeader("Content-Disposition", `attachment; filename="${profile.fileName}"`);
-  answer(response, 200, "application/octet-stream", profile.json);
+  respond(response, 200, "application/octet-stream", profile.json);
 }
 
 /** Handles PUT {"Level": "DEBUG"}, which etcd supported up to version 3.3. */
@@ -94,11 +95,15 @@ async function setLogLevel({ request, response }: Exchange, logger: ZapShapedLog
   let text = "";
   for await (const chunk of request) {
     text += chunk;
-    if (text.length > LEVEL_BYTES_MAX) return refuse(response, 413, "the body is too long");
+    if (text.length > LEVEL_BYTES_MAX) return respondWithError(response, 413, "the body is too long");
   }
   const level = /^\s*\{\s*"Level"\s*:\s*"(\w+)"\s*\}\s*$/.exec(text)?.[1].toLowerCase();
   if (level === undefined || !LEVELS.includes(level)) {
-    return refuse(response, 400, `Invalid log level: send {"Level": "..."} with one of ${LEVELS.join(", ")}`);
+    return respondWithError(
+      response,
+      400,
+      `Invalid log level: send {"Level": "..."} with one of ${LEVELS.join(", ")}`,
+    );
   }
   logger.setLevel(level as LogLevel);
   response.statusCode = 204;

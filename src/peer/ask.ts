@@ -1,12 +1,11 @@
 // Sends the HTTP requests that members make of each other besides Raft messages: fetching the member list, a
-// version or a data hash, and forwarding lease renewals and promotions to the leader. answers.ts is the server
-// side. Each request tries the given URLs in order until one returns a usable response. If none does, the
-// result is ErrTimeout, and the individual failures are logged.
+// version or a data hash, and forwarding lease renewals and promotions to the leader. request-handlers.ts is
+// the server side. Each request tries the given URLs in order until one returns a usable response. If none
+// does, the result is ErrTimeout, and the individual failures are logged.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, type Logger, utf8, utf8Text } from "#base";
 import { ErrTimeout, leasepb, type MemberId, messageBytes, type Outcome, rpcpb } from "#proto";
-import { decoded } from "./answers.js";
 import type { PeerHttpClient, PeerRequest, PeerResponse } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
 import { ASK_MS_MAX, PROBED_STANDING_MS_MAX, STANDING_MS_MAX } from "./limits.js";
@@ -18,16 +17,17 @@ import {
   type ReportResponse,
   type Standing,
 } from "./ports.js";
-import { errorFrom } from "./refusals.js";
+import { errorFrom } from "./rejections.js";
+import { decoded } from "./request-handlers.js";
 
-export interface MembersAnswer {
+export interface MembersResponse {
   readonly clusterId: bigint;
   /** A JSON array. Its IDs are numbers that may exceed 2^53, so a plain `JSON.parse` would round them. */
   readonly json: string;
 }
 
 /** Parses a successful response. Returns undefined if it is malformed. */
-type Read<T> = (answer: PeerResponse) => T | undefined;
+type Read<T> = (response: PeerResponse) => T | undefined;
 
 export class Ask {
   constructor(
@@ -36,11 +36,11 @@ export class Ask {
   ) {}
 
   /** Fetches the member list and cluster ID from the first URL that responds. */
-  members(urls: readonly string[], timeoutMs = ASK_MS_MAX): Promise<Outcome<MembersAnswer>> {
+  members(urls: readonly string[], timeoutMs = ASK_MS_MAX): Promise<Outcome<MembersResponse>> {
     const request = { method: "GET", path: "/members", silenceMs: timeoutMs } as const;
-    return this.ask(urls, request, EMPTY_BYTES, (answer) => {
-      const clusterId = parseMemberId(answer.clusterId);
-      return clusterId === undefined ? undefined : { clusterId, json: utf8Text(answer.body) };
+    return this.ask(urls, request, EMPTY_BYTES, (response) => {
+      const clusterId = parseMemberId(response.clusterId);
+      return clusterId === undefined ? undefined : { clusterId, json: utf8Text(response.body) };
     });
   }
 
@@ -58,14 +58,14 @@ export class Ask {
   ): Promise<Standing | "unsupported" | undefined> {
     const path = `/members/standing/${id.toString(16)}${probesDisk ? "?probe" : ""}`;
     for (const url of urls) {
-      const answer = await this.client.exchange(
+      const response = await this.client.exchange(
         url,
         { method: "GET", path, silenceMs: probesDisk ? PROBED_STANDING_MS_MAX : STANDING_MS_MAX },
         EMPTY_BYTES,
       );
-      if (answer.status === 404) return "unsupported";
-      if (answer.status === 200 && parseMemberId(answer.clusterId) === clusterId)
-        return decoded(() => standingIn(answer.body));
+      if (response.status === 404) return "unsupported";
+      if (response.status === 200 && parseMemberId(response.clusterId) === clusterId)
+        return decoded(() => standingIn(response.body));
     }
     return undefined;
   }
@@ -85,8 +85,8 @@ export class Ask {
 
   version(urls: readonly string[], timeoutMs = ASK_MS_MAX): Promise<Outcome<PeerVersions>> {
     const request = { method: "GET", path: "/version", silenceMs: timeoutMs } as const;
-    return this.ask(urls, request, EMPTY_BYTES, (answer) => {
-      const { etcdserver, etcdcluster, storage } = objectIn(answer.body);
+    return this.ask(urls, request, EMPTY_BYTES, (response) => {
+      const { etcdserver, etcdcluster, storage } = objectIn(response.body);
       if (typeof etcdserver !== "string" || typeof etcdcluster !== "string") return undefined;
       return { etcdserver, etcdcluster, storage: typeof storage === "string" ? storage : undefined };
     });
@@ -111,14 +111,14 @@ export class Ask {
       headers,
       silenceMs: ASK_MS_MAX,
     } as const;
-    return this.ask(urls, request, EMPTY_BYTES, (answer) => utf8Text(answer.body));
+    return this.ask(urls, request, EMPTY_BYTES, (response) => utf8Text(response.body));
   }
 
   /** Asks the leader to renew a lease, and returns its TTL in seconds. */
   renewLease(urls: readonly string[], id: bigint): Promise<Outcome<number>> {
     const question = messageBytes(rpcpb.LeaseKeepAliveRequestSchema, { ID: id });
-    return this.ask(urls, postOf("/leases"), question, (answer) =>
-      Number(fromBinary(rpcpb.LeaseKeepAliveResponseSchema, answer.body).TTL),
+    return this.ask(urls, postOf("/leases"), question, (response) =>
+      Number(fromBinary(rpcpb.LeaseKeepAliveResponseSchema, response.body).TTL),
     );
   }
 
@@ -126,8 +126,8 @@ export class Ask {
     const question = messageBytes(leasepb.LeaseInternalRequestSchema, {
       LeaseTimeToLiveRequest: { ID: id, keys: withKeys },
     });
-    return this.ask(urls, postOf("/leases/internal"), question, (answer) => {
-      const lease = fromBinary(leasepb.LeaseInternalResponseSchema, answer.body).LeaseTimeToLiveResponse;
+    return this.ask(urls, postOf("/leases/internal"), question, (response) => {
+      const lease = fromBinary(leasepb.LeaseInternalResponseSchema, response.body).LeaseTimeToLiveResponse;
       if (lease === undefined) return undefined;
       return { id: lease.ID, ttl: Number(lease.TTL), grantedTtl: Number(lease.grantedTTL), keys: lease.keys };
     });
@@ -137,8 +137,8 @@ export class Ask {
   hashKv(urls: readonly string[], clusterId: bigint, revision: number): Promise<Outcome<HashKv>> {
     const headers = { "X-Etcd-Cluster-ID": clusterId.toString(16), "Content-Type": "application/json" };
     const request = { method: "GET", path: "/members/hashkv", headers, silenceMs: ASK_MS_MAX } as const;
-    return this.ask(urls, request, utf8(JSON.stringify({ revision })), (answer) => {
-      const { header, hash, compact_revision = 0, hash_revision = revision } = objectIn(answer.body);
+    return this.ask(urls, request, utf8(JSON.stringify({ revision })), (response) => {
+      const { header, hash, compact_revision = 0, hash_revision = revision } = objectIn(response.body);
       const current =
         typeof header === "object" && header !== null && "revision" in header && header.revision;
       if (typeof hash !== "number" || typeof compact_revision !== "number") return undefined;
@@ -154,16 +154,16 @@ export class Ask {
     read: Read<T>,
   ): Promise<Outcome<T>> {
     for (const url of urls) {
-      const answer = await this.client.exchange(url, request, body);
-      const error = errorFrom(answer.status, answer.text);
+      const response = await this.client.exchange(url, request, body);
+      const error = errorFrom(response.status, response.text);
       if (error !== undefined) return { ok: false, error };
-      const value = answer.status === 200 ? decoded(() => read(answer)) : undefined;
+      const value = response.status === 200 ? decoded(() => read(response)) : undefined;
       if (value !== undefined) return { ok: true, value };
       this.logger.warn("failed to get an answer from a peer", {
         "remote-peer": url,
         path: request.path,
-        status: answer.status,
-        error: answer.text,
+        status: response.status,
+        error: response.text,
       });
     }
     return { ok: false, error: ErrTimeout };

@@ -112,9 +112,9 @@ export class PeerHttpClient {
     // Set the length even for a GET, because `/members/hashkv` has its parameters in the body.
     const headers = { ...request.headers, "Content-Length": body.length };
     const sent = this.begin(baseUrl, { ...request, headers });
-    const answer = responseTo(sent);
+    const response = responseTo(sent);
     sent.end(body);
-    return answer;
+    return response;
   }
 
   close(): void {

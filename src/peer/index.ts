@@ -1,7 +1,7 @@
 // The peer module: etcd's HTTP transport between members. It does not interpret log entries. Start reading at
 // DESIGN.md and peers.ts.
 
-export { Ask, type MembersAnswer } from "./ask.js";
+export { Ask, type MembersResponse } from "./ask.js";
 export { PeerHttpClient, type PeerTls } from "./http-client.js";
 export type { IdentityOptions } from "./identity.js";
 export { Peers, type PeersOptions } from "./peers.js";

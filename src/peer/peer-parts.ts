@@ -14,7 +14,7 @@ export interface PeerParts {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Logs rejected messages. It is rate limited, because any process can send them. */
-  readonly refusals: LimitedLog;
+  readonly rejections: LimitedLog;
   /**
    * How long a stream may go without receiving, or without being able to send, before it is considered
    * broken.

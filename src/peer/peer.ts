@@ -56,7 +56,7 @@ export class Peer {
     this.statistics = new PeerStatistics(parts.clock.wallTime());
     const { urls, statistics } = this;
     this.activity = new Activity(this.idText, parts, statistics);
-    const onPosted = (answer: PeerResponse, bytes: number): void => this.onPosted(answer, bytes);
+    const onPosted = (response: PeerResponse, bytes: number): void => this.onPosted(response, bytes);
     this.pipeline = new Pipeline(urls, parts, onPosted);
     this.proposals = new Pipeline(urls, parts, onPosted, PROPOSAL_QUEUE_MAX);
     this.snapshots = new SnapshotSender(urls, statistics, parts);
@@ -205,22 +205,22 @@ export class Peer {
   /** Counts and logs a rejected message. */
   reportRejected({ type }: RaftMessage, reason: string): void {
     this.statistics.receivedFailures++;
-    this.parts.refusals.warn("refused a raft message", () => ({
+    this.parts.rejections.warn("refused a raft message", () => ({
       "remote-peer-id": this.idText,
       type,
       reason,
     }));
   }
 
-  private onPosted(answer: PeerResponse, bytes: number): void {
+  private onPosted(response: PeerResponse, bytes: number): void {
     if (this.isClosed) return;
-    if (answer.status === 204) {
+    if (response.status === 204) {
       this.statistics.sentBytes += bytes;
       this.activity.begin();
       return;
     }
-    if (answer.status === 403) return this.onRemoved();
-    this.activity.onFailure(answer.text);
+    if (response.status === 403) return this.onRemoved();
+    this.activity.onFailure(response.text);
     this.onLoss();
   }
 

@@ -64,8 +64,8 @@ export class Peers {
       readMs: Math.max(readTimeoutMs, STREAM_SILENCE_MS),
       writeMs: Math.max(writeTimeoutMs, STREAM_SILENCE_MS),
     };
-    const refusals = new LimitedLog(logger, NODE_CLOCK);
-    this.parts = { identity, client, host, clock: NODE_CLOCK, logger, refusals, silence };
+    const rejections = new LimitedLog(logger, NODE_CLOCK);
+    this.parts = { identity, client, host, clock: NODE_CLOCK, logger, rejections, silence };
     this.updateMembers();
     this.scheduleHeartbeat();
     this.http = new PeerServer(this.parts, this, checkClient).http;

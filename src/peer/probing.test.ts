@@ -5,7 +5,7 @@ import { SILENT, utf8 } from "#base";
 import { ManualClock } from "#testing";
 import { PeerHttpClient } from "./http-client.js";
 import { PeerUrls } from "./peer-urls.js";
-import { Prober, probeAnswer } from "./probing.js";
+import { Prober, probeResponse } from "./probing.js";
 import { PeerStatistics } from "./statistics.js";
 
 /**
@@ -18,7 +18,9 @@ async function probe(roundTripMs: number, aheadMs: number, share: number): Promi
   class PlayedClient extends PeerHttpClient {
     override async exchange() {
       clock.advance(roundTripMs * share);
-      const body = utf8(probeAnswer({ ...clock, wallTime: () => clock.wallTime() + aheadMs } as ManualClock));
+      const body = utf8(
+        probeResponse({ ...clock, wallTime: () => clock.wallTime() + aheadMs } as ManualClock),
+      );
       clock.advance(roundTripMs * (1 - share));
       return { status: 200, clusterId: "", body, text: "" };
     }

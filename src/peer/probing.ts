@@ -66,6 +66,6 @@ export class Prober {
 }
 
 /** Returns the response body of `/raft/probing`. */
-export function probeAnswer(clock: Clock): string {
+export function probeResponse(clock: Clock): string {
   return `${JSON.stringify({ OK: true, Now: new Date(clock.wallTime()).toISOString() })}\n`;
 }

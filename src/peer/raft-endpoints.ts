@@ -5,7 +5,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Panic } from "#base";
 import { decodeMessage, LOCAL_MESSAGES, type MemberId, MessageType, type RaftMessage } from "#proto";
-import { decoded } from "./answers.js";
 import { FELL_SILENT, readBody, reasonOf } from "./http-client.js";
 import { parseMemberId, senderIn, textOf } from "./identity.js";
 import { MESSAGE_BYTES_MAX, SNAPSHOT_SILENCE_MS, SNAPSHOTS_RECEIVED_MAX } from "./limits.js";
@@ -13,6 +12,7 @@ import type { Peer } from "./peer.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerAddress } from "./ports.js";
 import { NO_CONTENT, type Reply, textReply } from "./reply.js";
+import { decoded } from "./request-handlers.js";
 import { rejectionOf } from "./screen.js";
 import { type ReceivedSnapshot, readSnapshot } from "./snapshot-receiver.js";
 import { STREAM_KINDS } from "./streams.js";
@@ -34,7 +34,7 @@ export class RaftEndpoints {
 
   /** `POST /raft`: one message. */
   async message(request: IncomingMessage): Promise<Reply> {
-    const rejection = this.refuse(request);
+    const rejection = this.reject(request);
     if (rejection !== undefined) return rejection;
     const sender = this.senderOf(request);
     const body = await readBody(request, MESSAGE_BYTES_MAX);
@@ -54,7 +54,7 @@ export class RaftEndpoints {
 
   /** `POST /raft/snapshot`: a database snapshot. */
   async snapshot(request: IncomingMessage): Promise<Reply> {
-    const rejection = this.refuse(request);
+    const rejection = this.reject(request);
     if (rejection !== undefined) return rejection;
     const sender = this.senderOf(request);
     if (this.snapshotsInFlight >= SNAPSHOTS_RECEIVED_MAX) {
@@ -74,7 +74,7 @@ export class RaftEndpoints {
    */
   stream(request: IncomingMessage, response: ServerResponse, path: string): Reply | undefined {
     const headers = { "X-Server-Version": this.parts.identity.version };
-    const rejection = this.refuse(request);
+    const rejection = this.reject(request);
     if (rejection !== undefined) return { ...rejection, headers: { ...rejection.headers, ...headers } };
     const [name, idText = "", ...rest] = path.split("/");
     const kind = STREAM_KINDS.find((known) => known.name === name);
@@ -96,7 +96,7 @@ export class RaftEndpoints {
     return undefined;
   }
 
-  private refuse(request: IncomingMessage): Reply | undefined {
+  private reject(request: IncomingMessage): Reply | undefined {
     const reason = this.parts.identity.rejectionOf(request.headers);
     if (reason === undefined) return undefined;
     this.parts.logger.warn("request sent was ignored by this member", {
@@ -123,7 +123,7 @@ export class RaftEndpoints {
 
   private reportRejected(sender: Peer | undefined, message: RaftMessage, reason: string): void {
     if (sender !== undefined) return sender.reportRejected(message, reason);
-    this.parts.refusals.warn("refused a raft message", () => ({ from: message.from.toString(16), reason }));
+    this.parts.rejections.warn("refused a raft message", () => ({ from: message.from.toString(16), reason }));
   }
 
   private async receiveSnapshot(request: IncomingMessage, sender: Peer | undefined): Promise<Reply> {

@@ -5,15 +5,15 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from "node:net";
 import { Panic } from "#base";
 import { HTTP_LIMITS } from "#rpc";
-import * as answers from "./answers.js";
 import { reasonOf } from "./http-client.js";
 import { HISTORY_HEADER, senderIn, textOf } from "./identity.js";
 import { BODY_MS_MAX, KEPT_CONNECTION_MS } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
 import { AUTO_JOIN_PATH } from "./ports.js";
-import { probeAnswer } from "./probing.js";
+import { probeResponse } from "./probing.js";
 import { RaftEndpoints, type Senders } from "./raft-endpoints.js";
 import { okReply, type Reply, textReply, writeReply } from "./reply.js";
+import * as handlers from "./request-handlers.js";
 
 /**
  * Checks a connection's client certificate. Returns the reason for rejecting the client, or undefined to
@@ -41,20 +41,20 @@ const ROUTES: readonly Route[] = [
   ["POST", "/raft", (_, { raft, request }) => raft.message(request)],
   ["GET", "/raft/stream/", (_, { raft, request, response, rest }) => raft.stream(request, response, rest)],
   ["POST", "/raft/snapshot", (_, { raft, request }) => raft.snapshot(request)],
-  ["GET", "/raft/probing", ({ clock }) => okReply("text/plain; charset=utf-8", probeAnswer(clock))],
-  ["GET", "/members", ({ host }) => answers.members(host)],
+  ["GET", "/raft/probing", ({ clock }) => okReply("text/plain; charset=utf-8", probeResponse(clock))],
+  ["GET", "/members", ({ host }) => handlers.members(host)],
   [
     "GET",
     "/members/standing/",
-    ({ host }, { request, rest, claim }) => answers.standing(host, request, rest, claim),
+    ({ host }, { request, rest, claim }) => handlers.standing(host, request, rest, claim),
   ],
   ["GET", AUTO_JOIN_PATH, ({ host }) => reportReply(host.autoJoinReport?.())],
-  ["POST", "/members/promote/", ({ host }, { request, rest }) => answers.promote(host, request, rest)],
-  ["GET", "/members/hashkv", (parts, { request }) => answers.hashKv(parts, request)],
-  ["POST", "/leases", ({ host }, { request }) => answers.renewal(host, request)],
-  ["POST", "/leases/internal", ({ host }, { request }) => answers.timeToLive(host, request)],
-  ["GET", "/version", ({ host }) => answers.version(host)],
-  ["GET", "/downgrade/enabled", ({ host }) => answers.downgradeEnabled(host)],
+  ["POST", "/members/promote/", ({ host }, { request, rest }) => handlers.promote(host, request, rest)],
+  ["GET", "/members/hashkv", (parts, { request }) => handlers.hashKv(parts, request)],
+  ["POST", "/leases", ({ host }, { request }) => handlers.renewal(host, request)],
+  ["POST", "/leases/internal", ({ host }, { request }) => handlers.timeToLive(host, request)],
+  ["GET", "/version", ({ host }) => handlers.version(host)],
+  ["GET", "/downgrade/enabled", ({ host }) => handlers.downgradeEnabled(host)],
 ];
 /** The responses of these routes have no cluster ID header. */
 const ANONYMOUS = new Set(["/raft/probing", "/members/hashkv", "/leases", "/leases/internal", "/version"]);
@@ -93,7 +93,7 @@ export class PeerServer {
     const path = (request.url ?? "").split("?")[0];
     const found = ROUTES.find(([, own]) => (own.endsWith("/") ? path.startsWith(own) : path === own));
     if (found === undefined) return writeReply(response, NOT_FOUND);
-    const [method, own, answer] = found;
+    const [method, own, handle] = found;
     if (request.method !== method) return writeReply(response, wrongMethod(method, path));
     const claim = textOf(request.headers[HISTORY_HEADER]);
     if (!ANY_HISTORY.has(own) && this.isOtherHistory(request, claim))
@@ -106,7 +106,7 @@ export class PeerServer {
     });
     try {
       const exchange = { raft: this.raft, request, response, rest: path.slice(own.length), claim };
-      const reply = await answer(this.parts, exchange);
+      const reply = await handle(this.parts, exchange);
       if (reply !== undefined) writeReply(response, reply);
     } finally {
       clock.clearTimer(timer);

@@ -33,13 +33,13 @@ export interface StreamListener {
 export class StreamReader {
   /** The connection of the current stream request, if there is one. */
   private socket: Socket | undefined;
-  private answer = new StreamResponse();
+  private response = new StreamResponse();
   /** The URL that was dialled last. */
   private url = "";
   /** Undefined until the peer has accepted the stream request. */
   private reader: MessageReader | undefined;
   /** The status and body of the peer's error response, if it rejected the request. */
-  private refusal = "";
+  private rejection = "";
   private isClosed = false;
   /** When the last byte arrived. */
   private heardMs = 0;
@@ -78,7 +78,7 @@ export class StreamReader {
 
   /** Handles received bytes, which are valid only during the call. */
   private onRead(bytes: Uint8Array, length: number): void {
-    const { answer, socket } = this;
+    const { response: answer, socket } = this;
     const hadStatus = answer.status !== 0;
     let count: number;
     try {
@@ -102,7 +102,7 @@ export class StreamReader {
       this.listener.onStreamOpen(this.kind);
       this.watchSilence();
     } else {
-      this.refusal = `${status} `;
+      this.rejection = `${status} `;
       if (status === 410) this.listener.onRemoved();
     }
   }
@@ -117,8 +117,8 @@ export class StreamReader {
   private onBody(bytes: Uint8Array): void {
     const { reader } = this;
     if (reader === undefined) {
-      this.refusal = (this.refusal + utf8Text(bytes)).slice(0, REASON_CHARS_MAX);
-      if (this.refusal.length === REASON_CHARS_MAX) this.onEnd(undefined);
+      this.rejection = (this.rejection + utf8Text(bytes)).slice(0, REASON_CHARS_MAX);
+      if (this.rejection.length === REASON_CHARS_MAX) this.onEnd(undefined);
       return;
     }
     this.listener.onBytes(bytes.length);
@@ -132,10 +132,10 @@ export class StreamReader {
 
   /** Handles a failed dial or the end of the stream, and schedules the next dial. */
   private onEnd(error: Error | undefined): void {
-    const { reader, refusal, url } = this;
+    const { reader, rejection: refusal, url } = this;
     this.endRequest();
     this.reader = undefined;
-    this.refusal = "";
+    this.rejection = "";
     if (reader !== undefined) {
       if (error !== undefined) this.urls.failed(url);
       this.listener.onStreamEnd(this.kind, error && reasonOf(error));
@@ -166,7 +166,7 @@ export class StreamReader {
     };
     socket.on("error", end).on("close", () => end(new Error("unexpected EOF")));
     this.socket = socket;
-    this.answer = new StreamResponse();
+    this.response = new StreamResponse();
   }
 
   private endRequest(): void {

@@ -77,7 +77,7 @@ export function forwarded(metadata: Metadata | undefined): Record<string, string
  * @param work receives a signal that is aborted if the caller cancels or disconnects
  * @param fail fails the call if `work` rejects
  */
-export function answer<C extends ProxyCall>(
+export function respond<C extends ProxyCall>(
   call: C,
   work: (signal: AbortSignal) => Promise<Uint8Array>,
   fail: (call: C, error: unknown) => void = failWith,
@@ -101,7 +101,7 @@ export class StreamReply<C extends ProxyStreamCall> implements CallObserver {
    */
   constructor(
     private readonly call: C,
-    work: (answer: StreamReply<C>) => Promise<void>,
+    work: (response: StreamReply<C>) => Promise<void>,
     fail: (call: C, error: unknown) => void = failWith,
   ) {
     work(this).catch((error: unknown) => fail(call, error));
@@ -143,7 +143,7 @@ export function unaryMethod<I extends DescMessage, O extends DescMessage>(
     const request = decode(input, message);
     const metadata = forwarded(call.metadata);
     const { lease } = request as { lease?: bigint };
-    answer(call, async (signal) => {
+    respond(call, async (signal) => {
       const run = (client: Client) => work(request, { client, metadata, signal });
       return messageBytes(output, await withClient(call, run, lease));
     });

@@ -86,13 +86,13 @@ async function leadershipOf(leader: pb.LeaderKey | undefined, context: CallConte
 function observe(withClient: WithClient, call: ProxyStreamCall, message: Uint8Array): CallObserver {
   const { name } = decode(pb.LeaderRequestSchema, message);
   const metadata = forwarded(call.metadata);
-  const follow = async (client: Client, answer: StreamReply<ProxyStreamCall>): Promise<void> => {
-    const { signal } = answer;
+  const follow = async (client: Client, response: StreamReply<ProxyStreamCall>): Promise<void> => {
+    const { signal } = response;
     for await (const leader of new Election(client, name, { metadata }).observe({ signal }))
-      await answer.send(encode(leader));
+      await response.send(encode(leader));
     if (!signal.aborted) call.fail(StatusCode.Unknown, "election: observe closed early");
   };
-  return new StreamReply(call, (answer) => withClient(call, (client) => follow(client, answer)));
+  return new StreamReply(call, (response) => withClient(call, (client) => follow(client, response)));
 }
 
 function encode({ header, kv }: Leader): Uint8Array {

@@ -57,7 +57,7 @@ export async function startGateway(options: GatewayOptions = {}): Promise<Gatewa
   const listen = parseAddress(options.listenAddress ?? "127.0.0.1:23790");
   const addresses = await addressesOf(options);
   if (addresses.length === 0) throw new Error("no endpoints found");
-  await refuseLoop(listen, addresses);
+  await rejectLoop(listen, addresses);
   const retryDelayMs = (options.retryDelayMs ?? RETRY_DELAY_MS) || NO_RETRY_DELAY_MS;
   const gateway = new TcpGateway(addresses, retryDelayMs, options.logger ?? SILENT);
   await gateway.listen(listen);
@@ -82,7 +82,7 @@ export function parseAddress(text: string): Address {
 }
 
 /** Rejects an endpoint that is the gateway itself, which would open connections in an infinite loop. */
-async function refuseLoop(listen: Address, addresses: readonly Address[]): Promise<void> {
+async function rejectLoop(listen: Address, addresses: readonly Address[]): Promise<void> {
   for (const { host, port } of addresses) {
     if (port !== listen.port) continue;
     const own = await lookup(listen.host, { all: true });
@@ -236,14 +236,14 @@ class TcpGateway implements Gateway {
   }
 
   private async checkAll(): Promise<void> {
-    const answers = await Promise.all(this.remotes.map(({ check }) => check.canServe()));
+    const responses = await Promise.all(this.remotes.map(({ check }) => check.canServe()));
     // The gateway was closed during the checks.
     if (this.checks === undefined) return;
     this.checks = undefined;
     // If no member is healthy, leave the clients where they are instead of bouncing them around.
-    const isServed = answers.includes(true);
+    const isServed = responses.includes(true);
     for (const [i, remote] of this.remotes.entries()) {
-      const canServe = answers[i] !== false || !isServed;
+      const canServe = responses[i] !== false || !isServed;
       if (remote.canServe && !canServe) {
         this.logger.warn("endpoint cannot serve, its clients go to others", { address: remote.name });
         for (const socket of remote.sockets) socket.destroy();

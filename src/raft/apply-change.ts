@@ -7,7 +7,7 @@ import { type ConfState, type MemberId, NO_MEMBER } from "#proto";
 import { type AnyConfChange, changeConfiguration, toV2 } from "./confchange.js";
 import type { Configuration } from "./configuration.js";
 import type { Raft } from "./raft.js";
-import { answerConfirmedReads, releaseReads } from "./read-index.js";
+import { releaseReads, respondToConfirmedReads } from "./read-index.js";
 import { broadcastAppend, maybeCommit, maybeSendAppend } from "./replication.js";
 import { Role } from "./role.js";
 
@@ -54,6 +54,6 @@ export function switchConfiguration(
     for (const member of tracker.members) if (member.id !== raft.id) maybeSendAppend(raft, member, false);
   }
   if (!configuration.voters.has(raft.transferee)) raft.transferee = NO_MEMBER;
-  answerConfirmedReads(raft);
+  respondToConfirmedReads(raft);
   return state;
 }

@@ -8,7 +8,7 @@
 import { utf8 } from "#base";
 import { Entry, EntryType, MessageType, NO_MEMBER, RaftMessage } from "#proto";
 import { BOOTSTRAP_TERM } from "./bootstrap.js";
-import { onVoteAnswered } from "./contact.js";
+import { onVoteResponse } from "./contact.js";
 import { isUpToDate } from "./log.js";
 import { appendEntries } from "./proposal.js";
 import { VoteResult } from "./quorum.js";
@@ -142,7 +142,7 @@ function countVote(raft: Raft, m: RaftMessage): void {
   const { votes } = raft.tracker;
   // Only the first response from each member counts.
   if (!votes.has(m.from)) votes.set(m.from, !m.reject);
-  onVoteAnswered(raft);
+  onVoteResponse(raft);
   const result = raft.tracker.electionResult();
   if (result === VoteResult.Won && raft.role === Role.PreCandidate) {
     if (mayBeElected(raft)) campaign(raft, Campaign.Election);

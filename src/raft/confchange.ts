@@ -97,12 +97,12 @@ export function changeConfiguration(from: Configuration, change: ConfChangeV2): 
 }
 
 function changeSimply(from: Configuration, changes: readonly ConfChangeSingle[]): ChangeResult {
-  if (from.isJoint) return refuse("can't apply simple config change in joint config");
+  if (from.isJoint) return reject("can't apply simple config change in joint config");
   const draft = new Draft(from);
   draft.apply(changes);
-  if (draft.incoming.size === 0) return refuse("removed all voters");
+  if (draft.incoming.size === 0) return reject("removed all voters");
   if (differenceCount(from.voters.incoming, draft.incoming) > 1) {
-    return refuse("more than one voter changed without entering joint config");
+    return reject("more than one voter changed without entering joint config");
   }
   return draft.finish();
 }
@@ -112,18 +112,18 @@ function enterJoint(
   changes: readonly ConfChangeSingle[],
   autoLeave: boolean,
 ): ChangeResult {
-  if (from.isJoint) return refuse("config is already joint");
-  if (from.voters.incoming.size === 0) return refuse("can't make a zero-voter config joint");
+  if (from.isJoint) return reject("config is already joint");
+  if (from.voters.incoming.size === 0) return reject("can't make a zero-voter config joint");
   const draft = new Draft(from);
   draft.outgoing = new Set(draft.incoming);
   draft.autoLeave = autoLeave;
   draft.apply(changes);
-  if (draft.incoming.size === 0) return refuse("removed all voters");
+  if (draft.incoming.size === 0) return reject("removed all voters");
   return draft.finish();
 }
 
 function leaveJoint(from: Configuration): ChangeResult {
-  if (!from.isJoint) return refuse("can't leave a non-joint config");
+  if (!from.isJoint) return reject("can't leave a non-joint config");
   const draft = new Draft(from);
   for (const id of draft.learnersNext) draft.learners.add(id);
   draft.learnersNext.clear();
@@ -132,7 +132,7 @@ function leaveJoint(from: Configuration): ChangeResult {
   return draft.finish();
 }
 
-function refuse(problem: string): ChangeResult {
+function reject(problem: string): ChangeResult {
   return { ok: false, problem };
 }
 
@@ -200,6 +200,6 @@ class Draft {
     const voters = new JointQuorum(Majority.of(this.incoming), Majority.of(this.outgoing));
     const configuration = new Configuration(voters, this.learners, this.learnersNext, this.autoLeave);
     const problem = configuration.problem();
-    return problem === undefined ? { ok: true, configuration, removed: this.removed } : refuse(problem);
+    return problem === undefined ? { ok: true, configuration, removed: this.removed } : reject(problem);
   }
 }

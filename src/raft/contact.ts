@@ -36,9 +36,9 @@ export function tickCandidateContact(raft: Raft): void {
 /**
  * Called when a candidate receives a vote response. A rejection proves contact just as a granted vote does.
  */
-export function onVoteAnswered(raft: Raft): void {
-  const answered = new Map([...raft.tracker.votes.keys()].map((id) => [id, true]));
-  if (raft.tracker.configuration.voters.voteResult(answered) !== VoteResult.Won) return;
+export function onVoteResponse(raft: Raft): void {
+  const responded = new Map([...raft.tracker.votes.keys()].map((id) => [id, true]));
+  if (raft.tracker.configuration.voters.voteResult(responded) !== VoteResult.Won) return;
   raft.silentTicks = 0;
   raft.isCutOff = false;
 }

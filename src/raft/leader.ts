@@ -70,7 +70,7 @@ export function stepLeader(raft: Raft, m: RaftMessage): StepResult {
       else onAppendAccepted(raft, m, member);
       break;
     case MessageType.HeartbeatResp:
-      onHeartbeatAnswered(raft, m, member);
+      onHeartbeatResponse(raft, m, member);
       break;
     case MessageType.SnapStatus:
       onSnapshotReported(m, member);
@@ -125,9 +125,9 @@ function onAppendAccepted(raft: Raft, m: RaftMessage, member: Progress): void {
   // The response to an empty probe is a duplicate acknowledgement, and it completes the probe. While a probe
   // with entries is in flight, however, a duplicate is only a delayed message. Resending the whole window for
   // each of those would flood the follower.
-  const answersProbe =
+  const completesProbe =
     member.state === ProgressState.Probe && !member.appendPaused && member.match === m.index;
-  if (!member.acknowledge(m.index) && !answersProbe) return;
+  if (!member.acknowledge(m.index) && !completesProbe) return;
   const isSelf = member.id === raft.id;
   if (member.state === ProgressState.Probe) {
     member.becomeReplicate();
@@ -151,7 +151,7 @@ function onAppendAccepted(raft: Raft, m: RaftMessage, member: Progress): void {
   if (member.id === raft.transferee && member.match === raft.log.lastIndex) sendTimeoutNow(raft, member);
 }
 
-function onHeartbeatAnswered(raft: Raft, m: RaftMessage, member: Progress): void {
+function onHeartbeatResponse(raft: Raft, m: RaftMessage, member: Progress): void {
   member.recentActive = true;
   member.heardTick = raft.ticksAsLeader;
   member.appendPaused = false;

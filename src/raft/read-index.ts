@@ -22,7 +22,8 @@ export function handleReadIndex(raft: Raft, m: RaftMessage): void {
 function beginRead(raft: Raft, m: RaftMessage): void {
   const { tracker, config, log } = raft;
   const isQuorum = tracker.isSingleton && tracker.configuration.voters.has(raft.id);
-  if (isQuorum || config.readOnlyMode === ReadOnlyMode.LeaseBased) return answerRead(raft, m, log.committed);
+  if (isQuorum || config.readOnlyMode === ReadOnlyMode.LeaseBased)
+    return respondToRead(raft, m, log.committed);
   if (raft.reads.length >= config.pendingReadsMax) return;
   raft.reads.add(m, log.committed);
   raft.reads.acknowledge(raft.id, raft.reads.heartbeatContext());
@@ -40,26 +41,26 @@ export function releaseReads(raft: Raft): void {
 /** Handles a heartbeat response whose context carries the sequence number of a read. */
 export function confirmReads(raft: Raft, m: RaftMessage): void {
   raft.reads.acknowledge(m.from, m.context);
-  answerConfirmedReads(raft);
+  respondToConfirmedReads(raft);
 }
 
 /** Responds to every read that a quorum of the current configuration has confirmed. */
-export function answerConfirmedReads(raft: Raft): void {
+export function respondToConfirmedReads(raft: Raft): void {
   const { voters } = raft.tracker.configuration;
   for (;;) {
     const read = raft.reads.takeConfirmed(voters);
     if (read === undefined) return;
-    answerRead(raft, read.request, read.index);
+    respondToRead(raft, read.request, read.index);
   }
 }
 
-function answerRead(raft: Raft, request: RaftMessage, index: number): void {
+function respondToRead(raft: Raft, request: RaftMessage, index: number): void {
   if (request.from === NO_MEMBER || request.from === raft.id) {
     raft.readStates.push(new ReadState(index, request.entries[0].data));
     return;
   }
-  const answer = new RaftMessage(MessageType.ReadIndexResp, request.from);
-  answer.index = index;
-  answer.entries = request.entries;
-  raft.send(answer);
+  const response = new RaftMessage(MessageType.ReadIndexResp, request.from);
+  response.index = index;
+  response.entries = request.entries;
+  raft.send(response);
 }

@@ -15,18 +15,18 @@ import { Role } from "./role.js";
 export function handleAppend(raft: Raft, m: RaftMessage): void {
   const { log } = raft;
   const { entries } = m;
-  const answer = new RaftMessage(MessageType.AppResp, m.from);
+  const response = new RaftMessage(MessageType.AppResp, m.from);
   if (m.index <= log.committed) checkCommitted(log, m);
   if (m.index < log.committed) {
     // This append is delayed or duplicated. The logs are known to match up to the commit index.
-    answer.index = log.committed;
+    response.index = log.committed;
   } else {
     const last = log.maybeAppend(m.index, m.logTerm, entries, m.commit);
-    if (last >= 0) answer.index = last;
-    else rejectAppend(raft, m, answer);
+    if (last >= 0) response.index = last;
+    else rejectAppend(raft, m, response);
   }
-  if (!answer.reject) noteReceived(raft, answer.index);
-  raft.send(answer);
+  if (!response.reject) noteReceived(raft, response.index);
+  raft.send(response);
 }
 
 /**
@@ -34,12 +34,12 @@ export function handleAppend(raft: Raft, m: RaftMessage): void {
  * might match. Terms never decrease along a log (§5.3), so the leader has no entry up to `m.index` with a
  * term above `m.logTerm`, and this member's entries with such a term can be skipped.
  */
-function rejectAppend(raft: Raft, m: RaftMessage, answer: RaftMessage): void {
+function rejectAppend(raft: Raft, m: RaftMessage, response: RaftMessage): void {
   const hint = raft.log.findConflictByTerm(Math.min(m.index, raft.log.lastIndex), m.logTerm);
-  answer.index = m.index;
-  answer.reject = true;
-  answer.rejectHint = hint.index;
-  answer.logTerm = hint.term;
+  response.index = m.index;
+  response.reject = true;
+  response.rejectHint = hint.index;
+  response.logTerm = hint.term;
 }
 
 export function handleHeartbeat(raft: Raft, m: RaftMessage): void {
@@ -48,18 +48,18 @@ export function handleHeartbeat(raft: Raft, m: RaftMessage): void {
   const lastIndex = raft.log.lastIndex;
   if (m.commit > lastIndex) throw new LostEntries(m.commit, lastIndex);
   raft.log.commitTo(m.commit);
-  const answer = new RaftMessage(MessageType.HeartbeatResp, m.from);
-  answer.context = m.context;
-  answer.index = raft.received;
-  raft.send(answer);
+  const response = new RaftMessage(MessageType.HeartbeatResp, m.from);
+  response.context = m.context;
+  response.index = raft.received;
+  raft.send(response);
 }
 
 export function handleSnapshot(raft: Raft, m: RaftMessage): void {
   const restored = m.snapshot !== undefined && restore(raft, m.snapshot);
-  const answer = new RaftMessage(MessageType.AppResp, m.from);
-  answer.index = restored ? raft.log.lastIndex : raft.log.committed;
-  noteReceived(raft, answer.index);
-  raft.send(answer);
+  const response = new RaftMessage(MessageType.AppResp, m.from);
+  response.index = restored ? raft.log.lastIndex : raft.log.committed;
+  noteReceived(raft, response.index);
+  raft.send(response);
 }
 
 /**

@@ -10,7 +10,7 @@ import { stepLeader, tickLeader } from "./leader.js";
 import type { Raft } from "./raft.js";
 import { Role, StepResult } from "./role.js";
 import { onApplied, onStorageAppendResponse } from "./storage-messages.js";
-import { answerVoteRequest, inLeaderLease } from "./vote.js";
+import { inLeaderLease, respondToVoteRequest } from "./vote.js";
 
 export function tick(raft: Raft): void {
   if (raft.role === Role.Leader) return tickLeader(raft);
@@ -27,13 +27,13 @@ export function step(raft: Raft, m: RaftMessage): StepResult {
   if (m.term > raft.term) {
     if (!admitHigherTerm(raft, m)) return StepResult.Ok;
   } else if (m.term < raft.term && m.term !== 0) {
-    answerLowerTerm(raft, m);
+    respondToLowerTerm(raft, m);
     return StepResult.Ok;
   }
   switch (m.type) {
     case MessageType.Vote:
     case MessageType.PreVote:
-      answerVoteRequest(raft, m);
+      respondToVoteRequest(raft, m);
       return StepResult.Ok;
     case MessageType.StorageAppendResp:
       onStorageAppendResponse(raft, m);
@@ -65,7 +65,7 @@ function admitHigherTerm(raft: Raft, m: RaftMessage): boolean {
  * Handles a message from a lower term. It is ignored, unless the sender needs a response to learn the current
  * term.
  */
-function answerLowerTerm(raft: Raft, m: RaftMessage): void {
+function respondToLowerTerm(raft: Raft, m: RaftMessage): void {
   if (m.type === MessageType.Heartbeat || m.type === MessageType.App) {
     // Respond with the current term (Figure 2). Otherwise a stale leader might never learn that its followers
     // are in a later term, because learners never campaign, and voters rarely do with CheckQuorum or PreVote.
@@ -77,10 +77,10 @@ function answerLowerTerm(raft: Raft, m: RaftMessage): void {
     // term, or no leader might ever be elected: the other candidate may have an older configuration and never
     // ask this one for its vote. (etcd responds only to pre-votes.)
     const isPreVote = m.type === MessageType.PreVote;
-    const answer = new RaftMessage(isPreVote ? MessageType.PreVoteResp : MessageType.VoteResp, m.from);
-    answer.term = raft.term;
-    answer.reject = true;
-    raft.send(answer);
+    const response = new RaftMessage(isPreVote ? MessageType.PreVoteResp : MessageType.VoteResp, m.from);
+    response.term = raft.term;
+    response.reject = true;
+    raft.send(response);
   } else if (m.type === MessageType.StorageAppendResp) {
     onStorageAppendResponse(raft, m);
   }

@@ -87,8 +87,8 @@ export function storageAppendMessage(raft: Raft, ready: Ready): RaftMessage | un
     m.commit = ready.hardState.commit;
   }
   m.snapshot = ready.snapshot;
-  const answer = storageAppendResponse(raft, ready.snapshot);
-  m.responses = answer === undefined ? waiting : [...waiting, answer];
+  const response = storageAppendResponse(raft, ready.snapshot);
+  m.responses = response === undefined ? waiting : [...waiting, response];
   return m;
 }
 

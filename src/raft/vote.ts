@@ -33,7 +33,7 @@ export function inLeaderLease(raft: Raft, m: RaftMessage): boolean {
  * Responds to a vote or pre-vote request. The request's term is at least the current term; for a real vote,
  * `step` has already made them equal.
  */
-export function answerVoteRequest(raft: Raft, m: RaftMessage): void {
+export function respondToVoteRequest(raft: Raft, m: RaftMessage): void {
   if (raft.abstains) return;
   const isPreVote = m.type === MessageType.PreVote;
   const last = { index: m.index, term: m.logTerm };
@@ -46,12 +46,12 @@ export function answerVoteRequest(raft: Raft, m: RaftMessage): void {
     isUpToDate(last, raft.log.last()) &&
     isUpToDate(last, raft.required) &&
     !(isPreVote && goesFirst(raft, m));
-  const answer = new RaftMessage(isPreVote ? MessageType.PreVoteResp : MessageType.VoteResp, m.from);
+  const response = new RaftMessage(isPreVote ? MessageType.PreVoteResp : MessageType.VoteResp, m.from);
   // A granted pre-vote carries the requested term, because the candidate would discard a response with this
   // member's lower term as stale.
-  answer.term = granted ? m.term : raft.term;
-  answer.reject = !granted;
-  raft.send(answer);
+  response.term = granted ? m.term : raft.term;
+  response.reject = !granted;
+  raft.send(response);
   if (!granted || isPreVote) return;
   raft.vote = m.from;
   raft.electionElapsed = 0;

@@ -80,8 +80,8 @@ export class Proposals {
     caller: Uint8Array,
     onlyAsLeader: boolean,
   ): RpcError | undefined {
-    const refusal = this.refusal(body.length, waiter);
-    if (refusal !== undefined) return refusal;
+    const rejection = this.rejection(body.length, waiter);
+    if (rejection !== undefined) return rejection;
     const { ids } = this;
     const proposer = ids.proposer.field;
     const sequence = ids.nextSequence();
@@ -106,8 +106,8 @@ export class Proposals {
     context: Uint8Array,
     waiter: Waiter,
   ): RpcError | undefined {
-    const refusal = this.refusal(context.length, waiter);
-    if (refusal !== undefined) return refusal;
+    const rejection = this.rejection(context.length, waiter);
+    if (rejection !== undefined) return rejection;
     const sequence = this.ids.nextSequence();
     waiter.givenIn = this.node.term;
     this.waiters.add(sequence, waiter, this.now);
@@ -116,7 +116,7 @@ export class Proposals {
     return undefined;
   }
 
-  private refusal(bytes: number, { requiresLeader }: Waiter): RpcError | undefined {
+  private rejection(bytes: number, { requiresLeader }: Waiter): RpcError | undefined {
     if (this.stopped) return ErrStopped;
     if (requiresLeader && this.node.isCutOff) return ErrNoLeader;
     if (this.waiters.size >= PROPOSALS_MAX) return ErrRequestTooManyRequests;

@@ -216,9 +216,9 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     onlyAsLeader = false,
   ): void {
     if (this.isOverrun) return waiter.onFailed(ErrDiskBehind);
-    const refusal = this.proposals.propose(operation, body, waiter, caller, onlyAsLeader);
-    if (refusal === undefined) this.driver.schedule();
-    else waiter.onFailed(refusal);
+    const rejection = this.proposals.propose(operation, body, waiter, caller, onlyAsLeader);
+    if (rejection === undefined) this.driver.schedule();
+    else waiter.onFailed(rejection);
   }
 
   /**
@@ -227,9 +227,9 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
    * an empty entry, and its waiter times out.
    */
   proposeConfChange(type: ConfChangeType, nodeId: MemberId, context: Uint8Array, waiter: Waiter): void {
-    const refusal = this.proposals.proposeConfChange(type, nodeId, context, waiter);
-    if (refusal === undefined) this.driver.schedule();
-    else waiter.onFailed(refusal);
+    const rejection = this.proposals.proposeConfChange(type, nodeId, context, waiter);
+    if (rejection === undefined) this.driver.schedule();
+    else waiter.onFailed(rejection);
   }
 
   // Reads.

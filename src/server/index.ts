@@ -20,7 +20,7 @@ export { resolveUrl } from "./boot/resolve-url.js";
 export { ownerOf } from "./boot/restart.js";
 export { HISTORY_KEY, historyBytes, historyOfDatabase, parseHistory } from "./history/record.js";
 export { OtherHistoryError } from "./history/texts.js";
-export { answer, type Exchange, type Route, refuse } from "./http/exchange.js";
+export { type Exchange, type Route, respond, respondWithError } from "./http/exchange.js";
 export { HealthChecks } from "./http/health.js";
 export { HttpApi, type HttpOptions, routeOf } from "./http/routes.js";
 export { RECOMMENDED_QUOTA_BYTES_MAX, RECOMMENDED_REQUEST_BYTES_MAX } from "./limits.js";

@@ -55,7 +55,7 @@ export class LostDataError extends Panic {
 }
 
 /** @param members all known members of the cluster */
-export function refusalError(
+export function rejectionError(
   { reason, remedy }: Refusal,
   member: Named,
   members: readonly Member[],

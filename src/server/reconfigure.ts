@@ -90,8 +90,11 @@ export class Reconfigure {
   ): Promise<Outcome<Member>> {
     const urls = readUrls(peerUrls);
     if (urls === undefined) return { ok: false, error: ErrMemberBadURLs };
-    const refusal = await this.ifStrict((members, view) => addError(members, isLearner, view), this.voters());
-    if (refusal !== undefined) return { ok: false, error: refusal };
+    const rejection = await this.ifStrict(
+      (members, view) => addError(members, isLearner, view),
+      this.voters(),
+    );
+    if (rejection !== undefined) return { ok: false, error: rejection };
     const id = reservedId ?? this.newId(urls);
     const member: Member = { id, name: "", peerUrls: urls, clientUrls: [], isLearner };
     const type = isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
@@ -113,8 +116,8 @@ export class Reconfigure {
   private async tryRemove(id: MemberId): Applied {
     // The quorum does not depend on a learner, and will not depend on the member that leaves.
     const staying = this.members.member(id)?.isLearner ? [] : this.voters().filter((voter) => voter !== id);
-    const refusal = await this.ifStrict((members, view) => removeError(members, id, view), staying);
-    if (refusal !== undefined) return { ok: false, error: refusal };
+    const rejection = await this.ifStrict((members, view) => removeError(members, id, view), staying);
+    if (rejection !== undefined) return { ok: false, error: rejection };
     return this.change(ConfChangeType.RemoveNode, id, NO_CONTEXT);
   }
 
@@ -134,8 +137,8 @@ export class Reconfigure {
     if (!learner.isLearner) return { ok: false, error: ErrMemberNotLearner };
     const check: Check = (members, { stalled }) =>
       stalled?.has(id) ? ErrLearnerNotReady : promoteError(members);
-    const refusal = this.notReady(id) ?? (await this.ifStrict(check, [id]));
-    if (refusal !== undefined) return { ok: false, error: refusal };
+    const rejection = this.notReady(id) ?? (await this.ifStrict(check, [id]));
+    if (rejection !== undefined) return { ok: false, error: rejection };
     const promoted: Member = { ...learner, isLearner: false };
     return this.change(ConfChangeType.AddNode, id, changeContext(promoted, true));
   }
@@ -182,15 +185,15 @@ export class Reconfigure {
     const stalled = new Set<MemberId>();
     const run = (): RpcError | undefined =>
       check(this.members.list(), { selfId: replica.localId, nowMs: clock.now(), activeSince, stalled });
-    let refusal = run();
-    if (refusal === undefined) {
+    let rejection = run();
+    if (rejection === undefined) {
       await Promise.all(needed.map(async (id) => (await this.isStalled(id)) && stalled.add(id)));
-      refusal = run();
+      rejection = run();
     }
-    if (refusal === undefined) return undefined;
+    if (rejection === undefined) return undefined;
     const fields = stalled.size > 0 ? { "hung-or-silent-member-ids": [...stalled].map(hexId).join(",") } : {};
-    logger.warn("rejecting a change of the members", { error: refusal.message, ...fields });
-    return refusal;
+    logger.warn("rejecting a change of the members", { error: rejection.message, ...fields });
+    return rejection;
   }
 
   /** The Go etcd and earlier releases cannot be probed, so their connection has to do. */

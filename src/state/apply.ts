@@ -57,9 +57,9 @@ type Effect = (state: Applied, applying: Applying) => void;
 
 /** Keyed by the operation's protobuf field number. Operations on users and roles are in AUTH_OPERATIONS. */
 const EFFECTS: ReadonlyMap<number, Effect> = new Map<number, Effect>([
-  refusable(Operation.Compaction, compact),
-  refusable(Operation.LeaseGrant, grant),
-  refusable(Operation.LeaseRevoke, revoke),
+  rejectable(Operation.Compaction, compact),
+  rejectable(Operation.LeaseGrant, grant),
+  rejectable(Operation.LeaseRevoke, revoke),
   effect(Operation.LeaseCheckpoint, checkpoint),
   effect(Operation.Alarm, alarm),
   effect(Operation.ClusterVersionSet, ({ members }, { ver }) => members.setVersion(ver)),
@@ -97,7 +97,7 @@ function effect<Desc extends DescMessage>(
 }
 
 /** Like `effect`, for an operation that can be rejected. `apply` returns the error. */
-function refusable<Desc extends DescMessage>(
+function rejectable<Desc extends DescMessage>(
   operation: LogOperation<Desc>,
   apply: (state: Applied, request: MessageShape<Desc>, applying: Applying) => RpcError | undefined,
 ): [number, Effect] {

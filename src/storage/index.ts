@@ -13,7 +13,7 @@ export {
   openMemberDatabase,
 } from "./backend/member-database.js";
 export { type DatabaseChanges, rewriteDatabase } from "./backend/rewrite.js";
-export { giveWay, serveRequests, WorkerHost, workerFile } from "./backend/worker-host.js";
+export { lowerThreadPriority, serveRequests, WorkerHost, workerFile } from "./backend/worker-host.js";
 export { CorruptImageError, hasTrailer, TRAILER_BYTES } from "./bbolt/format.js";
 export { mismatchOf, readBack } from "./bbolt/read-back.js";
 export { writeSnapshot } from "./bbolt/snapshot.js";

@@ -14,7 +14,7 @@ import { renewedCertificates } from "../command/client-certificates.js";
 import { badArgs, ExitCode, orExit } from "../command/command.js";
 import type { FlagValues } from "../flags/index.js";
 import type { Host } from "./host.js";
-import { reportingRefusals } from "./refused-certificates.js";
+import { reportingRejections } from "./rejected-certificates.js";
 
 /**
  * Resolves the endpoints, reads the certificates, and prompts for a missing password.
@@ -36,7 +36,7 @@ export async function connectionOf(flags: FlagValues, host: Host): Promise<Clien
     keepaliveTimeoutMs: flags.ms("keepalive-timeout"),
     maxSendBytes: positive("max-request-bytes"),
     maxReceiveBytes: positive("max-recv-bytes"),
-    connector: reportingRefusals(host.connector ?? rpcConnector(), (endpoint, { detail }) => {
+    connector: reportingRejections(host.connector ?? rpcConnector(), (endpoint, { detail }) => {
       const fields = { peer: endpoint, error: detail };
       host.streams.err(logLine("warn", "TLS certificate was rejected; retrying", fields));
     }),

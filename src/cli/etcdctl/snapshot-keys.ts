@@ -44,7 +44,7 @@ export function keysInSnapshot(
 function keysInFile(path: string, prefix: Uint8Array, revision: number): KeySum[] {
   const file = opened(path);
   try {
-    if (revision > 0 && revision < compactedIn(file)) throw refused(path, ErrCompacted.message);
+    if (revision > 0 && revision < compactedIn(file)) throw rejected(path, ErrCompacted.message);
     const sums = new Map<string, Uint8Array>();
     let latest = 1;
     for (const { bucket, key: name, value } of file.records()) {
@@ -57,7 +57,7 @@ function keysInFile(path: string, prefix: Uint8Array, revision: number): KeySum[
       if (isTombstoneKey(name)) sums.delete(key.toString("latin1"));
       else sums.set(key.toString("latin1"), sumOf(record.value));
     }
-    if (revision > latest) throw refused(path, ErrFutureRev.message);
+    if (revision > latest) throw rejected(path, ErrFutureRev.message);
     // Latin-1 strings sort in the order of their bytes.
     return [...sums.keys()].sort().map((key) => ({
       key: Buffer.from(key, "latin1").subarray(prefix.length),
@@ -74,11 +74,11 @@ function opened(path: string): DatabaseFile {
     return openDatabaseFile(path);
   } catch (error) {
     if (errorCode(error) !== undefined) throw error; // A system error already names the file.
-    throw refused(path, errorText(error));
+    throw rejected(path, errorText(error));
   }
 }
 
-function refused(path: string, reason: string): ExitError {
+function rejected(path: string, reason: string): ExitError {
   return new ExitError(ExitCode.IO, `${path}: ${reason.replace(/^etcdserver: /, "")}`);
 }
 

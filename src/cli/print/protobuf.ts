@@ -14,10 +14,10 @@ const SCHEMAS = {
   txn: rpcpb.TxnResponseSchema,
 } as const;
 
-type Answered = NonNullable<Answer["message"]>;
+type ResponseMessage = NonNullable<Answer["message"]>;
 
 /** Returns a result's message and its schema, or undefined if the result is not a single message. */
-export function messageOf(output: Output): { schema: DescMessage; message: Answered } | undefined {
+export function messageOf(output: Output): { schema: DescMessage; message: ResponseMessage } | undefined {
   if (output.kind === "watch") return { schema: rpcpb.WatchResponseSchema, message: output.response };
   if (output.kind !== "answer") {
     const schema = SCHEMAS[output.kind];
@@ -37,7 +37,7 @@ export function printProtobuf(output: Output, streams: Streams): void {
  * etcd's Go client has its own types for lease responses. Most of them embed the header, so Go's etcdctl
  * encodes only that header, and it fails for the type that embeds none. This function does the same.
  */
-function encoded(schema: DescMessage, message: Answered): Uint8Array {
+function encoded(schema: DescMessage, message: ResponseMessage): Uint8Array {
   const lease = /\.(Lease.*)$/.exec(schema.typeName)?.[1];
   if (lease === undefined) return toBinary(schema, message);
   if (lease === "LeaseRevokeResponse" || message.header === undefined)

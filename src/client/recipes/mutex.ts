@@ -5,9 +5,9 @@
 // revision prevents harm: let the protected resource reject a smaller revision than the largest it has seen,
 // or write to etcd with `whileHeld`.
 //
-// The cluster sees only the session, so the tasks that share one take turns inside the process (turns.ts).
-// With the option `reentrant`, the task that holds the lock gets it again. As in Go, there is no count: the
-// first `unlock` releases the lock.
+// The cluster sees only the session, so the tasks that share one take turns inside the process
+// (lock-queue.ts). With the option `reentrant`, the task that holds the lock gets it again. As in Go, there
+// is no count: the first `unlock` releases the lock.
 
 import type { ResponseHeader } from "#proto";
 import type { BytesLike } from "../check.js";
@@ -24,8 +24,8 @@ import {
   type WaitOptions,
 } from "./claim.js";
 import { type Contest, tryToWin, type Won, win } from "./contest.js";
+import { LockQueue } from "./lock-queue.js";
 import type { SessionLease } from "./session.js";
-import { Turns } from "./turns.js";
 
 export interface MutexOptions extends WaitOptions {
   /**
@@ -96,13 +96,13 @@ class LockCall {
   stopListening = (): void => {};
 }
 
-const TURNS = new WeakMap<SessionLease, Turns<LockCall>>();
+const QUEUES = new WeakMap<SessionLease, LockQueue<LockCall>>();
 
 /** A distributed lock on a session that the caller manages. `client.lock` is simpler for most uses. */
 export class Mutex {
   private readonly contest: Contest;
   private readonly name: string;
-  private readonly turns: Turns<LockCall>;
+  private readonly queue: LockQueue<LockCall>;
 
   /** @param name the lock; its keys are `name/<lease id in hex>` */
   constructor(
@@ -111,8 +111,8 @@ export class Mutex {
   ) {
     this.contest = { prefix: prefixOf(name), expired: "mutex: session is expired" };
     this.name = Buffer.from(this.contest.prefix).toString("latin1");
-    this.turns = TURNS.get(session) ?? new Turns();
-    TURNS.set(session, this.turns);
+    this.queue = QUEUES.get(session) ?? new LockQueue();
+    QUEUES.set(session, this.queue);
   }
 
   /**
@@ -126,7 +126,7 @@ export class Mutex {
     const waitAndWin = async (): Promise<Won> => {
       const { session, contest } = this;
       const expired = (): Error => new ClaimGoneError(contest.expired, session.lost.reason);
-      await this.turns.acquire(this.name, call, options.signal, session.ended ?? session.lost, expired);
+      await this.queue.acquire(this.name, call, options.signal, session.ended ?? session.lost, expired);
       return win(session, contest, "", options);
     };
     const granted = this.acquire(call, options, "lock", waitAndWin) as Promise<Lock>;
@@ -137,7 +137,7 @@ export class Mutex {
   tryLock(options: MutexOptions = {}): Promise<Lock | undefined> {
     const call = new LockCall();
     const winIfFree = async (): Promise<Won | undefined> =>
-      this.turns.tryAcquire(this.name, call) ? tryToWin(this.session, this.contest, options) : undefined;
+      this.queue.tryAcquire(this.name, call) ? tryToWin(this.session, this.contest, options) : undefined;
     const granted = this.acquire(call, options, "tryLock", winIfFree);
     return call.holder?.follow(granted) ?? granted;
   }
@@ -149,7 +149,7 @@ export class Mutex {
     compete: () => Promise<Won | undefined>,
   ): Promise<Lock | undefined> {
     checkOptions(options, MUTEX_OPTIONS, method);
-    const owner = this.turns.current(this.name);
+    const owner = this.queue.current(this.name);
     if (options.reentrant === undefined) call.holder = traceHolder(owner !== undefined);
     try {
       const mayReenter = owner !== undefined && (options.reentrant ?? owner.holder?.isRunning);
@@ -196,6 +196,6 @@ export class Mutex {
     call.claim = undefined;
     call.stopListening();
     call.holder?.stop();
-    this.turns.leave(this.name, call);
+    this.queue.leave(this.name, call);
   }
 }

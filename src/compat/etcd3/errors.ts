@@ -66,7 +66,7 @@ export class STMConflictError extends Error {
 
 type ErrorClass = new (message: string) => Error;
 
-const REFUSALS: readonly (readonly [text: string, type: ErrorClass])[] = [
+const REJECTIONS: readonly (readonly [text: string, type: ErrorClass])[] = [
   ["role name already exists", EtcdRoleExistsError],
   ["user name already exists", EtcdUserExistsError],
   ["role is not granted to the user", EtcdRoleNotGrantedError],
@@ -99,8 +99,8 @@ const BY_STATUS: Readonly<Partial<Record<StatusCode, ErrorClass>>> = {
 
 /** Returns the etcd3 error for an etcd error message. */
 export function castGrpcErrorMessage(message: string): Error {
-  const Refusal = REFUSALS.find(([text]) => message.includes(text))?.[1] ?? EtcdError;
-  return Object.assign(new Refusal(message), { message });
+  const Rejection = REJECTIONS.find(([text]) => message.includes(text))?.[1] ?? EtcdError;
+  return Object.assign(new Rejection(message), { message });
 }
 
 /**
@@ -113,6 +113,6 @@ export function castGrpcError(error: Error): Error {
   const name = STATUS_NAMES[code].replace(/(?<=[a-z])(?=[A-Z])/g, "_").toUpperCase();
   const message = `${code} ${name}: ${error.message}`;
   const Other = error instanceof WatchCanceledError ? EtcdError : BY_STATUS[code];
-  const Refusal = REFUSALS.find(([text]) => message.includes(text))?.[1] ?? Other;
-  return Object.assign(new Refusal(message), { cause: error, message });
+  const Rejection = REJECTIONS.find(([text]) => message.includes(text))?.[1] ?? Other;
+  return Object.assign(new Rejection(message), { cause: error, message });
 }

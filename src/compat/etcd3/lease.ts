@@ -61,7 +61,7 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
     this.granted = this.request(ttl, options);
     this.granted.then(
       (id) => this.begin(id, autoKeepAlive),
-      (error: Error) => void this.reportRefusal(error),
+      (error: Error) => void this.reportRejection(error),
     );
   }
 
@@ -111,7 +111,7 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
     const id = BigInt(await this.granted);
     const timeoutMs = options?.deadline === undefined ? undefined : Number(options.deadline) - Date.now();
     try {
-      return plainAnswer(await this.calls.client.lease.keepAliveOnce(id, { timeoutMs }));
+      return plainResponse(await this.calls.client.lease.keepAliveOnce(id, { timeoutMs }));
     } catch (cause) {
       // Only "lease not found" means that the lease is lost.
       if (!(cause instanceof EtcdError) || cause.row !== ErrLeaseNotFound)
@@ -146,7 +146,7 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
     }
   }
 
-  private async reportRefusal(error: Error): Promise<void> {
+  private async reportRejection(error: Error): Promise<void> {
     // Unref the timer if the client is closed. Otherwise an application that requests a new lease on every
     // `lost` event would never exit.
     await pause(RETRY_MS, undefined, { ref: !this.calls.client.isClosed });
@@ -171,7 +171,7 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
     for await (const response of this.kept) {
       this.emit(isEstablished ? "keepaliveFired" : "keepaliveEstablished");
       isEstablished = true;
-      this.emit("keepaliveSucceeded", plainAnswer(response));
+      this.emit("keepaliveSucceeded", plainResponse(response));
     }
     stopFollowing();
     if ((await this.kept.ended) !== undefined) this.lose(new EtcdLeaseInvalidError(id));
@@ -184,6 +184,6 @@ export class Lease extends SteadyEmitter<LeaseEvents> {
   }
 }
 
-function plainAnswer({ header, id, ttl }: KeepAliveResponse): ILeaseKeepAliveResponse {
+function plainResponse({ header, id, ttl }: KeepAliveResponse): ILeaseKeepAliveResponse {
   return { header: plainHeader(header), ID: String(id), TTL: String(ttl) };
 }

@@ -129,8 +129,8 @@ export class Session implements EventSink {
 
   private put(args: string[]): string {
     const req = parsePut(args);
-    const refused = checkPut(req);
-    if (refused !== undefined) return resultText(refused);
+    const rejected = checkPut(req);
+    if (rejected !== undefined) return resultText(rejected);
     const out = new WireWriter();
     const { error, revision } = this.store.applyPut(req, out);
     return resultText(error) || `rev ${revision}\n${putText(out.view())}`;
@@ -138,8 +138,8 @@ export class Session implements EventSink {
 
   private del(args: string[]): string {
     const req = parseDelete(args);
-    const refused = checkDelete(req);
-    if (refused !== undefined) return resultText(refused);
+    const rejected = checkDelete(req);
+    if (rejected !== undefined) return resultText(rejected);
     const out = new WireWriter();
     const { error, revision } = this.store.applyDeleteRange(req, out);
     return resultText(error) || `rev ${revision}\n${deleteText(out.view())}`;
@@ -147,8 +147,8 @@ export class Session implements EventSink {
 
   private txn(below: string[]): string {
     const req = parseTxn(below);
-    const refused = checkTxn(req, this.opsMax);
-    if (refused !== undefined) return resultText(refused);
+    const rejected = checkTxn(req, this.opsMax);
+    if (rejected !== undefined) return resultText(rejected);
     const out = new WireWriter();
     const { error, revision } = this.store.applyTxn(req, out);
     return resultText(error) || `rev ${revision}\n${txnText(out.view())}`;

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { errorText } from "#base";
-import { answer, type Exchange, type Route, refuse } from "#server";
+import { type Exchange, type Route, respond, respondWithError } from "#server";
 import type { MemberSamples } from "./member-samples.js";
 
 export const CONSOLE_PATH = "/console/";
@@ -38,8 +38,9 @@ export function consoleRoutes(samples: MemberSamples, certificateName: () => str
     path: CONSOLE_PATH + name,
     method: "GET",
     serve: async ({ request, response, url }) => {
-      if (!isOfOwnPage(request)) return refuse(response, 403, "cross-site requests are not allowed");
-      answer(response, 200, "application/json", JSON.stringify(await read(url)));
+      if (!isOfOwnPage(request))
+        return respondWithError(response, 403, "cross-site requests are not allowed");
+      respond(response, 200, "application/json", JSON.stringify(await read(url)));
     },
   });
   return [
@@ -67,17 +68,17 @@ export function isOfOwnPage({ headers }: IncomingMessage): boolean {
 
 function serveFile({ response, url }: Exchange): void {
   const name = url.pathname.slice(CONSOLE_PATH.length) || "index.html";
-  if (!Object.hasOwn(FILES, name)) return refuse(response, 404, "404 page not found");
+  if (!Object.hasOwn(FILES, name)) return respondWithError(response, 404, "404 page not found");
   let content: Buffer;
   try {
     content = readFileSync(new URL(`../../console/${name}`, import.meta.url));
   } catch (error) {
-    return refuse(
+    return respondWithError(
       response,
       500,
       `the console's files cannot be read; rebuild the package: ${errorText(error)}`,
     );
   }
   for (const [header, value] of Object.entries(HEADERS)) response.setHeader(header, value);
-  answer(response, 200, FILES[name], content);
+  respond(response, 200, FILES[name], content);
 }

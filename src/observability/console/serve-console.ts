@@ -9,7 +9,7 @@ import { Client, type ClientConfig, EtcdError, fetchPage } from "#client";
 import { PROBE_KEY, PROBE_PATH, withoutScheme } from "#diagnosis";
 import { createProxyServer, JsonGateway } from "#proxy";
 import { commonNameIn, HTTP_LIMITS } from "#rpc";
-import { refuse, routeOf } from "#server";
+import { respondWithError, routeOf } from "#server";
 import { CONSOLE_PATH, consoleRoutes, isOfOwnPage, toConsole } from "./console-routes.js";
 import { DEADLINE_MS, MemberSamples, type MetricsSource } from "./member-samples.js";
 
@@ -62,21 +62,23 @@ export async function serveConsole(options: ConsoleOptions): Promise<ServedConso
   const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const url = new URL(request.url ?? "/", `http://${HOST}`);
     if (!OWN_NAMES.test(request.headers.host ?? ""))
-      return refuse(response, 421, "open the console at the address that etcdctl printed");
+      return respondWithError(response, 421, "open the console at the address that etcdctl printed");
     if (url.pathname === "/") return toConsole(response);
     if (url.pathname.startsWith(API_PATH)) {
-      if (!isOfOwnPage(request)) return refuse(response, 403, "cross-site requests are not allowed");
+      if (!isOfOwnPage(request))
+        return respondWithError(response, 403, "cross-site requests are not allowed");
       authorization = request.headers.authorization ?? "";
       return gateway.serve(request, response, url.pathname.slice(API_PATH.length));
     }
     const route = routeOf(routes, url);
-    if (route === undefined || request.method !== "GET") return refuse(response, 404, "404 page not found");
+    if (route === undefined || request.method !== "GET")
+      return respondWithError(response, 404, "404 page not found");
     await route.serve({ request, response, url });
   };
   const server = createServer({ ...HTTP_LIMITS, requestTimeout: 0 }, (request, response) => {
     serve(request, response).catch((error: unknown) => {
       if (response.headersSent) response.destroy();
-      else refuse(response, 500, errorText(error));
+      else respondWithError(response, 500, errorText(error));
     });
   });
   const close = async (): Promise<void> => {

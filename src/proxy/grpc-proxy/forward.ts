@@ -5,7 +5,7 @@ import type { DescService } from "@bufbuild/protobuf";
 import { type Client, EtcdError, pathOf } from "#client";
 import { rpcpb, STATUS_NAMES, StatusCode } from "#proto";
 import type { Handler, RpcServer, ServerCall } from "#rpc";
-import { answer, decode, forwarded, StreamReply } from "../call.js";
+import { decode, forwarded, respond, StreamReply } from "../call.js";
 
 const MEMBER_LIST = pathOf(rpcpb.Cluster.method.memberList);
 
@@ -47,10 +47,10 @@ function forwardStream(server: RpcServer, client: Client, service: string, name:
   const path = `/${service}/${name}`;
   server.register(service, name, "serverStream", (call, message) => {
     const request = Buffer.from(message);
-    const copy = async (answer: StreamReply<ServerCall>): Promise<void> => {
-      const { signal } = answer;
+    const copy = async (reply: StreamReply<ServerCall>): Promise<void> => {
+      const { signal } = reply;
       const options = { metadata: forwarded(call.metadata), signal };
-      for await (const response of client.forwardStream(path, request, options)) await answer.send(response);
+      for await (const response of client.forwardStream(path, request, options)) await reply.send(response);
       if (!signal.aborted) call.end();
     };
     return new StreamReply(call, copy, failAlike);
@@ -59,7 +59,7 @@ function forwardStream(server: RpcServer, client: Client, service: string, name:
 
 /** Responds to a unary call with the result of `work`, or with the error status that the cluster returned. */
 export function reply(call: ServerCall, work: (signal: AbortSignal) => Promise<Uint8Array>): void {
-  answer(call, work, failAlike);
+  respond(call, work, failAlike);
 }
 
 /** Fails a call with the same status as the upstream call. */

@@ -10,7 +10,7 @@ import { failAlike } from "./forward.js";
 const PATH = `/${rpcpb.Lease.typeName}/LeaseKeepAlive`;
 
 export class KeepAliveStream implements CallObserver {
-  private unanswered = 0;
+  private pending = 0;
   private isHalfClosed = false;
 
   constructor(
@@ -19,19 +19,19 @@ export class KeepAliveStream implements CallObserver {
   ) {}
 
   onMessage(message: Uint8Array): void {
-    this.unanswered++;
+    this.pending++;
     this.renew(Buffer.from(message)).catch((error: unknown) => failAlike(this.call, error));
   }
 
   onHalfClose(): void {
     this.isHalfClosed = true;
-    if (this.unanswered === 0) this.call.end();
+    if (this.pending === 0) this.call.end();
   }
 
   private async renew(request: Uint8Array): Promise<void> {
     const options = { metadata: forwarded(this.call.metadata) };
     for await (const response of this.client.forwardStream(PATH, request, options)) this.call.send(response);
-    this.unanswered--;
-    if (this.isHalfClosed && this.unanswered === 0) this.call.end();
+    this.pending--;
+    if (this.isHalfClosed && this.pending === 0) this.call.end();
   }
 }

@@ -28,9 +28,9 @@ export function registerKv(server: RpcServer, client: Client, namespace: Namespa
       const requireLeader = isLocal(request) ? false : undefined;
       const terms = { metadata: forwarded(call.metadata), requireLeader };
       reply(call, async (signal) => {
-        const answer = await client.forward(pathOf(method), bytes, { ...terms, signal });
-        if (namespace.isEmpty) return answer;
-        const response = decode(method.output, answer);
+        const encoded = await client.forward(pathOf(method), bytes, { ...terms, signal });
+        if (namespace.isEmpty) return encoded;
+        const response = decode(method.output, encoded);
         leave(response);
         return toBinary(method.output, response);
       });

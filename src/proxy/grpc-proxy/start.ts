@@ -138,9 +138,9 @@ function registerLease(server: RpcServer, client: Client, namespace: Namespace):
     const request = Buffer.from(message);
     const metadata = forwarded(call.metadata);
     reply(call, async (signal) => {
-      const answer = await client.forward(`/${LEASE}/LeaseTimeToLive`, request, { metadata, signal });
-      if (namespace.isEmpty) return answer;
-      const response = decode(rpcpb.LeaseTimeToLiveResponseSchema, answer);
+      const encoded = await client.forward(`/${LEASE}/LeaseTimeToLive`, request, { metadata, signal });
+      if (namespace.isEmpty) return encoded;
+      const response = decode(rpcpb.LeaseTimeToLiveResponseSchema, encoded);
       response.keys = namespace.leaveLeaseKeys(response.keys);
       return toBinary(rpcpb.LeaseTimeToLiveResponseSchema, response);
     });

@@ -76,7 +76,7 @@ class ProxyStream implements CallObserver {
   private readonly waiting = new Set<ProxyWatcher>();
   private nextId = 0n;
   /** Resolves when all earlier requests on this stream have a response. */
-  private answered: Promise<void> = Promise.resolve();
+  private responded: Promise<void> = Promise.resolve();
   private progressWanted = false;
   private congested = false;
 
@@ -160,7 +160,7 @@ class ProxyStream implements CallObserver {
   }
 
   private inOrder(work: () => Promise<void>): void {
-    this.answered = this.answered.then(work).catch((error: unknown) => {
+    this.responded = this.responded.then(work).catch((error: unknown) => {
       this.onCancel();
       failAlike(this.call, error);
     });
@@ -188,9 +188,9 @@ class ProxyStream implements CallObserver {
 
   private create(request: rpcpb.WatchCreateRequest, start: ResponseHeader | string): void {
     if (this.controller.signal.aborted) return;
-    if (typeof start === "string") return this.refuse(start);
+    if (typeof start === "string") return this.reject(start);
     if (this.watchers.has(request.watchId) && request.watchId !== 0n)
-      return this.refuse("mvcc: duplicate watch ID provided on the WatchStream");
+      return this.reject("mvcc: duplicate watch ID provided on the WatchStream");
     const id = request.watchId === 0n ? this.freeId() : request.watchId;
     const watcher = new ProxyWatcher(this, id, request, start, this.metadata);
     this.watchers.set(id, watcher);
@@ -199,7 +199,7 @@ class ProxyStream implements CallObserver {
     watcher.join();
   }
 
-  private refuse(cancelReason: string): void {
+  private reject(cancelReason: string): void {
     this.send(response({ watchId: NO_ID, created: true, canceled: true, cancelReason }));
   }
 

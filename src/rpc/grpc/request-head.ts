@@ -35,7 +35,7 @@ export class RequestHead<Route = unknown> {
   /** The reason why the request is malformed, if it is. */
   malformed: string | undefined = undefined;
   /** If the request is rejected regardless of its path, the complete trailers-only response. */
-  refusal: Buffer | undefined = undefined;
+  rejection: Buffer | undefined = undefined;
   /** The server's method for the path. */
   route: Route | undefined = undefined;
   /** The number of open streams that have these headers. */
@@ -151,7 +151,7 @@ export class RequestHead<Route = unknown> {
   }
 
   private reject(httpStatus: number, code: StatusCode, text: string): void {
-    this.refusal = statusBlock(code, text, responseHeaders(httpStatus));
+    this.rejection = statusBlock(code, text, responseHeaders(httpStatus));
   }
 }
 

@@ -156,8 +156,8 @@ export class ServerConnection extends Http2Connection {
 
   private open(streamId: number, head: RequestHead<Method>, endStream: boolean): void {
     const method = head.route;
-    if (head.refusal !== undefined || method === undefined) {
-      return this.reject(streamId, head.refusal ?? head.unknownMethod(), endStream);
+    if (head.rejection !== undefined || method === undefined) {
+      return this.reject(streamId, head.rejection ?? head.unknownMethod(), endStream);
     }
     if (!this.holdHead(streamId, head)) return;
     const call = new ServerCall(this, streamId, method, head);

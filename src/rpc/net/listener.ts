@@ -19,7 +19,7 @@ import { beginHandshake } from "../tls/handshake.js";
 import type { ServerTls } from "../tls/tls.js";
 import { readableRequest } from "./bare-line-feeds.js";
 import { BoundPort, type ListenAddress } from "./bound-port.js";
-import { goaway, refuse, TLS_EXPECTED } from "./rejection.js";
+import { goaway, reject, TLS_EXPECTED } from "./rejection.js";
 import { Undecided } from "./undecided.js";
 
 export interface ListenerOptions {
@@ -138,16 +138,16 @@ export class RpcListener {
           .then(() => rules.check(secured, fault))
           // A malformed certificate must not crash the process.
           .catch((error: unknown) => `the certificate cannot be checked: ${errorText(error)}`)
-          .then((refusal) => this.onChecked(secured, rules, refusal));
+          .then((rejection) => this.onChecked(secured, rules, rejection));
       },
     });
   }
 
-  private onChecked(socket: TLSSocket, rules: ServerTls, refusal: string | undefined): void {
+  private onChecked(socket: TLSSocket, rules: ServerTls, rejection: string | undefined): void {
     if (socket.destroyed) return;
-    if (refusal !== undefined) {
-      this.noteRejected(remoteName(socket), socket.servername || "", refusal);
-      return refuse(socket, refusal);
+    if (rejection !== undefined) {
+      this.noteRejected(remoteName(socket), socket.servername || "", rejection);
+      return reject(socket, rejection);
     }
     socket.authorized = rules.clientAuthorities !== undefined;
     if (socket.alpnProtocol === "h2") this.toRpc(socket, undefined, this.options.http);

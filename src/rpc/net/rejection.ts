@@ -16,14 +16,14 @@ export const TLS_EXPECTED = "this port expects TLS: use https://";
 /**
  * Waits for the first bytes, which reveal the protocol. The owner of `socket` is responsible for the timeout.
  */
-export function refuse(socket: Socket, reason: string): void {
+export function reject(socket: Socket, reason: string): void {
   // Later data is read and discarded. Unread data would make the kernel reset the connection, and the client
   // could lose the reason.
-  socket.once("data", (first: Buffer) => socket.end(refusal(first, reason)));
+  socket.once("data", (first: Buffer) => socket.end(rejection(first, reason)));
 }
 
 /** @param first the first bytes that the client sent */
-export function refusal(first: Buffer, reason: string): Buffer {
+export function rejection(first: Buffer, reason: string): Buffer {
   if (first[0] === PREFACE[0] && first[1] === PREFACE[1] && first[2] === PREFACE[2]) return goaway(reason);
   const text = reason.replace(/[^ -~]/g, "?"); // Names in a certificate may contain any character.
   const headers = `Content-Type: text/plain\r\nContent-Length: ${text.length}\r\nConnection: close`;

@@ -12,7 +12,7 @@ import {
   trustClientCas,
 } from "../node-internals.js";
 import type { ServerTls } from "./tls.js";
-import { certificateFault, refusalText } from "./tls-errors.js";
+import { certificateFault, rejectionText } from "./tls-errors.js";
 
 /** Clients that use node:tls, ours included, send no alert when they reject a certificate. */
 const CLOSED =
@@ -47,7 +47,7 @@ export function beginHandshake(
     if (!isOver) onFailure(reason);
     isOver = true;
   };
-  secured.on("error", (error) => fail(refusalText(error)));
+  secured.on("error", (error) => fail(rejectionText(error)));
   closeOnTlsError(secured);
   secured.once("close", () => fail(CLOSED));
   onServerHandshake(secured, () => {

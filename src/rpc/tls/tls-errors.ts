@@ -124,7 +124,7 @@ const ALERTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Explains a server's failed handshake. OpenSSL's message has the reason between error numbers and paths. */
-export function refusalText(error: Error): string {
+export function rejectionText(error: Error): string {
   const reason = /:SSL routines:[^:]*:([^:]+)/.exec(error.message)?.[1];
   if (reason === undefined) return error.message;
   const alert = /\balert (.+)/.exec(reason)?.[1];

@@ -17,7 +17,7 @@ import { dial } from "../net/dial.js";
 import { RpcListener } from "../net/listener.js";
 import { dialTls } from "./dial-tls.js";
 import { TlsRules, type TlsSettings } from "./tls.js";
-import { explainTlsError, refusalText } from "./tls-errors.js";
+import { explainTlsError, rejectionText } from "./tls-errors.js";
 
 let authority: Authority;
 let stranger: Authority;
@@ -203,7 +203,7 @@ test("the log says in Go's wording why a handshake has failed", async () => {
   ]);
   // Clients of node:tls send no alert.
   const alert = "806C:error:0A000418:SSL routines:ssl3_read_bytes:tlsv1 alert unknown ca:../record.c:1601:\n";
-  expect(refusalText(new Error(alert))).toBe("remote error: tls: unknown certificate authority");
+  expect(rejectionText(new Error(alert))).toBe("remote error: tls: unknown certificate authority");
 });
 
 test.each([

@@ -30,7 +30,7 @@ import { explainTlsError, NO_CERTIFICATE, NOT_VERIFIED } from "./tls-errors.js";
 import { suiteOptions } from "./tls-suites.js";
 import { authoritiesIn, serverNameFault, trustOptions } from "./trust.js";
 
-const REFUSED = "client certificate authentication failed";
+const REJECTED = "client certificate authentication failed";
 const MARKED_AS_CLIENT =
   'a certificate from "etcdctl certificates client" is not valid at the peer port; members need one from "etcdctl certificates member"';
 /** The value is arbitrary, but without one OpenSSL rejects clients that try to resume a session. */
@@ -139,7 +139,7 @@ export class TlsRules implements ServerTls {
       authorities: isVerifying && ca !== undefined ? () => this.authorities : undefined,
       checkServerIdentity: (host, certificate) =>
         serverNameFault(host, certificate) ??
-        (this.allows(new X509Certificate(certificate.raw)) ? undefined : new Error(REFUSED)),
+        (this.allows(new X509Certificate(certificate.raw)) ? undefined : new Error(REJECTED)),
     };
   }
 
@@ -151,7 +151,7 @@ export class TlsRules implements ServerTls {
       fault === undefined ||
       isGoodDespite(fault, certificatesOf(certificate), () => this.authorities, Usage.Client);
     if (!isGood) return explainTlsError({ code: fault })?.go ?? `${NOT_VERIFIED}: ${fault}`;
-    if (!this.allows(certificate)) return REFUSED;
+    if (!this.allows(certificate)) return REJECTED;
     if (this.settings.membersOnly === true && hasClientMark(certificate)) return MARKED_AS_CLIENT;
     const serial = this.revokedSerial(certificate);
     if (serial !== undefined) return `transport: certificate serial ${serial} revoked`;

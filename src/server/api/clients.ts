@@ -49,7 +49,7 @@ export class ClientsService {
         seesAll || [user, ANY_CLIENT].includes(one.user) || [address, ANY_CLIENT].includes(one.address),
     );
     const fields = { clients: shown.map((one) => this.describe(one)), count: ranked.length, limits };
-    this.responder.answer(call, messageBytes(clientspb.TopResponseSchema, fields));
+    this.responder.respond(call, messageBytes(clientspb.TopResponseSchema, fields));
   }
 
   /** Proposes the limit in an entry that Go members apply too: see state/throttles.ts. */

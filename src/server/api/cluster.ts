@@ -40,7 +40,7 @@ export class ClusterService {
     replyAfter(call, this.reconfigure.add(peerURLs, isLearner), (added) => {
       auditOf(call)?.onCreating("target_member", added.id);
       const fields = { member: memberFields(added), members: this.members.list().map(memberFields) };
-      this.responder.answer(call, messageBytes(rpcpb.MemberAddResponseSchema, fields), NO_REVISION);
+      this.responder.respond(call, messageBytes(rpcpb.MemberAddResponseSchema, fields), NO_REVISION);
     });
   }
 
@@ -68,7 +68,7 @@ export class ClusterService {
   /** The header of a response about members carries no revision. */
   private readonly serveMemberList = (call: UnaryCall): void => {
     const members = this.members.list().map(memberFields);
-    this.responder.answer(call, messageBytes(rpcpb.MemberListResponseSchema, { members }), NO_REVISION);
+    this.responder.respond(call, messageBytes(rpcpb.MemberListResponseSchema, { members }), NO_REVISION);
   };
 
   /** Remove, update and promote all respond with the current members, in the same fields as MemberList. */

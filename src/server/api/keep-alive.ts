@@ -92,7 +92,7 @@ export class KeepAliveStream implements CallObserver {
       const id = this.queued.shift() ?? NO_LEASE;
       const ttl = this.renewals.renewAtOnce(id);
       if (ttl === undefined) void this.wait(id);
-      else this.answer(id, ttl);
+      else this.respond(id, ttl);
     }
     this.endIfDone();
   }
@@ -108,7 +108,7 @@ export class KeepAliveStream implements CallObserver {
     this.begun--;
     if (this.ended) return;
     if (!outcome.ok && outcome.error !== ErrLeaseNotFound) return this.end(outcome.error);
-    this.answer(id, outcome.ok ? outcome.value : 0, revision);
+    this.respond(id, outcome.ok ? outcome.value : 0, revision);
     this.work();
   }
 
@@ -117,7 +117,7 @@ export class KeepAliveStream implements CallObserver {
    * @param ttl in seconds; 0 for a lease that does not exist
    * @param revision for the header; by default the store's current revision
    */
-  private answer(id: LeaseId, ttl: number, revision?: number): void {
+  private respond(id: LeaseId, ttl: number, revision?: number): void {
     const out = this.responder.begin(revision);
     out.bigintField(0x10, id);
     out.int64Field(0x18, ttl);

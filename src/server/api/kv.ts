@@ -204,7 +204,7 @@ export class KvService {
       this.tasks.compact.onceFinished(this.store.compactedRevision, () => {
         if (call.cancelled) return;
         if (error !== undefined) failWith(call, error);
-        else this.responder.answer(call, EMPTY_BYTES, revision);
+        else this.responder.respond(call, EMPTY_BYTES, revision);
       });
     };
     const onceDeleted = new OutcomeCallbacks(onApplied, (error) => reply.onFailed(error));

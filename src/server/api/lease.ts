@@ -98,7 +98,7 @@ export class LeaseService {
       const { ttl, grantedTtl, keys: attached } = lease ?? { ttl: -1, grantedTtl: 0, keys: [] };
       auditOf(call)?.onLeaseKeysRead(ID, attached);
       const fields = { ID, TTL: BigInt(ttl), grantedTTL: BigInt(grantedTtl), keys: [...attached] };
-      this.responder.answer(call, messageBytes(rpcpb.LeaseTimeToLiveResponseSchema, fields));
+      this.responder.respond(call, messageBytes(rpcpb.LeaseTimeToLiveResponseSchema, fields));
     });
   }
 

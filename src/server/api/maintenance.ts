@@ -84,7 +84,7 @@ export class MaintenanceService {
       downgradeInfo: { enabled: members.downgrade.enabled, targetVersion: members.downgrade.target },
       errors,
     });
-    this.responder.answer(call, body);
+    this.responder.respond(call, body);
   }
 
   /** Every user may list the alarms, but only root may change them. */
@@ -152,7 +152,7 @@ export class MaintenanceService {
   /** The response contains the current cluster version, without the patch number ("3.7"). */
   private replyToDowngrade(call: UnaryCall): void {
     const version = this.state.members.version.replace(/^(\d+\.\d+)\.\d+$/, "$1");
-    this.responder.answer(call, messageBytes(rpcpb.DowngradeResponseSchema, { version }));
+    this.responder.respond(call, messageBytes(rpcpb.DowngradeResponseSchema, { version }));
   }
 
   hash(call: UnaryCall, message: Uint8Array): void {
@@ -175,7 +175,7 @@ export class MaintenanceService {
         compactRevision: BigInt(compactRevision),
         hashRevision: BigInt(revision),
       });
-      this.responder.answer(call, body, currentRevision);
+      this.responder.respond(call, body, currentRevision);
     });
   }
 
@@ -209,7 +209,7 @@ export class MaintenanceService {
       const hash = await this.withView((view) => view.hash());
       this.tasks.statistics.hash.observe((clock.now() - began) / 1000);
       const body = messageBytes(rpcpb.HashResponseSchema, { hash });
-      for (const call of calls) if (!call.cancelled) this.responder.answer(call, body);
+      for (const call of calls) if (!call.cancelled) this.responder.respond(call, body);
     } catch (error) {
       const text = this.report("maintenance request failed", error);
       for (const call of calls) if (!call.cancelled) call.fail(StatusCode.Unknown, text);

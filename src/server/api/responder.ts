@@ -65,7 +65,7 @@ export class Responder {
   }
 
   /** @param body the encoded response without its header */
-  answer(call: UnaryCall, body: Uint8Array, revision = 0): void {
+  respond(call: UnaryCall, body: Uint8Array, revision = 0): void {
     const out = this.begin(revision);
     out.raw(body);
     call.reply(out.view());

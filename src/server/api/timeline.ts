@@ -27,7 +27,7 @@ export class TimelineService {
         .map(({ revision, timeMs }) => ({ revision: BigInt(revision), timeMs: BigInt(timeMs) }));
       const { current } = this.history;
       const historyIds = current === null ? [] : [current.id, ...current.ancestors];
-      this.responder.answer(call, messageBytes(timelinepb.MarksResponseSchema, { marks, historyIds }));
+      this.responder.respond(call, messageBytes(timelinepb.MarksResponseSchema, { marks, historyIds }));
     });
   }
 }

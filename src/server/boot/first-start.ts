@@ -6,7 +6,7 @@ import { bootstrapContext, clusterIdOf, initialMembers, type Member, parseMember
 import { ConfigError, type EtcdConfig, listedMembers } from "#config";
 import { type MemberId, messageBytes, serverpb } from "#proto";
 import { Wal } from "#storage";
-import { refusalError } from "../lost-data.js";
+import { rejectionError } from "../lost-data.js";
 import type { Questions } from "../peers.js";
 import { sha1 } from "../sha1.js";
 import { type Beginning, judgeFirstStart } from "../voting/judge-first-start.js";
@@ -35,7 +35,7 @@ export function newCluster(config: EtcdConfig): FirstCluster {
 
 export async function firstStart(parts: BootContext, cluster: FirstCluster): Promise<LocalMember> {
   const { config, ask } = parts;
-  await refuseFormerMember(ask, { name: config.name, peerUrls: config.initialAdvertisePeerUrls }, cluster);
+  await rejectFormerMember(ask, { name: config.name, peerUrls: config.initialAdvertisePeerUrls }, cluster);
   return createLog(parts, cluster);
 }
 
@@ -76,20 +76,21 @@ function emptyMember({ clusterId, localId, members, isNew }: FirstCluster, wal: 
  * The timeout is short, because a member that is also starting accepts the connection but responds only
  * later.
  */
-const ANSWER_MS_MAX = 300;
+const RESPONSE_MS_MAX = 300;
 
 /** @param local as the configuration describes it @throws LostDataError or ConfigError */
-export async function refuseFormerMember(
+export async function rejectFormerMember(
   ask: Pick<Questions, "members">,
   local: Pick<Member, "name" | "peerUrls">,
   cluster: Beginning,
 ): Promise<void> {
   const others = cluster.members.filter(({ id }) => id !== cluster.localId);
-  const answers = await Promise.all(others.map(({ peerUrls }) => ask.members(peerUrls, ANSWER_MS_MAX)));
-  const lists = answers.flatMap((answer) => {
-    if (!answer.ok) return [];
-    return [{ clusterId: answer.value.clusterId, members: parseMembers(answer.value.json) ?? [] }];
+  const responses = await Promise.all(others.map(({ peerUrls }) => ask.members(peerUrls, RESPONSE_MS_MAX)));
+  const lists = responses.flatMap((response) => {
+    if (!response.ok) return [];
+    return [{ clusterId: response.value.clusterId, members: parseMembers(response.value.json) ?? [] }];
   });
-  const refusal = judgeFirstStart(cluster, lists);
-  if (refusal !== undefined) throw refusalError(refusal, { ...local, ...refusal.former }, refusal.members);
+  const rejection = judgeFirstStart(cluster, lists);
+  if (rejection !== undefined)
+    throw rejectionError(rejection, { ...local, ...rejection.former }, rejection.members);
 }

@@ -30,7 +30,7 @@ const RESPONSE_TIMEOUT_MS = 1000;
  * Rejects the flag if another member responds, because two clusters would continue with the same data.
  * @throws ConfigError
  */
-async function refuseBesideOthers(
+async function rejectBesideOthers(
   { ask, backend }: BootContext,
   { clusterId, localId }: MemberLog,
 ): Promise<void> {
@@ -59,7 +59,7 @@ export async function forceNewCluster(
 ): Promise<LocalMember> {
   const { backend, config, dataDir, logger } = parts;
   const { wal, contents, localId } = log;
-  if (!config.forceNewClusterBesideOthers) await refuseBesideOthers(parts, log);
+  if (!config.forceNewClusterBesideOthers) await rejectBesideOthers(parts, log);
   const applied = readApplied(backend);
   const { term, vote, commit } = contents.hardState;
   const committed = Math.max(commit, applied.index);

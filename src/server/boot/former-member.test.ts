@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type Member, memberJson } from "#cluster";
-import { refuseFormerMember } from "./first-start.js";
+import { rejectFormerMember } from "./first-start.js";
 
 const URL = "http://10.0.0.3:2380";
 const [FIRST, OLD, ADDED] = [0xc3n, 0xa1n, 0xb2n];
@@ -29,7 +29,7 @@ function start(id: bigint, lists: readonly Member[][], theirCluster = 1n, isNew 
   };
   const local = { name: "m3", peerUrls: [URL] };
   const cluster = { clusterId: 1n, localId: id, members: [...others, { id, peerUrls: [URL] }], isNew };
-  return refuseFormerMember({ members }, local, cluster);
+  return rejectFormerMember({ members }, local, cluster);
 }
 
 test("a member that was replaced at its URLs starts, also while one of the others does not know it yet", async () => {

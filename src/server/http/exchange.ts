@@ -19,7 +19,7 @@ export interface Route {
 
 export const TEXT = "text/plain; charset=utf-8";
 
-export function answer(
+export function respond(
   response: ServerResponse,
   status: number,
   contentType: string,
@@ -31,7 +31,7 @@ export function answer(
 }
 
 /** Responds with a plain-text error, marked so that a browser does not interpret it. */
-export function refuse(response: ServerResponse, status: number, text: string): void {
+export function respondWithError(response: ServerResponse, status: number, text: string): void {
   response.setHeader("X-Content-Type-Options", "nosniff");
-  answer(response, status, TEXT, `${text}\n`);
+  respond(response, status, TEXT, `${text}\n`);
 }

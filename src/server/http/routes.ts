@@ -14,7 +14,7 @@ import { errorStack, errorText, type Logger, Panic } from "#base";
 import type { PeerVersions } from "#peer";
 import { HTTP_LIMITS } from "#rpc";
 import type { Metrics } from "../metrics/registry.js";
-import { answer, type Exchange, type Route, refuse, TEXT } from "./exchange.js";
+import { type Exchange, type Route, respond, respondWithError, TEXT } from "./exchange.js";
 import type { HealthChecks } from "./health.js";
 import { isWebSocket, onUpgrade } from "./upgrade.js";
 
@@ -53,7 +53,7 @@ export class HttpApi {
       ...healthRoutes(checks),
       {
         path: "/metrics",
-        serve: ({ response }) => answer(response, 200, metrics.contentType, metrics.scrape()),
+        serve: ({ response }) => respond(response, 200, metrics.contentType, metrics.scrape()),
       },
     ];
     this.all = [...this.monitoring, ...clientRoutes(options)];
@@ -89,7 +89,7 @@ export class HttpApi {
       error: errorStack(error) ?? errorText(error),
     });
     if (response.headersSent) response.destroy();
-    else refuse(response, 500, "internal error");
+    else respondWithError(response, 500, "internal error");
   }
 
   private async serve(
@@ -102,16 +102,16 @@ export class HttpApi {
     // A body that no route reads must not hold the connection.
     if (route?.readsBody !== true) request.resume();
     if (routes === this.all) {
-      if (!this.isHostAllowed(request)) return refuseHost(request, response);
+      if (!this.isHostAllowed(request)) return rejectHost(request, response);
       this.addCorsHeaders(request, response);
       if (request.method === "OPTIONS") return void response.end();
     }
-    if (url === undefined) refuse(response, 400, "400 Bad Request");
+    if (url === undefined) respondWithError(response, 400, "400 Bad Request");
     else if (url.pathname.includes("//")) redirectToCleanPath(response, url);
-    else if (route === undefined) refuse(response, 404, "404 page not found");
+    else if (route === undefined) respondWithError(response, 404, "404 page not found");
     else if (route.method !== undefined && request.method !== route.method) {
       response.setHeader("Allow", route.method);
-      refuse(response, 405, "Method Not Allowed");
+      respondWithError(response, 405, "Method Not Allowed");
     } else await route.serve({ request, response, url });
   }
 
@@ -143,13 +143,13 @@ function redirectToCleanPath(response: ServerResponse, { pathname, search }: URL
   response.writeHead(307, { Location: pathname.replaceAll(/\/+/g, "/") + search }).end();
 }
 
-function refuseHost(request: IncomingMessage, response: ServerResponse): void {
+function rejectHost(request: IncomingMessage, response: ServerResponse): void {
   const host = hostOf(request);
   const text =
     `etcd received your request, but the Host header was unrecognized ("${host}").\n\n` +
     `To fix this, start etcd with --host-whitelist ${host} if you trust this name: requests through unknown names\n` +
     "are refused because a web page could otherwise reach this member by DNS rebinding.";
-  refuse(response, 421, text);
+  respondWithError(response, 421, text);
 }
 
 /** Parses a request target. Percent-encoded letters in the path are decoded, but encoded slashes are not. */
@@ -180,7 +180,7 @@ function clientRoutes({ versions, gateway, more }: HttpOptions): Route[] {
     {
       path: "/version",
       method: "GET",
-      serve: ({ response }) => answer(response, 200, "application/json", JSON.stringify(versions())),
+      serve: ({ response }) => respond(response, 200, "application/json", JSON.stringify(versions())),
     },
     // /v3beta/ is etcd 3.3's name for /v3/.
     ...(gateway === undefined ? [] : ["/v3/", "/v3beta/"].map((path) => gatewayRoute(gateway, path))),
@@ -214,8 +214,8 @@ async function health({ response, url }: Exchange, checks: HealthChecks): Promis
   else checks.healthFailures++;
   const body = JSON.stringify({ health: String(healthy), reason: reason ?? "" });
   // As in etcd, the JSON is sent as text/plain, and ends with a newline only if it is an error.
-  if (healthy) answer(response, 200, TEXT, body);
-  else refuse(response, 503, body);
+  if (healthy) respond(response, 200, TEXT, body);
+  else respondWithError(response, 503, body);
 }
 
 async function runChecks(
@@ -228,7 +228,7 @@ async function runChecks(
   const chosen = [...checks[type]].filter(([name]) =>
     wanted === "" ? !excluded.includes(name) : name === wanted,
   );
-  if (wanted !== "" && chosen.length === 0) return refuse(response, 404, "404 page not found");
+  if (wanted !== "" && chosen.length === 0) return respondWithError(response, 404, "404 page not found");
   const lines: string[] = [];
   let failed = false;
   for (const [name, run] of chosen) {
@@ -238,7 +238,7 @@ async function runChecks(
     lines.push(problem === undefined ? `[+]${name} ok` : `[-]${name} failed: ${problem}`);
   }
   // Each check ends with a newline, and the error response adds another one, as in etcd.
-  if (failed) return refuse(response, 503, `${lines.join("\n")}\n`);
+  if (failed) return respondWithError(response, 503, `${lines.join("\n")}\n`);
   const verbose = url.searchParams.has("verbose");
-  answer(response, 200, TEXT, verbose ? `${[...lines, "ok"].join("\n")}\n` : "ok\n");
+  respond(response, 200, TEXT, verbose ? `${[...lines, "ok"].join("\n")}\n` : "ok\n");
 }

@@ -11,10 +11,10 @@ export class MaintenanceStatistics {
   defragmentsInFlight = 0;
   /** The number of successful promotions, and the number of rejected ones by reason. */
   promotions = 0;
-  readonly refusedPromotions = new Map<string, number>();
+  readonly rejectedPromotions = new Map<string, number>();
 
   onPromotion(rejection: string | undefined): void {
     if (rejection === undefined) this.promotions++;
-    else this.refusedPromotions.set(rejection, (this.refusedPromotions.get(rejection) ?? 0) + 1);
+    else this.rejectedPromotions.set(rejection, (this.rejectedPromotions.get(rejection) ?? 0) + 1);
   }
 }

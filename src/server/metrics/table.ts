@@ -62,8 +62,8 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
   const features = featureList(config).map(({ name, stage, enabled }) => {
     return { labels: { name, stage }, value: Number(enabled) };
   });
-  const refused = () =>
-    [...statistics.refusedPromotions].map(([Reason, value]) => ({ labels: { Reason }, value }));
+  const rejected = () =>
+    [...statistics.rejectedPromotions].map(([Reason, value]) => ({ labels: { Reason }, value }));
   // biome-ignore format: a table, one metric a line
   return {
     gauges: [
@@ -78,7 +78,7 @@ function identityMetrics(server: Server, config: EtcdConfig): MetricRows {
     ],
     counters: [
       ["etcd_server_learner_promote_successes", "Learners promoted by this leader.", () => statistics.promotions],
-      ["etcd_server_learner_promote_failures", "Promotions rejected by this leader.", refused],
+      ["etcd_server_learner_promote_failures", "Promotions rejected by this leader.", rejected],
     ],
   };
 }

@@ -118,7 +118,7 @@ export class RevokeLeases implements BackgroundTask {
           if (error === undefined) this.audit(id, undefined);
           this.revokeExpired();
         },
-        (error) => this.onRefused(id, error),
+        (error) => this.onRejected(id, error),
       );
       const request = Operation.LeaseRevoke.encode({ ID: id });
       const { caller } = this.auth.ownIdentity();
@@ -129,7 +129,7 @@ export class RevokeLeases implements BackgroundTask {
   /**
    * The lessor lists the lease again after a while. Trying the next one now would only fail in the same way.
    */
-  private onRefused(id: LeaseId, error: RpcError): void {
+  private onRejected(id: LeaseId, error: RpcError): void {
     if (outcomeOf(error) === "unknown") this.audit(id, error);
     this.leases.revocationRefused(id, this.environment.clock.now());
     this.environment.logger.warn("failed to revoke lease", { "lease-id": id, error: error.message });

@@ -9,7 +9,7 @@ import { EntryType, type MemberId } from "#proto";
 import { BOOTSTRAP_TERM, type LogPosition } from "#raft";
 import type { Replica } from "#replica";
 import type { Booted } from "../boot/boot.js";
-import { refusalError } from "../lost-data.js";
+import { rejectionError } from "../lost-data.js";
 import { knownMembers, type Questions } from "../peers.js";
 import { askStanding } from "../voting/ask-standing.js";
 import {
@@ -40,7 +40,7 @@ const WHOLE_LOG_TIMEOUTS = 10;
 const SENDERS_MAX = 16;
 
 export class VotingRight implements BackgroundTask {
-  private readonly answers = new Map<MemberId, Standing>();
+  private readonly responses = new Map<MemberId, Standing>();
   /** The peer URLs that other members have announced for themselves. */
   private readonly senders = new Map<MemberId, readonly string[]>();
   private isDecided = false;
@@ -100,7 +100,7 @@ export class VotingRight implements BackgroundTask {
     if (nowMs - this.askedAt >= ASK_AGAIN_MS)
       for (const member of this.others()) {
         this.askedAt = nowMs;
-        if (!this.answers.has(member.id)) this.askMember(member);
+        if (!this.responses.has(member.id)) this.askMember(member);
       }
     this.decide();
   }
@@ -158,7 +158,7 @@ export class VotingRight implements BackgroundTask {
     const all = list.ok ? (parseMembers(list.value.json) ?? []) : [];
     // Otherwise each restart would serve again until the others have reconnected.
     if (booted.joined !== undefined) await booted.joined.recordRivals([{ peerUrls }, ...all]);
-    this.refuse(decision, all);
+    this.reject(decision, all);
   }
 
   /** The number of election timeouts since the start. */
@@ -199,9 +199,9 @@ export class VotingRight implements BackgroundTask {
     const { clusterId } = this.booted;
     const { hadPublished } = this.atStart;
     askStanding(this.ask, member, { clusterId, id: this.replica.localId, hadPublished }).then(
-      (answer) => {
-        if (answer === undefined || this.isDecided || !isRelevant(answer, this.replica.node.last)) return;
-        this.answers.set(member.id, answer);
+      (response) => {
+        if (response === undefined || this.isDecided || !isRelevant(response, this.replica.node.last)) return;
+        this.responses.set(member.id, response);
         this.decide();
       },
       (error: unknown) => this.environment.failure.report(error),
@@ -209,9 +209,9 @@ export class VotingRight implements BackgroundTask {
   }
 
   private decide(): void {
-    const decision = judge(this.evidence, this.answers, this.timeouts);
+    const decision = judge(this.evidence, this.responses, this.timeouts);
     if (decision.do === "vote") return this.grant(decision);
-    if (decision.do === "refuse") return this.refuse(decision, this.known);
+    if (decision.do === "refuse") return this.reject(decision, this.known);
     if (this.timeouts >= 1 && !this.hasWarned) this.warnOfWaiting();
   }
 
@@ -224,11 +224,11 @@ export class VotingRight implements BackgroundTask {
   }
 
   /** @param members all known members of the cluster */
-  private refuse(refusal: Refusal, members: readonly Member[]): void {
+  private reject(rejection: Refusal, members: readonly Member[]): void {
     const { localId } = this.replica;
     this.isDecided = true;
     const self = this.known.find(({ id }) => id === localId) ?? { id: localId, name: "", peerUrls: [] };
-    this.environment.failure.report(refusalError(refusal, self, members));
+    this.environment.failure.report(rejectionError(rejection, self, members));
   }
 
   private relax(nowMs: number): void {
@@ -243,7 +243,7 @@ export class VotingRight implements BackgroundTask {
   private warnOfWaiting(): void {
     this.hasWarned = true;
     if (this.replica.hasLeader) return;
-    const silent = this.others().filter(({ id }) => !this.answers.has(id));
+    const silent = this.others().filter(({ id }) => !this.responses.has(id));
     this.environment.logger.warn("waiting for other members before this one votes", {
       "local-member-id": hexId(this.replica.localId),
       waiting: silent.map(({ id, peerUrls }) => `${hexId(id)}=${peerUrls.join(",")}`),

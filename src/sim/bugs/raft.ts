@@ -138,10 +138,10 @@ export const RAFT_BUGS: readonly PlantedBug[] = [
     patches: [
       {
         file: STEP,
-        find: "answerLowerTerm(raft, m);",
+        find: "respondToLowerTerm(raft, m);",
         replace:
           "if (m.type === MessageType.App && raft.role === Role.Follower) stepFollower(raft, m);" +
-          " else answerLowerTerm(raft, m);",
+          " else respondToLowerTerm(raft, m);",
       },
     ],
   },

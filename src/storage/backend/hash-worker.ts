@@ -12,12 +12,12 @@ import { NodeDisk } from "../disk/node-disk.js";
 import { NodeFile } from "../disk/node-file.js";
 import { readThrough } from "../disk/uncached-file.js";
 import { type HashRequest, type HeadsRequest, hashOf } from "./tree-hash.js";
-import { giveWay, serveRequests } from "./worker-host.js";
+import { lowerThreadPriority, serveRequests } from "./worker-host.js";
 
 assert(parentPort !== null, "a view is read in a worker thread");
 useNativeCrc32c();
 serveRequests(parentPort, (kind, body) => {
-  giveWay();
+  lowerThreadPriority();
   if (kind === "check") return verifyFile(new NodeDisk(), body as string);
   if (kind === "heads") {
     const { path, descriptor, state, target, readsAll } = body as HeadsRequest;

@@ -68,7 +68,7 @@ const YOUNG_HEAP_MB = 4;
 const BACKGROUND_PRIORITY = 10;
 
 /** Lowers the CPU priority of the calling thread. Outside Linux, the call would affect the whole process. */
-export function giveWay(): void {
+export function lowerThreadPriority(): void {
   if (process.platform === "linux") setPriority(BACKGROUND_PRIORITY);
 }
 

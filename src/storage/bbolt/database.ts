@@ -121,7 +121,7 @@ export interface OpenTable {
  * @param onLostSums called if the page table is corrupt. If it returns instead of throwing, the pages are
  *   accepted without verifying their checksums.
  */
-export function readTable(file: DiskFile, size: number, onLostSums = refuse): OpenTable {
+export function readTable(file: DiskFile, size: number, onLostSums = reject): OpenTable {
   const read = readerOf(file, size);
   const [meta] = readMetas(read);
   if (meta === undefined) throw new CorruptImageError(file.path, 0, "no valid meta page");
@@ -145,7 +145,7 @@ export function readTable(file: DiskFile, size: number, onLostSums = refuse): Op
   return { meta, table: tableOfTree(file, meta), filePages, isStale: true };
 }
 
-function refuse(error: CorruptImageError): void {
+function reject(error: CorruptImageError): void {
   throw error;
 }
 

@@ -83,8 +83,8 @@ class Shell {
     });
     for (const source of [child, input, output]) source?.on("error", () => this.end());
     output?.on("end", () => this.end());
-    output?.on("data", (answers: Buffer) => {
-      for (const answer of answers.toString("latin1")) this.waiting.shift()?.(answer === "y");
+    output?.on("data", (responses: Buffer) => {
+      for (const response of responses.toString("latin1")) this.waiting.shift()?.(response === "y");
       if (this.waiting.length === 0) output.unref();
     });
     // Only a pending response keeps the process alive.

@@ -80,7 +80,7 @@ async function clearSocket(file: string): Promise<boolean> {
   const directory = process.platform === "linux" ? fs.openSync(path.dirname(file), "r") : -1;
   try {
     const address = directory < 0 ? file : `/proc/self/fd/${directory}/${path.basename(file)}`;
-    if (await isAnswered(address)) return false;
+    if (await isListening(address)) return false;
     fs.rmSync(file, { force: true });
     return true;
   } finally {
@@ -89,7 +89,7 @@ async function clearSocket(file: string): Promise<boolean> {
 }
 
 /** Whether a process is listening on the socket. Any error but ECONNREFUSED and ENOENT counts as yes. */
-function isAnswered(address: string): Promise<boolean> {
+function isListening(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect({ path: address });
     socket.once("connect", () => {

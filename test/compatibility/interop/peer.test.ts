@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { SILENT } from "#base";
 import { bootstrapContext, clusterIdOf, initialMembers } from "#cluster";
-import { Ask, type MembersAnswer, PeerHttpClient } from "#peer";
+import { Ask, type MembersResponse, PeerHttpClient } from "#peer";
 import { MessageType } from "#proto";
 import { until } from "#testing";
 import { Authority } from "../../e2e/client/certificates.js";
@@ -68,7 +68,7 @@ function idOf(name: string, json: string): bigint {
   return BigInt(new RegExp(`"id":(\\d+),"peerURLs":\\[[^\\]]*\\],"name":"${name}"`).exec(json)?.[1] ?? 0);
 }
 
-async function membersAt(url: string): Promise<MembersAnswer> {
+async function membersAt(url: string): Promise<MembersResponse> {
   const client = new PeerHttpClient();
   const answer = await new Ask(client, SILENT).members([url]);
   client.close();

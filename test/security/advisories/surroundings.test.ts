@@ -304,7 +304,7 @@ const ADVISORIES: readonly Advisory<Place>[] = [
   {
     id: "CVE-2020-15114",
     mistake: "a gateway forwards to itself",
-    patch: { file: "proxy/tcp-gateway.js", find: "await refuseLoop(listen, addresses);", replace: "" },
+    patch: { file: "proxy/tcp-gateway.js", find: "await rejectLoop(listen, addresses);", replace: "" },
     expected: ["refused"],
     mistaken: ["listens"],
     check: async ({ launcher }) => [await gatewayToItself(launcher)],

@@ -63,9 +63,9 @@ export const GRPC_PROXY: CommandBody<ProxyContext> = {
   flags: [...COMMON_FLAGS, ...FLAGS],
   run: async ({ flags }): Promise<undefined> => {
     const isSet = (name: string): boolean => flags.value(name) !== flags.flag(name).default;
-    const refused = UNSUPPORTED.find(isSet);
-    if (refused !== undefined) {
-      throw new ExitError(ExitCode.Error, `--${refused} is not supported by this version`);
+    const rejected = UNSUPPORTED.find(isSet);
+    if (rejected !== undefined) {
+      throw new ExitError(ExitCode.Error, `--${rejected} is not supported by this version`);
     }
     const logLevel = flags.bool("debug") ? "debug" : "info";
     const logger = createProcessLogger({ ...defaultConfig(), logLevel });
@@ -104,7 +104,7 @@ async function clientOf(flags: FlagValues, logger: Logger): Promise<ClientConfig
     paths,
     (error) =>
       logger.warn("failed to read changed certificates; the old ones stay in use", { ...paths, error }),
-    ({ cert }) => cert && refuseUser(new X509Certificate(cert), paths.cert),
+    ({ cert }) => cert && rejectUser(new X509Certificate(cert), paths.cert),
   );
   const { ca } = certificates();
   const insecureSkipVerify = flags.bool("insecure-skip-tls-verify");
@@ -126,7 +126,7 @@ async function clientOf(flags: FlagValues, logger: Logger): Promise<ClientConfig
  * The cluster treats a certificate's common name as a user, so every proxied call without a token would get
  * that user's permissions.
  */
-function refuseUser(certificate: X509Certificate, file: string): void {
+function rejectUser(certificate: X509Certificate, file: string): void {
   const name = [certificate.toLegacyObject().subject.CN ?? ""].flat().join();
   if (name === "") return;
   const remedy =

@@ -41,12 +41,12 @@ export const AUTH: CtlCommand = {
   ],
 };
 
-function refuseArgs(context: Context, name: string): void {
+function rejectArgs(context: Context, name: string): void {
   context.exactly(0, `auth ${name} command does not accept any arguments`);
 }
 
 async function enable(context: Context): Promise<undefined> {
-  refuseArgs(context, "enable");
+  rejectArgs(context, "enable");
   const { flags } = context;
   const password = flags.has(PASSWORD_FILE) ? await readPassword(flags.text(PASSWORD_FILE)) : undefined;
   const client = await context.client();
@@ -119,13 +119,13 @@ async function enableWithRole(context: Context, client: Client): Promise<void> {
 }
 
 async function disable(context: Context): Promise<undefined> {
-  refuseArgs(context, "disable");
+  rejectArgs(context, "disable");
   await context.call(await context.client(), METHOD.authDisable, {});
   context.streams.out("Authentication Disabled\n");
 }
 
 async function status(context: Context): Promise<Output> {
-  refuseArgs(context, "status");
+  rejectArgs(context, "status");
   const message = await context.call(await context.client(), METHOD.authStatus, {});
   const text = `Authentication Status: ${message.enabled}\nAuthRevision: ${message.authRevision}\n`;
   return { kind: "answer", schema: METHOD.authStatus.output, message, text };

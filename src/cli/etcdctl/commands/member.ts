@@ -158,12 +158,12 @@ function changeOf(
 
 /** Builds the output for a response that lists the members. With --hex, the ids in JSON are hexadecimal. */
 function answerOf({ flags }: Context, { output }: DescMethod, message: MembersResponse): Answer {
-  const answer: Answer = { kind: "answer", schema: output, message };
-  if (!flags.bool("hex")) return answer;
+  const response: Answer = { kind: "answer", schema: output, message };
+  if (!flags.bool("hex")) return response;
   const ids = /"(ID|cluster_id|member_id)":(\d+)/g;
   const inHex = (_: string, name: string, id: string): string => `"${name}":"${hexId(BigInt(id))}"`;
   return {
-    ...answer,
+    ...response,
     json: () => new RawJson(messageJson(output, message).text.replace(ids, inHex)),
   };
 }

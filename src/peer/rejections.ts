@@ -14,13 +14,13 @@ import {
   type RpcError,
 } from "#proto";
 
-interface Refusal {
+interface Rejection {
   readonly error: RpcError;
   readonly status: number;
   readonly text: string;
 }
 
-const REFUSALS: readonly Refusal[] = [
+const REJECTIONS: readonly Rejection[] = [
   { error: ErrLeaseNotFound, status: 404, text: "lease not found" },
   { error: ErrNotLeader, status: 400, text: "not a primary lessor" },
   {
@@ -37,11 +37,11 @@ const REFUSALS: readonly Refusal[] = [
 ];
 
 /** Returns the status and message with which an error is sent to a peer. */
-export function refusalFor(error: RpcError): { readonly status: number; readonly text: string } {
-  return REFUSALS.find((row) => row.error === error) ?? { status: 500, text: error.message };
+export function rejectionFor(error: RpcError): { readonly status: number; readonly text: string } {
+  return REJECTIONS.find((row) => row.error === error) ?? { status: 500, text: error.message };
 }
 
 /** Returns the error that a response represents, or undefined if it is not in the table. */
 export function errorFrom(status: number, text: string): RpcError | undefined {
-  return REFUSALS.find((row) => row.status === status && row.text === text)?.error;
+  return REJECTIONS.find((row) => row.status === status && row.text === text)?.error;
 }

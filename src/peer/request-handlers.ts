@@ -11,15 +11,15 @@ import { parseMemberId } from "./identity.js";
 import { BODY_BYTES_MAX, LEASE_BODY_BYTES_MAX } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
 import type { PeerHost } from "./ports.js";
-import { refusalFor } from "./refusals.js";
+import { rejectionFor } from "./rejections.js";
 import { okReply, type Reply, textReply } from "./reply.js";
 
 const JSON_TYPE = "application/json";
 const PROTOBUF_TYPE = "application/protobuf";
 const UNREADABLE = textReply(400, "error unmarshalling request");
 
-function refuse(error: RpcError): Reply {
-  const { status, text } = refusalFor(error);
+function reject(error: RpcError): Reply {
+  const { status, text } = rejectionFor(error);
   return textReply(status, text);
 }
 
@@ -51,7 +51,7 @@ export async function promote(host: PeerHost, request: IncomingMessage, path: st
   const id = /^\d{1,20}$/.test(path) ? BigInt(path) : undefined;
   if (id === undefined || id >= 2n ** 64n) return textReply(404, `member ${path} not found in cluster`);
   const outcome = await host.promote(id, request.headers.authorization ?? "", remoteName(request.socket));
-  return outcome.ok ? members(host) : refuse(outcome.error);
+  return outcome.ok ? members(host) : reject(outcome.error);
 }
 
 export async function downgradeEnabled(host: PeerHost): Promise<Reply> {
@@ -69,7 +69,7 @@ export async function hashKv({ host, identity }: PeerParts, request: IncomingMes
   const revision = revisionIn((await readBody(request, BODY_BYTES_MAX)).toString());
   if (revision === undefined) return UNREADABLE;
   const outcome = await host.hashKv(revision);
-  if (!outcome.ok) return refuse(outcome.error);
+  if (!outcome.ok) return reject(outcome.error);
   const { value } = outcome;
   const body = JSON.stringify({
     header: { revision: value.revision },
@@ -99,7 +99,7 @@ export async function renewal(host: PeerHost, request: IncomingMessage): Promise
   const question = decoded(() => fromBinary(rpcpb.LeaseKeepAliveRequestSchema, body));
   if (question === undefined) return UNREADABLE;
   const outcome = await host.renewLease(question.ID);
-  if (!outcome.ok) return refuse(outcome.error);
+  if (!outcome.ok) return reject(outcome.error);
   const fields = { ID: question.ID, TTL: BigInt(outcome.value) };
   return okReply(PROTOBUF_TYPE, messageBytes(rpcpb.LeaseKeepAliveResponseSchema, fields));
 }
@@ -111,7 +111,7 @@ export async function timeToLive(host: PeerHost, request: IncomingMessage): Prom
   )?.LeaseTimeToLiveRequest;
   if (question === undefined) return UNREADABLE;
   const outcome = await host.leaseTimeToLive(question.ID, question.keys);
-  if (!outcome.ok) return refuse(outcome.error);
+  if (!outcome.ok) return reject(outcome.error);
   const { ttl, grantedTtl, keys } = outcome.value;
   const response = messageBytes(leasepb.LeaseInternalResponseSchema, {
     LeaseTimeToLiveResponse: {

@@ -6,7 +6,7 @@ import { canceled } from "../errors.js";
 import { linkedSignal, onAbort } from "../within.js";
 
 /** @typeParam T stands for a call; the first one in the queue of a name has the turn */
-export class Turns<T> {
+export class LockQueue<T> {
   /** For each name that is in use, its calls in order of arrival, each with the function that wakes it. */
   private readonly queues = new Map<string, Map<T, () => void>>();
 

@@ -5,10 +5,10 @@
 import { CallFailure, type Connector, describeTarget } from "#client";
 
 /** gRPC's message for a failed handshake. EOF is excluded, because that server may only be starting. */
-const REFUSED = /authentication handshake failed: (?!EOF)/;
+const REJECTED = /authentication handshake failed: (?!EOF)/;
 
 /** Wraps a connector so that `report` is called with the first certificate failure of each endpoint. */
-export function reportingRefusals(
+export function reportingRejections(
   inner: Connector,
   report: (endpoint: string, failure: CallFailure) => void,
 ): Connector {
@@ -20,7 +20,7 @@ export function reportingRefusals(
       } catch (error) {
         const endpoint = describeTarget(target);
         // A permanent failure needs no warning, because it fails the call immediately.
-        const isTransient = error instanceof CallFailure && !error.isLasting && REFUSED.test(error.detail);
+        const isTransient = error instanceof CallFailure && !error.isLasting && REJECTED.test(error.detail);
         if (isTransient && !reported.has(endpoint)) {
           reported.add(endpoint);
           report(endpoint, error);
