@@ -3,11 +3,12 @@
 //
 // This is a hot path: it runs once per follower for each batch of proposals, and once per acknowledgement.
 
-import { EMPTY_BYTES } from "#base";
+import { assert, EMPTY_BYTES, panic } from "#base";
 import { MessageType, NO_ENTRIES, RaftMessage } from "#proto";
 import { payloadBytes } from "./log.js";
 import { type Progress, ProgressState } from "./progress.js";
 import type { Raft } from "./raft.js";
+import { Role } from "./role.js";
 
 /**
  * Entries that are read from disk count this many times their size against a follower's in-flight window. A
@@ -23,6 +24,7 @@ const DISK_WEIGHT = 4;
  * @returns true if the commit index advanced
  */
 export function maybeCommit(raft: Raft): boolean {
+  assert(raft.role === Role.Leader, "only the leader commits by counting replicas");
   const { tracker } = raft;
   const index = tracker.configuration.voters.committedIndex(tracker);
   if (index <= raft.log.committed) return false;
@@ -50,8 +52,12 @@ export function broadcastAppend(raft: Raft): void {
  * @returns true if a message was sent
  */
 export function maybeSendAppend(raft: Raft, member: Progress, evenIfEmpty: boolean): boolean {
+  assert(raft.role === Role.Leader, "only the leader sends appends");
   if (member.isPaused()) return false;
   const previous = member.next - 1;
+  // Beyond the end of the log there is no term either, which would look like a compacted entry below.
+  if (previous < member.match || previous > raft.log.lastIndex)
+    panic("next index out of range", { progress: member.describe(), lastIndex: raft.log.lastIndex });
   const previousTerm = raft.log.term(previous);
   if (previousTerm < 0) return maybeSendSnapshot(raft, member);
   // When the in-flight window is full, only empty appends are sent. If everything in flight was lost, the
@@ -86,6 +92,7 @@ function maybeSendSnapshot(raft: Raft, member: Progress): boolean {
 
 /** Sends a heartbeat to every other member. It carries the sequence number of the newest waiting read. */
 export function broadcastHeartbeat(raft: Raft): void {
+  assert(raft.role === Role.Leader, "only the leader sends heartbeats");
   const context = raft.reads.length === 0 ? EMPTY_BYTES : raft.reads.heartbeatContext();
   for (const member of raft.tracker.members) {
     if (member.id === raft.id) continue;

@@ -8,7 +8,7 @@
 // Entries may be applied before they are durable here. `whenDurable` lets the database wait for the WAL, so
 // that the files on disk always form a valid data directory.
 
-import { type Clock, Ring } from "#base";
+import { assert, type Clock, Ring } from "#base";
 import { type Entry, HardState, MessageType, RaftMessage, type Snapshot } from "#proto";
 import type { MemoryLogStorage } from "#raft";
 import { QUEUED_ENTRY_BYTES, QUEUED_WRITE_BYTES } from "./limits.js";
@@ -177,6 +177,8 @@ export class AppendQueue {
 
   private finish(write: Write): void {
     const { hardState, message } = write;
+    // Otherwise the responses would promise that the earlier writes are durable too.
+    assert(this.started.peek() === write, "a WAL write finished before an earlier one");
     this.started.shift();
     this.bytes -= write.bytes;
     if (write === this.newest) this.newest = undefined;

@@ -55,14 +55,17 @@ export class ApplyLoop {
     this.changesMore = false;
     const began = clock.now();
     this.appliedAt = began;
-    if (entries[0].index !== committer.appliedIndex + 1) {
+    const last = entries[entries.length - 1];
+    const { appliedIndex } = committer;
+    if (entries[0].index !== appliedIndex + 1 || last.index !== appliedIndex + entries.length) {
       panic("committed entries do not follow what is applied", {
-        appliedIndex: committer.appliedIndex,
+        appliedIndex,
         firstIndex: entries[0].index,
+        lastIndex: last.index,
+        count: entries.length,
       });
     }
     for (const entry of entries) this.applyEntry(entry);
-    const last = entries[entries.length - 1];
     committer.appliedIndex = last.index;
     committer.appliedTerm = last.term;
     const took = clock.now() - began;

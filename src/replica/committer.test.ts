@@ -126,3 +126,13 @@ test("after a restart, the applied term is known before any entry is applied, fo
   expect(start()).toMatchObject({ appliedIndex: 9, appliedTerm: 4 });
   await backend.close();
 });
+
+test("a second installation, or a snapshot behind the applied index, stops the member", async () => {
+  const backend = await BboltBackend.open({ disk: new MemoryDisk(), path: "/db", inProcess: true });
+  const committer = committerOf(backend, new ManualClock(), 100, 10_000, vi.fn());
+  committer.appliedIndex = 9;
+  committer.hold();
+  expect(() => committer.hold()).toThrow("being replaced already");
+  expect(() => committer.release(8, 1)).toThrow("older than what is applied");
+  await backend.close();
+});

@@ -16,7 +16,7 @@
 // A full disk is not fatal: the WAL has what was applied, and the next commit tries again. Whether the
 // cluster rejects writes meanwhile is decided in server/tasks/full-disk.ts.
 
-import { type DiskError, type Histogram, isFullDisk, panic } from "#base";
+import { assert, type DiskError, type Histogram, isFullDisk, panic } from "#base";
 import { type Environment, lowered } from "#config";
 import type { StorageBackend } from "#storage";
 import { readApplied, writeAppliedIndex, writeAppliedTerm } from "./applied.js";
@@ -130,11 +130,18 @@ export class Committer {
 
   /** From now on the applied index is kept out of commits, until `release` says what it is. */
   hold(): void {
+    assert(!this.held, "the database is being replaced already");
     this.held = true;
   }
 
   /** Ends `hold`: the backend now contains the state at this index. */
   release(index: number, term: number): void {
+    // Entries after the index would be applied a second time.
+    if (index < this.appliedIndex)
+      panic("the installed snapshot is older than what is applied", {
+        index,
+        appliedIndex: this.appliedIndex,
+      });
     this.held = false;
     this.appliedIndex = index;
     this.appliedTerm = term;

@@ -11,7 +11,7 @@
 // The entries that are kept for slow followers are limited in both ways too. This file also records and
 // installs the snapshots that arrive from the leader, and purges old files.
 
-import { errorText, isFullDisk, type Timer } from "#base";
+import { errorText, isFullDisk, panic, type Timer } from "#base";
 import { type Environment, lowered, type MemoryPlan } from "#config";
 import type { ConfState, Entry, HardState, MemberId, Snapshot } from "#proto";
 import { type MemoryLogStorage, ProgressState, type RawNode, type Status } from "#raft";
@@ -159,6 +159,8 @@ export class LogSnapshots {
     await wal.saveSnapshot(new WalSnapshot(snapshot.index, snapshot.term, snapshot.confState));
     logger.info("saved snapshot", { "snapshot-index": index });
     const cut = await this.prepareCut(index);
+    // A member that needs compacted entries gets the snapshot, so it must cover all of them.
+    if (cut > index) panic("the log is compacted beyond its snapshot", { cut, index });
     if (storage.compact(cut)) logger.info("compacted Raft logs", { "compact-index": cut });
     wal.releaseTo(index);
   }

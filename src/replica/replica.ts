@@ -3,7 +3,7 @@
 // (reads.ts), commit the database (committer.ts) and compact the log (log-snapshots.ts). It knows nothing
 // about keys; only the state machine does.
 
-import { type DiskError, EMPTY_BYTES, isFullDisk, Ticks } from "#base";
+import { assert, type DiskError, EMPTY_BYTES, isFullDisk, Ticks } from "#base";
 import { requestTimeoutMs } from "#config";
 import {
   type ConfChangeType,
@@ -410,6 +410,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   // What the driver calls, in log order.
 
   applyCommitted(entries: readonly Entry[]): void {
+    assert(!this.statistics.isInstalling, "entries are applied while the database is being replaced");
     if (this.applying.apply(entries)) this.observer.onApplied();
     if (this.reads.confirmedCount > 0) this.reads.onApplied(this.committer.appliedIndex);
     this.driver.backlog.onApplied(this.committer.appliedIndex);
