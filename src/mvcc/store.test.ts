@@ -16,7 +16,7 @@ import {
 } from "#proto";
 import { seeds } from "#testing";
 import { kvOp } from "../sim/check/entries.js";
-import { type LoggedOp, Model, Refusal } from "../sim/check/model.js";
+import { type LoggedOp, Model, Rejection } from "../sim/check/model.js";
 import type { RangeOp } from "../sim/history.js";
 import { decodeResult } from "../sim/results.js";
 import { CompactionProgress } from "./compaction.js";
@@ -201,8 +201,8 @@ class Differential {
 
   /** The model's log has no reads that a member rejects. */
   private refusalOf({ revision }: RangeOp): string | undefined {
-    if (revision > this.model.revision) return Refusal.FutureRev;
-    return revision > 0 && revision < this.model.compactRevision ? Refusal.Compacted : undefined;
+    if (revision > this.model.revision) return Rejection.FutureRev;
+    return revision > 0 && revision < this.model.compactRevision ? Rejection.Compacted : undefined;
   }
 
   private keysOf(lease: bigint): string[] {

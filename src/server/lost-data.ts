@@ -7,7 +7,7 @@ import { hexId, type Member, type Membership } from "#cluster";
 import { ConfigError, type Environment } from "#config";
 import type { MemberId } from "#proto";
 import { ForgottenEntries, LostEntries } from "#raft";
-import type { Refusal } from "./voting/judge.js";
+import type { Rejection } from "./voting/judge.js";
 
 /** The properties by which an operator identifies a member. */
 export type Named = Pick<Member, "id" | "name" | "peerUrls"> & Partial<Pick<Member, "isLearner">>;
@@ -56,7 +56,7 @@ export class LostDataError extends Panic {
 
 /** @param members all known members of the cluster */
 export function rejectionError(
-  { reason, remedy }: Refusal,
+  { reason, remedy }: Rejection,
   member: Named,
   members: readonly Member[],
 ): Panic | ConfigError {

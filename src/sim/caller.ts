@@ -5,7 +5,7 @@
 import { ErrDiskBehind, ErrNoLeader, StatusCode } from "#proto";
 import { HeaderField, Metadata } from "#rpc";
 import { METHODS, pathOf, type Services } from "#server";
-import { type Answer, SimStream, SimUnaryCall, scribble } from "./calls.js";
+import { type CallResponse, SimStream, SimUnaryCall, scribble } from "./calls.js";
 import { EventKind, type SimEvent } from "./event-queue.js";
 import type { Op, OperationRecord, Outcome, ReconfigureOp } from "./history.js";
 import type { Host } from "./host.js";
@@ -17,7 +17,7 @@ import { decodeResult } from "./results.js";
 import type { World } from "./world.js";
 
 /** The status codes of rejected requests. Such a request has no effect, now or later. */
-const REFUSALS: ReadonlySet<number> = new Set([
+const REJECTIONS: ReadonlySet<number> = new Set([
   StatusCode.InvalidArgument,
   StatusCode.NotFound,
   StatusCode.AlreadyExists,
@@ -128,7 +128,7 @@ class Attempt {
     if (this.record.op.type === "leaseKeepAlive") return this.openKeepAlive(life, services, message);
     // Without a quorum a member holds one half of the calls, and fails the other half at once.
     const metadata = this.record.id % 2 === 0 ? undefined : HAS_LEADER;
-    const call = new SimUnaryCall(life, (answer) => this.answered(life, answer), metadata);
+    const call = new SimUnaryCall(life, (response) => this.onResponse(life, response), metadata);
     this.unary = call;
     dispatch(services, this.record.op, call, message);
     scribble(message);
@@ -152,15 +152,15 @@ class Attempt {
   }
 
   /** Sends the member's response back to the client. */
-  private answered(life: Life, answer: Answer): void {
+  private onResponse(life: Life, response: CallResponse): void {
     if (this.network.losesClientMessage()) return void this.caller.lost.add(this);
     const busy = Math.max(0, life.busyUntil - this.world.now);
     this.world.after(busy + this.network.clientDelay(), EventKind.Reply, () => {
       if (this.isOver) return;
       this.finish(
-        answer.ok
-          ? { kind: "ok", result: decodeResult(this.record.op, answer.message) }
-          : errorOutcome(answer.code, answer.text),
+        response.ok
+          ? { kind: "ok", result: decodeResult(this.record.op, response.message) }
+          : errorOutcome(response.code, response.text),
       );
     });
   }
@@ -206,7 +206,7 @@ export function errorOutcome(code: number, message: string): Outcome {
     kind: "error",
     code,
     message,
-    isDefinite: REFUSALS.has(code) || message === ErrNoLeader.message || message === ErrDiskBehind.message,
+    isDefinite: REJECTIONS.has(code) || message === ErrNoLeader.message || message === ErrDiskBehind.message,
   };
 }
 

@@ -13,7 +13,7 @@ import type { Network } from "./network.js";
 import type { World } from "./world.js";
 
 /** The result of a unary call. */
-export type Answer =
+export type CallResponse =
   | { readonly ok: true; readonly message: Uint8Array }
   | { readonly ok: false; readonly code: number; readonly text: string };
 
@@ -25,19 +25,19 @@ export function scribble(message: Uint8Array): void {
 export class SimUnaryCall implements UnaryCall {
   cancelled = false;
   observer: CallObserver | undefined;
-  private isAnswered = false;
+  private hasResponse = false;
   /** A response that is written in chunks, and how much of it has arrived. */
   private pieces = EMPTY_BYTES;
   private piecesEnd = 0;
 
   constructor(
     private readonly life: Life,
-    private readonly onAnswer: (answer: Answer) => void,
+    private readonly onResponse: (response: CallResponse) => void,
     readonly metadata?: Metadata,
   ) {}
 
   reply(message: Uint8Array, start = 0, end = message.length): void {
-    this.answer({ ok: true, message: copyBytes(message.subarray(start, end)) });
+    this.respond({ ok: true, message: copyBytes(message.subarray(start, end)) });
   }
 
   replyLent(message: Uint8Array, giveBack: () => void): void {
@@ -54,19 +54,19 @@ export class SimUnaryCall implements UnaryCall {
     this.pieces.set(bytes.subarray(start, end), this.piecesEnd);
     this.piecesEnd += end - start;
     if (this.piecesEnd < this.pieces.length) return true;
-    this.answer({ ok: true, message: this.pieces });
+    this.respond({ ok: true, message: this.pieces });
     return false;
   }
 
   fail(code: number, text: string): void {
-    this.answer({ ok: false, code, text });
+    this.respond({ ok: false, code, text });
   }
 
-  private answer(answer: Answer): void {
+  private respond(response: CallResponse): void {
     if (this.life.isOver || this.cancelled) return;
-    if (this.isAnswered) throw new Error("a call was answered twice");
-    this.isAnswered = true;
-    this.onAnswer(answer);
+    if (this.hasResponse) throw new Error("a call was answered twice");
+    this.hasResponse = true;
+    this.onResponse(response);
   }
 }
 

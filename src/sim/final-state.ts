@@ -131,9 +131,9 @@ function kvsOf(life: Life): readonly Kv[] {
   const out = new WireWriter(64);
   encodeRangeRequest(out, request);
   let kvs: readonly Kv[] | undefined;
-  const call = new SimUnaryCall(life, (answer) => {
-    if (!answer.ok) throw new Error(answer.text);
-    const result = decodeResult(PLAIN_RANGE, answer.message);
+  const call = new SimUnaryCall(life, (response) => {
+    if (!response.ok) throw new Error(response.text);
+    const result = decodeResult(PLAIN_RANGE, response.message);
     if (result.type === "range") kvs = result.kvs;
   });
   life.services?.kv.range(call, out.finish());

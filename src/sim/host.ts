@@ -69,7 +69,7 @@ export class Host {
   /** The member was removed from the cluster, and the machine stays off. */
   isRetired = false;
   /** The member has lost data. It is still in the configuration, until the operator replaces it. */
-  isRefused = false;
+  isRejected = false;
   /** The machine stays off until this is reset. */
   isHeldDown = false;
   /** The machine receives no messages. */
@@ -289,7 +289,7 @@ export class Host {
       recorder.memberEvent(life, "refused", text);
       this.end(life);
       this.isRetired = true;
-      this.isRefused = true;
+      this.isRejected = true;
       return;
     }
     recorder.memberEvent(life, kind, text + fields);

@@ -64,10 +64,10 @@ export class KvClient {
     const leader = isLeaders && random.below(5) !== 0 ? parts.leader() : undefined;
     const endpoint = leader ?? this.endpoint;
     if (endpoint === undefined) this.later();
-    else parts.caller.call(this.id, endpoint, op, timeoutMs, (record) => this.answered(record));
+    else parts.caller.call(this.id, endpoint, op, timeoutMs, (record) => this.responded(record));
   }
 
-  private answered(record: OperationRecord): void {
+  private responded(record: OperationRecord): void {
     const { parts } = this;
     const { outcome } = record;
     if (outcome.kind === "ok") parts.knowledge.learn(outcome.result);

@@ -45,7 +45,7 @@ export class Operator {
     if (this.plan.isOperatorIdle) return;
     if (this.plan.compactionEveryMs > 0) this.later(this.plan.compactionEveryMs, () => this.compact());
     if (this.plan.quotaBytes > 0) this.later(3000, () => this.watchSpace());
-    this.later(1000, () => this.replaceRefused());
+    this.later(1000, () => this.replaceRejected());
   }
 
   /** Liveness phase: begins nothing new, completes what was begun, and still frees space. */
@@ -141,11 +141,11 @@ export class Operator {
   }
 
   /** Follows the remedy for a member that has lost its data: removes it and adds another one. */
-  private replaceRefused(): void {
-    this.later(1000, () => this.replaceRefused());
+  private replaceRejected(): void {
+    this.later(1000, () => this.replaceRejected());
     const configuration = this.cluster.leader?.server?.replica.node.configuration;
     const host = this.cluster.hosts.find(
-      ({ isRefused, memberId }) => isRefused && configuration?.has(memberId),
+      ({ isRejected, memberId }) => isRejected && configuration?.has(memberId),
     );
     if (host === undefined || this.isChanging || this.isSettling) return;
     this.isChanging = true;

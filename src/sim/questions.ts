@@ -17,7 +17,7 @@ import type { World } from "./world.js";
  * on.
  */
 const PATIENCE_MS = 1000;
-const ANSWER_MS_MAX = 7000;
+const RESPONSE_MS_MAX = 7000;
 
 export function questionsOf(world: World, network: Network, life: Life, hosts: readonly Host[]): Questions {
   const pass = async (from: End, target: End): Promise<boolean> => {
@@ -33,12 +33,12 @@ export function questionsOf(world: World, network: Network, life: Life, hosts: r
       const server = to.life?.server;
       // Nothing listens there.
       if (to.life === undefined) return { ok: false, error: ErrTimeout };
-      const tooLate = world.sleep(ANSWER_MS_MAX, EventKind.Message, life).then(() => undefined);
-      const answered = async (): Promise<Outcome<T> | undefined> =>
+      const tooLate = world.sleep(RESPONSE_MS_MAX, EventKind.Message, life).then(() => undefined);
+      const responded = async (): Promise<Outcome<T> | undefined> =>
         server === undefined
           ? undefined
           : await Promise.race([question(server.peerHost, server.booted.clusterId), tooLate]);
-      const outcome = await answered().catch((error: unknown) => {
+      const outcome = await responded().catch((error: unknown) => {
         // A panic stops the member that serves the request, as in production, and the sender gets no
         // response.
         if (!(error instanceof Panic) || to.life === undefined) throw error;

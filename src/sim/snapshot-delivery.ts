@@ -99,8 +99,8 @@ export class SnapshotDelivery {
     const receive = (): void => {
       if (target.server === undefined) return;
       target.server.replica.receiveSnapshot(decodeMessage(bytes), this.chunks()).then(
-        () => this.answer(target, true),
-        () => this.answer(target, false),
+        () => this.respond(target, true),
+        () => this.respond(target, false),
       );
     };
     this.world.after(this.delay(), EventKind.Snapshot, receive, target);
@@ -118,7 +118,7 @@ export class SnapshotDelivery {
   }
 
   /** Sends the receiver's response, which may be lost. */
-  private answer(target: Life, taken: boolean): void {
+  private respond(target: Life, taken: boolean): void {
     const { from } = this;
     if (this.isBlocked(target, from)) return;
     this.world.after(this.delay(), EventKind.Snapshot, () => this.report(taken), from);

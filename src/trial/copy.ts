@@ -96,10 +96,10 @@ export class Copy {
     return record && decodeKeyValue(record).lease;
   }
 
-  /** @param giveWay called between the steps */
-  async hash(giveWay: () => Promise<void>): Promise<RevisionHash> {
+  /** @param yieldTurn called between the steps */
+  async hash(yieldTurn: () => Promise<void>): Promise<RevisionHash> {
     const reader = this.state.store.hashKv(0);
-    while (!reader.step(HASH_STEP_RECORDS)) await giveWay();
+    while (!reader.step(HASH_STEP_RECORDS)) await yieldTurn();
     return reader.result!;
   }
 

@@ -19,7 +19,7 @@ import {
   judge,
   NOTHING,
   PROOF_TIMEOUTS,
-  type Refusal,
+  type Rejection,
   type Vote,
 } from "../voting/judge.js";
 import type { BackgroundTask } from "./background-task.js";
@@ -224,7 +224,7 @@ export class VotingRight implements BackgroundTask {
   }
 
   /** @param members all known members of the cluster */
-  private reject(rejection: Refusal, members: readonly Member[]): void {
+  private reject(rejection: Rejection, members: readonly Member[]): void {
     const { localId } = this.replica;
     this.isDecided = true;
     const self = this.known.find(({ id }) => id === localId) ?? { id: localId, name: "", peerUrls: [] };

@@ -21,8 +21,8 @@ export async function askStanding(
   { peerUrls }: Pick<PeerAddress, "peerUrls">,
   asking: Asking,
 ): Promise<Standing | undefined> {
-  const answer = await ask.standing(peerUrls, asking.clusterId, asking.id);
-  return answer === "unsupported" ? inferStanding(ask, peerUrls, asking, false) : answer;
+  const response = await ask.standing(peerUrls, asking.clusterId, asking.id);
+  return response === "unsupported" ? inferStanding(ask, peerUrls, asking, false) : response;
 }
 
 /**

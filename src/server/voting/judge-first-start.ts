@@ -11,7 +11,7 @@
 
 import { hexId, type Member } from "#cluster";
 import type { MemberId } from "#proto";
-import type { Refusal } from "./judge.js";
+import type { Rejection } from "./judge.js";
 
 /** The cluster that the member's settings describe, or to which it has been added. */
 export interface Beginning {
@@ -29,7 +29,7 @@ export interface MemberList {
 }
 
 /** The reason why the member must not start, with the existing member that it concerns. */
-export interface FirstStartRefusal extends Refusal {
+export interface FirstStartRejection extends Rejection {
   readonly former: Pick<Member, "id" | "isLearner">;
   readonly members: readonly Member[];
 }
@@ -37,10 +37,10 @@ export interface FirstStartRefusal extends Refusal {
 /** Returns the reason why the member must not start, or undefined if it may. */
 export function judgeFirstStart(
   own: Beginning,
-  answers: readonly MemberList[],
-): FirstStartRefusal | undefined {
+  responses: readonly MemberList[],
+): FirstStartRejection | undefined {
   const { localId, isNew } = own;
-  const lists = answers.filter((answer) => isOfSameCluster(own, answer)).map(({ members }) => members);
+  const lists = responses.filter((response) => isOfSameCluster(own, response)).map(({ members }) => members);
   const urls = own.members.find(({ id }) => id === localId)?.peerUrls ?? [];
   // Match by peer URL too, because the ID is derived from settings that may have changed.
   const isSame = ({ id, peerUrls }: Member): boolean =>
@@ -72,8 +72,9 @@ export function judgeFirstStart(
  * The cluster ID and the founding members' IDs are derived from the same settings, so a match of either
  * identifies the cluster. Members that were added later have unrelated IDs.
  */
-function isOfSameCluster({ clusterId, members }: Beginning, answer: MemberList): boolean {
+function isOfSameCluster({ clusterId, members }: Beginning, response: MemberList): boolean {
   return (
-    answer.clusterId === clusterId || answer.members.some(({ id }) => members.some((own) => own.id === id))
+    response.clusterId === clusterId ||
+    response.members.some(({ id }) => members.some((own) => own.id === id))
   );
 }

@@ -59,7 +59,7 @@ export type Remedy =
   | "join as it was added"
   | "add it";
 
-export interface Refusal {
+export interface Rejection {
   readonly do: "refuse";
   readonly reason: string;
   readonly remedy: Remedy;
@@ -80,18 +80,18 @@ export interface Vote {
   readonly rank: number | undefined;
 }
 
-export type Decision = { readonly do: "wait" } | Vote | Refusal;
+export type Decision = { readonly do: "wait" } | Vote | Rejection;
 
-export type Answers = ReadonlyMap<MemberId, Standing>;
+export type Responses = ReadonlyMap<MemberId, Standing>;
 
 /**
  * Decides whether to wait, vote or refuse to start. `timeouts` is the time since startup in election
  * timeouts.
  */
-export function judge(own: Evidence, answers: Answers, timeouts: number): Decision {
-  const refusal = refusalOf(own, answers, timeouts);
-  if (refusal !== undefined) return refusal;
-  const witnesses = new Map([...answers].filter(([, answer]) => !hasDiverged(own, answer)));
+export function judge(own: Evidence, responses: Responses, timeouts: number): Decision {
+  const rejection = rejectionOf(own, responses, timeouts);
+  if (rejection !== undefined) return rejection;
+  const witnesses = new Map([...responses].filter(([, response]) => !hasDiverged(own, response)));
   return isEnough(own, witnesses, timeouts) ? voteOf(own, witnesses) : { do: "wait" };
 }
 
@@ -113,14 +113,14 @@ export function isRelevant({ isOtherHistory, isPublished }: Standing, last: LogP
 
 // Reasons to refuse to start.
 
-function refusalOf(own: Evidence, answers: Answers, timeouts: number): Refusal | undefined {
-  for (const [id, answer] of answers) {
+function rejectionOf(own: Evidence, responses: Responses, timeouts: number): Rejection | undefined {
+  for (const [id, response] of responses) {
     const isStranger = !own.members.includes(id);
     const reason =
-      lostAcknowledged(own, answer) ??
+      lostAcknowledged(own, response) ??
       (own.isOnlyVoter
-        ? lostAsOnlyVoter(own, answer, isStranger && timeouts >= PROOF_TIMEOUTS)
-        : lostEverything(own, answer));
+        ? lostAsOnlyVoter(own, response, isStranger && timeouts >= PROOF_TIMEOUTS)
+        : lostEverything(own, response));
     // An unknown member may also be left over from before this single-member cluster was restored.
     const mayBeRestore = own.wasRestored || (own.isOnlyVoter && isStranger);
     if (reason !== undefined)
@@ -128,8 +128,8 @@ function refusalOf(own: Evidence, answers: Answers, timeouts: number): Refusal |
   }
   if (!own.hadPublished) return undefined;
   const isLeftBehind =
-    own.voters.some((half) => isMajority(half, answers, hasStartedOver)) ||
-    own.voters.every((half) => isMajority(half, answers, (answer) => hasForgotten(own, answer)));
+    own.voters.some((half) => isMajority(half, responses, hasStartedOver)) ||
+    own.voters.every((half) => isMajority(half, responses, (response) => hasForgotten(own, response)));
   if (!isLeftBehind) return undefined;
   const reason =
     "the other members have elected a leader without the data of this one: they were restored from a snapshot, or have lost their disks, or run from old copies of them";
@@ -189,37 +189,38 @@ function hasForgotten({ committedAtStart: committed, lastAtStart, last }: Eviden
 
 function isMajority(
   voters: readonly MemberId[],
-  answers: Answers,
-  holds: (answer: Standing) => boolean,
+  responses: Responses,
+  holds: (response: Standing) => boolean,
 ): boolean {
   return (
-    [...answers].filter(([id, answer]) => voters.includes(id) && holds(answer)).length > voters.length / 2
+    [...responses].filter(([id, response]) => voters.includes(id) && holds(response)).length >
+    voters.length / 2
   );
 }
 
 // Conditions for voting.
 
 /** Returns true if enough peers have responded. */
-function isEnough(own: Evidence, answers: Answers, timeouts: number): boolean {
+function isEnough(own: Evidence, responses: Responses, timeouts: number): boolean {
   const { id: self, members, voters, isOnlyVoter, lastAtStart } = own;
   const isLate = timeouts >= 1;
   // A sole voter needs no other vote, but it waits for its learners, which could reveal that it has lost
   // data.
-  if (isOnlyVoter) return isLate || members.every((id) => id === self || answers.has(id));
+  if (isOnlyVoter) return isLate || members.every((id) => id === self || responses.has(id));
   // Other voters have replaced those that this member knows, either while it was down or its disk hung, or
   // before it received any entries. It does not know them at all, or only as learners.
-  const isReplaced = [...answers].some(
+  const isReplaced = [...responses].some(
     ([id, { isVoter }]) => !members.includes(id) || (isVoter === true && !voters.flat().includes(id)),
   );
   if (isReplaced && timeouts >= PROOF_TIMEOUTS) return true;
   const isBlank = lastAtStart.term <= BOOTSTRAP_TERM;
   // Its log has a membership change, so it does not know yet whom to ask. A leader may be about to call.
   if (!isBlank && !isLate && voters.flat().every((id) => id === self)) return false;
-  const isClusterNew = [...answers.values()].every(({ commitTerm }) => commitTerm <= BOOTSTRAP_TERM);
+  const isClusterNew = [...responses.values()].every(({ commitTerm }) => commitTerm <= BOOTSTRAP_TERM);
   const needsProof = isBlank && !isClusterNew && timeouts < PROOF_TIMEOUTS;
   return voters.every((half) => {
     const others = half.filter((id) => id !== self);
-    const count = others.filter((id) => answers.has(id)).length;
+    const count = others.filter((id) => responses.has(id)).length;
     if (count === others.length) return half.length > 0;
     const majority = Math.floor(half.length / 2) + 1;
     // When proof is needed, every majority that includes this member must also include a peer that has
@@ -229,8 +230,8 @@ function isEnough(own: Evidence, answers: Answers, timeouts: number): boolean {
   });
 }
 
-function voteOf(own: Evidence, answers: Answers): Vote {
-  const known = [...answers.values()];
+function voteOf(own: Evidence, responses: Responses): Vote {
+  const known = [...responses.values()];
   return {
     do: "vote",
     term: Math.max(0, ...known.map(({ term }) => term)),
@@ -238,7 +239,7 @@ function voteOf(own: Evidence, answers: Answers): Vote {
     requiredWithoutLeader: latest(
       known.map(({ commit, commitTerm }) => ({ index: commit, term: commitTerm })),
     ),
-    rank: own.voters.length === 1 ? rankIn(own.voters[0], own, answers) : undefined,
+    rank: own.voters.length === 1 ? rankIn(own.voters[0], own, responses) : undefined,
   };
 }
 
@@ -246,15 +247,15 @@ function voteOf(own: Evidence, answers: Answers): Vote {
 function rankIn(
   voters: readonly MemberId[],
   { id: self, last }: Evidence,
-  answers: Answers,
+  responses: Responses,
 ): number | undefined {
   if (!voters.includes(self)) return undefined;
   let rank = 0;
   for (const id of voters) {
     if (id === self) continue;
-    const answer = answers.get(id);
-    if (answer === undefined || answer.hasLeader) return undefined;
-    const other = lastOf(answer);
+    const response = responses.get(id);
+    if (response === undefined || response.hasLeader) return undefined;
+    const other = lastOf(response);
     if (!isUpToDate(last, other) || (isUpToDate(other, last) && id < self)) rank++;
   }
   return rank;

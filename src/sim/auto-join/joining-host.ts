@@ -75,10 +75,11 @@ export class JoiningHost extends Host {
   protected override onEnded(life: Life, kind: "fatal" | "start failed", error: unknown): void {
     if (life.isOver) return;
     // A member refuses to start beside backups, and without data if it is not in its own list.
-    const isRefusal = error instanceof ConfigError && /there are backups|find local name/.test(error.message);
+    const isRejection =
+      error instanceof ConfigError && /there are backups|find local name/.test(error.message);
     const isStop =
       error instanceof RemovedError || error instanceof LostDataError || error instanceof RivalError;
-    if (!(isRefusal || isStop)) return super.onEnded(life, kind, error);
+    if (!(isRejection || isStop)) return super.onEnded(life, kind, error);
     const outdated = life.services === undefined ? this.joiner?.outdatedBy(error) : undefined;
     this.restart(error.message, outdated === undefined ? RESTART_MS : 1);
     this.outdated = outdated;

@@ -3,7 +3,7 @@ import { SeededRandom } from "#base";
 import type { History, TxnOp } from "../history.js";
 import { withEarliestPoints } from "./earliest-points.js";
 import { linearizability } from "./linearizability.js";
-import { deleteOp, findings, rangeOp, refusal, Script, UNKNOWN } from "./testkit.js";
+import { deleteOp, findings, rangeOp, rejection, Script, UNKNOWN } from "./testkit.js";
 
 /** What is found when the times of the entries are not known. */
 function check(history: History): string[] {
@@ -155,7 +155,7 @@ describe("a history without entry timestamps", () => {
     const script = new Script();
     script.put("a", "1", { called: 1000, returned: 1100 });
     const text = "etcdserver: mvcc: required revision is a future revision";
-    script.read(rangeOp("a", { revision: 2 }), { called: 1050, returned: 1060, outcome: refusal(text) });
+    script.read(rangeOp("a", { revision: 2 }), { called: 1050, returned: 1060, outcome: rejection(text) });
     expect(check(script.history)).toEqual([]);
   });
 

@@ -20,7 +20,7 @@
 import type { History, OperationRecord, RangeOp } from "../history.js";
 import { difference, revisionOf } from "./compare-results.js";
 import { addTo, isReadOnlyTxn, isSettled, isWrite } from "./matching.js";
-import { type LoggedOp, Refusal } from "./model.js";
+import { type LoggedOp, Rejection } from "./model.js";
 import { grantText, textOf } from "./op-text.js";
 import { Replay, type Step } from "./replay.js";
 
@@ -71,7 +71,7 @@ class Points {
       // A transaction may have left out the range of an old revision.
       if (op.type === "range" && op.revision > 0) this.afterRead(this.removalOf(op.revision), calledAt);
     }
-    if (outcome.kind === "error" && outcome.message === Refusal.FutureRev)
+    if (outcome.kind === "error" && outcome.message === Rejection.FutureRev)
       this.afterRead(this.replay.madeBy(Math.max(...ranges.map((range) => range.revision))), calledAt);
   }
 
@@ -156,11 +156,11 @@ function removeCallOf(
   time: number,
   equals: Equals | undefined,
 ): OperationRecord | undefined {
-  const answered = calls.filter((call) => equals?.calls.has(call));
+  const responded = calls.filter((call) => equals?.calls.has(call));
   // A call without a response needs no entry, so it gets none that a call with a response needs.
-  const isSpare = equals === undefined || answered.length < equals.steps.length - equals.steps.indexOf(step);
+  const isSpare = equals === undefined || responded.length < equals.steps.length - equals.steps.indexOf(step);
   const unknown = isSpare ? calls.filter(({ outcome }) => !isSettled(outcome)) : [];
-  const [first] = [...answered, ...unknown].sort(
+  const [first] = [...responded, ...unknown].sort(
     (a, b) => Math.max(a.calledAt, time) - Math.max(b.calledAt, time) || endOf(a) - endOf(b),
   );
   if (first === undefined) return undefined;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { LeaseTimeToLiveResult, Outcome } from "../history.js";
 import { lease } from "./lease.js";
-import { deleteOp, findings, refusal, Script, UNKNOWN } from "./testkit.js";
+import { deleteOp, findings, rejection, Script, UNKNOWN } from "./testkit.js";
 
 const ID = 7n;
 const TTL = 10;
@@ -249,7 +249,7 @@ describe("the log", () => {
     const wrong = granted();
     wrong.write(
       { type: "leaseRevoke", id: ID },
-      { outcome: refusal("etcdserver: requested lease not found") },
+      { outcome: rejection("etcdserver: requested lease not found") },
     );
     expect(findings(lease, wrong.history)[0]).toMatch(/\(leaseRevoke\) was refused, but/);
   });

@@ -105,7 +105,7 @@ class LeaseCheck {
       this.checkForgotten(life);
     }
     for (const operation of this.history.operations)
-      if (operation.outcome.kind === "ok") this.checkAnswer(operation, operation.outcome.result);
+      if (operation.outcome.kind === "ok") this.checkResponse(operation, operation.outcome.result);
   }
 
   /** Each grant and revocation by a client has one entry in the log. */
@@ -132,7 +132,7 @@ class LeaseCheck {
   private isExpiry(life: LeaseLife): boolean {
     const { revoke, id } = life;
     if (revoke === undefined) return false;
-    return !this.revokes.get(id)?.some((call) => call.calledAt <= revoke.time && !isRefused(call));
+    return !this.revokes.get(id)?.some((call) => call.calledAt <= revoke.time && !isRejected(call));
   }
 
   private checkEarly(life: LeaseLife): void {
@@ -201,19 +201,19 @@ class LeaseCheck {
 
   // Responses.
 
-  private checkAnswer(operation: OperationRecord, result: Result): void {
+  private checkResponse(operation: OperationRecord, result: Result): void {
     const { op } = operation;
     if (op.type === "leaseKeepAlive" && result.type === "leaseKeepAlive")
-      this.checkLeaseAnswer(operation, op.id, result.ttl > 0, result.ttl, "renewed");
+      this.checkLeaseResponse(operation, op.id, result.ttl > 0, result.ttl, "renewed");
     else if (op.type === "leaseTimeToLive" && result.type === "leaseTimeToLive") {
-      this.checkLeaseAnswer(operation, op.id, result.ttl >= 0, result.grantedTtl, "known");
+      this.checkLeaseResponse(operation, op.id, result.ttl >= 0, result.grantedTtl, "known");
       if (result.ttl >= 0) this.checkRemaining(operation, op.id, result);
       if (op.keys && result.ttl >= 0) this.checkKeys(operation, op.id, result);
     } else if (result.type === "leaseLeases") this.checkList(operation, result.ids);
   }
 
   /** A member's response about a lease must have been true at some moment during the call. */
-  private checkLeaseAnswer(
+  private checkLeaseResponse(
     operation: OperationRecord,
     id: bigint,
     isLive: boolean,
@@ -269,7 +269,7 @@ class LeaseCheck {
       );
     const life = this.lives.get(id)?.findLast(({ grant }) => grant.time <= operation.calledAt);
     if (life !== undefined) this.checkCheckpoint(operation, life, result);
-    const renewal = life === undefined ? undefined : this.lastAnsweredRenewal(life, operation.calledAt);
+    const renewal = life === undefined ? undefined : this.lastConfirmedRenewal(life, operation.calledAt);
     if (life === undefined || renewal === undefined) return;
     const promisedUntil = renewal.calledAt + this.leastMs(life.ttl);
     const toldUntil = returnedAt + (result.ttl + 1) * 1000 * (1 + clockDriftMax);
@@ -305,7 +305,7 @@ class LeaseCheck {
     );
   }
 
-  private lastAnsweredRenewal(life: LeaseLife, time: number): OperationRecord | undefined {
+  private lastConfirmedRenewal(life: LeaseLife, time: number): OperationRecord | undefined {
     return this.renewals
       .get(life.id)
       ?.findLast(
@@ -363,7 +363,7 @@ function push<V>(map: Map<bigint, V[]>, id: bigint, value: V): void {
   else list.push(value);
 }
 
-function isRefused({ outcome }: OperationRecord): boolean {
+function isRejected({ outcome }: OperationRecord): boolean {
   return outcome.kind === "error" && outcome.isDefinite;
 }
 

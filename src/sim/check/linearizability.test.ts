@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { CompareOp, History, TxnOp } from "../history.js";
 import { linearizability } from "./linearizability.js";
-import { Refusal } from "./model.js";
-import { deleteOp, findings, okResult, putOp, rangeOp, refusal, Script, UNKNOWN } from "./testkit.js";
+import { Rejection } from "./model.js";
+import { deleteOp, findings, okResult, putOp, rangeOp, rejection, Script, UNKNOWN } from "./testkit.js";
 
 const ABSENT: CompareOp = { target: "create", result: "=", key: "n", rangeEnd: "", operand: 0 };
 const TXN: TxnOp = {
@@ -28,8 +28,8 @@ function goodScript(): Script {
   script.write(TXN);
   script.write(deleteOp("nothing"));
   script.write({ type: "compact", revision: 3, physical: false });
-  script.call(rangeOp("a", { revision: 2 }), refusal(Refusal.Compacted));
-  script.call(rangeOp("a", { revision: 99 }), refusal(Refusal.FutureRev));
+  script.call(rangeOp("a", { revision: 2 }), rejection(Rejection.Compacted));
+  script.call(rangeOp("a", { revision: 99 }), rejection(Rejection.FutureRev));
   script.read(rangeOp("a", { revision: 3 }));
   return script;
 }
@@ -61,7 +61,7 @@ describe("a linearizable history", () => {
 
   test("may reject a write for lack of space, before it is proposed or when it is applied", () => {
     const messages = bad((script) => {
-      script.put("s", "before", { applied: Number.POSITIVE_INFINITY, outcome: refusal(Refusal.NoSpace) });
+      script.put("s", "before", { applied: Number.POSITIVE_INFINITY, outcome: rejection(Rejection.NoSpace) });
       script.raiseNoSpace();
       script.put("s", "when applied");
     });
@@ -163,13 +163,13 @@ describe("writes", () => {
 
   test("a rejected call that took effect is a violation", () => {
     only(
-      bad((script) => script.put("a", "x", { outcome: refusal("etcdserver: too many requests") })),
+      bad((script) => script.put("a", "x", { outcome: rejection("etcdserver: too many requests") })),
       /no call that could own it is left/,
     );
   });
 
   test("a rejection that the state does not explain is a violation", () => {
-    expect(bad((script) => script.put("a", "x", { outcome: refusal(Refusal.LeaseNotFound) }))[0]).toMatch(
+    expect(bad((script) => script.put("a", "x", { outcome: rejection(Rejection.LeaseNotFound) }))[0]).toMatch(
       /was refused, but refused \(etcdserver: requested lease not found\), not success/,
     );
   });
@@ -239,14 +239,14 @@ describe("reads", () => {
       /of revision 2 was answered, but 3 was compacted before/,
     );
     only(
-      bad((script) => script.call(rangeOp("a", { revision: 3 }), refusal(Refusal.Compacted))),
+      bad((script) => script.call(rangeOp("a", { revision: 3 }), rejection(Rejection.Compacted))),
       /was refused as compacted, but only 3 was/,
     );
   });
 
   test("rejecting an existing revision as a future one is a violation", () => {
     only(
-      bad((script) => script.call(rangeOp("a", { revision: 5 }), refusal(Refusal.FutureRev))),
+      bad((script) => script.call(rangeOp("a", { revision: 5 }), rejection(Rejection.FutureRev))),
       /was refused as of the future, but 5 was there/,
     );
   });

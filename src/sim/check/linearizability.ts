@@ -24,7 +24,7 @@ import type { Checker } from "./checker.js";
 import { difference, revisionOf } from "./compare-results.js";
 import { Lives } from "./lives.js";
 import { isReadOnlyTxn, matchingOf } from "./matching.js";
-import { Refusal } from "./model.js";
+import { Rejection } from "./model.js";
 import { type Replay, replayOf } from "./replay.js";
 import { Report } from "./report.js";
 
@@ -76,12 +76,12 @@ class Reads {
     const ranges = rangesOf(op);
     if (ranges === undefined) return;
     const isLocal = ranges.every((range) => range.serializable);
-    if (outcome.kind === "ok") this.checkAnswer(operation, outcome.result, ranges, isLocal);
+    if (outcome.kind === "ok") this.checkResponse(operation, outcome.result, ranges, isLocal);
     else if (outcome.kind === "error" && outcome.isDefinite)
-      this.checkRefusal(operation, outcome.message, ranges, isLocal);
+      this.checkRejection(operation, outcome.message, ranges, isLocal);
   }
 
-  private checkAnswer(
+  private checkResponse(
     operation: OperationRecord,
     result: Result,
     ranges: readonly RangeOp[],
@@ -123,19 +123,19 @@ class Reads {
   }
 
   /** A read may be rejected for its revision only if that was out of range at some moment during the call. */
-  private checkRefusal(
+  private checkRejection(
     operation: OperationRecord,
     message: string,
     ranges: readonly RangeOp[],
     isLocal: boolean,
   ): void {
     const { id, calledAt, returnedAt } = operation;
-    if (message === Refusal.Compacted) {
+    if (message === Rejection.Compacted) {
       const mark = this.replay.lastBy(returnedAt)?.compactRevision ?? -1;
       // Inside a transaction a negative revision counts as compacted.
       if (!ranges.some((range) => range.revision !== 0 && range.revision < mark))
         this.report.add(`read ${id} was refused as compacted, but only ${mark} was`, returnedAt, operation);
-    } else if (message === Refusal.FutureRev) {
+    } else if (message === Rejection.FutureRev) {
       const least = isLocal ? 1 : this.replay.revisionBefore(calledAt);
       if (!ranges.some((range) => range.revision > least))
         this.report.add(

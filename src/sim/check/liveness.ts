@@ -26,7 +26,7 @@ export const liveness: Checker = {
     const report = new Report(NAME);
     if (history.livenessFrom === 0) return report.violations;
     const settledFrom = history.livenessFrom + SETTLE_ELECTIONS * history.electionTimeoutMs;
-    for (const operation of history.operations) checkAnswered(operation, settledFrom, history, report);
+    for (const operation of history.operations) checkAllRespond(operation, settledFrom, history, report);
     checkWritesSucceed(history, settledFrom, report);
     checkLeaderReplaced(history, report);
     for (const event of history.memberEvents) {
@@ -39,7 +39,7 @@ export const liveness: Checker = {
   },
 };
 
-function checkAnswered(
+function checkAllRespond(
   operation: OperationRecord,
   settledFrom: number,
   history: History,

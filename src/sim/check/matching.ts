@@ -14,7 +14,7 @@
 
 import type { History, OperationRecord, Outcome, TxnOp } from "../history.js";
 import { difference } from "./compare-results.js";
-import { type LoggedOp, Refusal } from "./model.js";
+import { type LoggedOp, Rejection } from "./model.js";
 import { grantText, textOf } from "./op-text.js";
 import { type Replay, replayOf, type Step } from "./replay.js";
 
@@ -36,12 +36,12 @@ export interface Matching {
   readonly orphans: readonly Step[];
 }
 
-const APPLY_REFUSALS: ReadonlySet<string> = new Set([
-  Refusal.KeyNotFound,
-  Refusal.Compacted,
-  Refusal.FutureRev,
-  Refusal.LeaseNotFound,
-  Refusal.LeaseExist,
+const APPLY_REJECTIONS: ReadonlySet<string> = new Set([
+  Rejection.KeyNotFound,
+  Rejection.Compacted,
+  Rejection.FutureRev,
+  Rejection.LeaseNotFound,
+  Rejection.LeaseExist,
 ]);
 
 /**
@@ -106,7 +106,7 @@ class Matcher {
       if (this.operations.has(step) || this.objection(operation, step) !== undefined) continue;
       return this.assign(operation, step);
     }
-    if (outcome.kind === "error" && !APPLY_REFUSALS.has(outcome.message)) return;
+    if (outcome.kind === "error" && !APPLY_REJECTIONS.has(outcome.message)) return;
     this.mismatches.push(this.explain(operation));
   }
 

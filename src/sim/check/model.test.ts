@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { SortOrder, SortTarget } from "#proto";
 import type { CompareOp, Kv, KvOp, RangeResult, TxnOp } from "../history.js";
-import { type Applied, Model, Refusal } from "./model.js";
+import { type Applied, Model, Rejection } from "./model.js";
 import { deleteOp, putOp, rangeOp } from "./testkit.js";
 
 function kv(key: string, value: string, create: number, mod: number, version: number, lease = 0n): Kv {
@@ -55,7 +55,7 @@ describe("writes", () => {
   test("keeps value or lease when told to ignore them, which needs the key", () => {
     const model = new Model(2);
     model.apply({ type: "leaseGrant", id: 7n, ttl: 1 });
-    expect(model.apply(putOp("a", "", { ignoreValue: true })).error).toBe(Refusal.KeyNotFound);
+    expect(model.apply(putOp("a", "", { ignoreValue: true })).error).toBe(Rejection.KeyNotFound);
     model.apply(putOp("a", "1", { lease: 7n }));
     model.apply(putOp("a", "", { ignoreValue: true, ignoreLease: true }));
     expect(model.get("a", 3)).toEqual(kv("a", "1", 2, 3, 2, 7n));
@@ -88,12 +88,12 @@ describe("writes", () => {
     model.apply(putOp("a", "2"));
     model.apply({ type: "compact", revision: 3, physical: false });
     const past = txn([], [putOp("b", "1"), rangeOp("a", { revision: 2 })]);
-    expect(model.apply(past).error).toBe(Refusal.Compacted);
+    expect(model.apply(past).error).toBe(Rejection.Compacted);
     expect(model.apply(txn([], [putOp("b", "1"), rangeOp("a", { revision: 9 })])).error).toBe(
-      Refusal.FutureRev,
+      Rejection.FutureRev,
     );
     expect(model.apply(txn([], [putOp("b", "1"), putOp("c", "1", { lease: 5n })])).error).toBe(
-      Refusal.LeaseNotFound,
+      Rejection.LeaseNotFound,
     );
     expect(model.revision).toBe(3);
     expect(model.get("b", 3)).toBeUndefined();
@@ -190,7 +190,7 @@ describe("leases, compaction, alarms", () => {
       ttl: 2,
       revision: 1,
     });
-    expect(model.apply({ type: "leaseGrant", id: 7n, ttl: 1 }).error).toBe(Refusal.LeaseExist);
+    expect(model.apply({ type: "leaseGrant", id: 7n, ttl: 1 }).error).toBe(Rejection.LeaseExist);
     for (const key of ["c", "a", "b"]) model.apply(putOp(key, key, { lease: 7n }));
     model.apply(putOp("b", "free"));
     expect(ok(model.apply({ type: "leaseRevoke", id: 7n }))).toEqual({ type: "leaseRevoke", revision: 6 });
@@ -198,7 +198,7 @@ describe("leases, compaction, alarms", () => {
       "delete a@6",
       "delete c@6",
     ]);
-    expect(model.apply({ type: "leaseRevoke", id: 7n }).error).toBe(Refusal.LeaseNotFound);
+    expect(model.apply({ type: "leaseRevoke", id: 7n }).error).toBe(Rejection.LeaseNotFound);
     expect(model.get("b", 6)).toBeDefined();
   });
 
@@ -207,10 +207,10 @@ describe("leases, compaction, alarms", () => {
     model.apply(putOp("a", "1"));
     const compact = (revision: number) => model.apply({ type: "compact", revision, physical: false }).error;
     expect([compact(3), compact(2), compact(2), compact(1)]).toEqual([
-      Refusal.FutureRev,
+      Rejection.FutureRev,
       undefined,
-      Refusal.Compacted,
-      Refusal.Compacted,
+      Rejection.Compacted,
+      Rejection.Compacted,
     ]);
   });
 
@@ -220,11 +220,11 @@ describe("leases, compaction, alarms", () => {
       model.apply({ type: "alarmChange", raise, alarm: type, memberId: 9n });
     model.apply(putOp("a", "1"));
     alarm(true, 1);
-    expect(model.apply(putOp("a", "2")).error).toBe(Refusal.NoSpace);
-    expect(model.apply(txn([], [deleteOp("a")], [txn([], [putOp("x", "1")])])).error).toBe(Refusal.NoSpace);
+    expect(model.apply(putOp("a", "2")).error).toBe(Rejection.NoSpace);
+    expect(model.apply(txn([], [deleteOp("a")], [txn([], [putOp("x", "1")])])).error).toBe(Rejection.NoSpace);
     expect(model.apply(deleteOp("a")).error).toBeUndefined();
     alarm(true, 2);
-    expect(model.apply(deleteOp("a")).error).toBe(Refusal.Corrupt);
+    expect(model.apply(deleteOp("a")).error).toBe(Rejection.Corrupt);
     alarm(false, 1);
     alarm(false, 2);
     expect(model.apply(putOp("a", "2")).error).toBeUndefined();

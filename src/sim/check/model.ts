@@ -31,7 +31,7 @@ import type {
 import { evaluateRange, isInRange } from "./model-range.js";
 
 /** The errors that applying an entry can produce, with the protocol's messages. */
-export const Refusal = {
+export const Rejection = {
   KeyNotFound: "etcdserver: key not found",
   Compacted: "etcdserver: mvcc: required revision has been compacted",
   FutureRev: "etcdserver: mvcc: required revision is a future revision",
@@ -201,8 +201,8 @@ export class Model {
   }
 
   private write(op: PutOp | DeleteOp | TxnOp): Applied {
-    const refused = this.refusal(growsStore(op));
-    if (refused !== undefined) return { result: undefined, error: refused };
+    const rejected = this.rejection(growsStore(op));
+    if (rejected !== undefined) return { result: undefined, error: rejected };
     const decisions: boolean[] = [];
     if (op.type === "txn") this.decide(op, decisions);
     const error = this.check(op, decisions.slice());
@@ -211,10 +211,10 @@ export class Model {
     return { result, error: undefined };
   }
 
-  private refusal(grows: boolean): string | undefined {
-    for (const alarm of this.alarms) if (alarm.endsWith(`:${ALARM_CORRUPT}`)) return Refusal.Corrupt;
+  private rejection(grows: boolean): string | undefined {
+    for (const alarm of this.alarms) if (alarm.endsWith(`:${ALARM_CORRUPT}`)) return Rejection.Corrupt;
     if (!grows) return undefined;
-    for (const alarm of this.alarms) if (alarm.endsWith(`:${ALARM_NOSPACE}`)) return Refusal.NoSpace;
+    for (const alarm of this.alarms) if (alarm.endsWith(`:${ALARM_NOSPACE}`)) return Rejection.NoSpace;
     return undefined;
   }
 
@@ -245,15 +245,15 @@ export class Model {
   }
 
   private checkPut(op: PutOp): string | undefined {
-    if (op.lease !== 0n && !this.leases.has(op.lease)) return Refusal.LeaseNotFound;
+    if (op.lease !== 0n && !this.leases.has(op.lease)) return Rejection.LeaseNotFound;
     const isMissing = this.get(op.key, this.revision) === undefined;
-    return (op.ignoreValue || op.ignoreLease) && isMissing ? Refusal.KeyNotFound : undefined;
+    return (op.ignoreValue || op.ignoreLease) && isMissing ? Rejection.KeyNotFound : undefined;
   }
 
   private checkInnerRange(op: RangeOp): string | undefined {
     if (op.revision === 0) return undefined;
-    if (op.revision > this.revision) return Refusal.FutureRev;
-    return op.revision < this.compactRevision ? Refusal.Compacted : undefined;
+    if (op.revision > this.revision) return Rejection.FutureRev;
+    return op.revision < this.compactRevision ? Rejection.Compacted : undefined;
   }
 
   /**
@@ -321,28 +321,28 @@ export class Model {
   }
 
   private compact(op: CompactOp): Applied {
-    const corrupt = this.refusal(false);
+    const corrupt = this.rejection(false);
     if (corrupt !== undefined) return { result: undefined, error: corrupt };
-    if (op.revision <= this.compactRevision) return { result: undefined, error: Refusal.Compacted };
-    if (op.revision > this.revision) return { result: undefined, error: Refusal.FutureRev };
+    if (op.revision <= this.compactRevision) return { result: undefined, error: Rejection.Compacted };
+    if (op.revision > this.revision) return { result: undefined, error: Rejection.FutureRev };
     this.compactRevision = op.revision;
     return { result: { type: "compact", revision: this.revision }, error: undefined };
   }
 
   private grant(op: LeaseGrantOp): Applied {
-    const refused = this.refusal(true);
-    if (refused !== undefined) return { result: undefined, error: refused };
-    if (this.leases.has(op.id)) return { result: undefined, error: Refusal.LeaseExist };
+    const rejected = this.rejection(true);
+    if (rejected !== undefined) return { result: undefined, error: rejected };
+    if (this.leases.has(op.id)) return { result: undefined, error: Rejection.LeaseExist };
     const ttl = Math.max(op.ttl, this.leaseTtlMin);
     this.leases.set(op.id, { id: op.id, ttl, remainingTtl: 0, keys: new Set() });
     return { result: { type: "leaseGrant", revision: this.revision, id: op.id, ttl }, error: undefined };
   }
 
   private revoke(op: LeaseRevokeOp): Applied {
-    const corrupt = this.refusal(false);
+    const corrupt = this.rejection(false);
     if (corrupt !== undefined) return { result: undefined, error: corrupt };
     const lease = this.leases.get(op.id);
-    if (lease === undefined) return { result: undefined, error: Refusal.LeaseNotFound };
+    if (lease === undefined) return { result: undefined, error: Rejection.LeaseNotFound };
     for (const key of [...lease.keys].sort()) {
       const kv = this.get(key, this.revision + 1);
       if (kv !== undefined) this.deleteKey(kv);

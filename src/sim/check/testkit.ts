@@ -64,7 +64,7 @@ export function deleteOp(key: string, rangeEnd = "", prevKv = false): KvOp {
   return { type: "delete", key, rangeEnd, prevKv };
 }
 
-export function refusal(message: string): Outcome {
+export function rejection(message: string): Outcome {
   return { kind: "error", code: 9, message, isDefinite: true };
 }
 
@@ -179,7 +179,7 @@ export class Script {
         entryHash,
         resultHash,
       });
-    return result === undefined ? refusal(error ?? "") : { kind: "ok", result };
+    return result === undefined ? rejection(error ?? "") : { kind: "ok", result };
   }
 
   event(kind: MemberEvent["kind"], member: number, time: number, detail = ""): void {

@@ -175,8 +175,8 @@ class StreamCheck {
     const { watchId, time } = response;
     if (create === undefined || create.time > time)
       return this.violate(`created watcher ${watchId}, which was not asked for`, time, response);
-    if (response.canceled) return this.checkRefused(create, response);
-    const cause = this.refusalOf(create);
+    if (response.canceled) return this.checkRejected(create, response);
+    const cause = this.rejectionOf(create);
     if (cause !== undefined) this.violate(`a watcher was created although ${cause}`, time, create, response);
     if (create.watchId !== 0 && watchId !== create.watchId)
       this.violate(`watcher ${create.watchId} was created as ${watchId}`, time, create, response);
@@ -189,15 +189,15 @@ class StreamCheck {
     this.watchers.set(watchId, watcher);
   }
 
-  private checkRefused(create: WatchCreate, response: WatchResponseRecord): void {
+  private checkRejected(create: WatchCreate, response: WatchResponseRecord): void {
     const { time, watchId, cancelReason } = response;
-    if (this.refusalOf(create) === undefined)
+    if (this.rejectionOf(create) === undefined)
       this.violate(`a watcher was refused without a cause (${cancelReason})`, time, create, response);
     if (watchId !== -1) this.violate(`a refused watcher has id ${watchId}`, time, response);
     if (cancelReason === "") this.violate("a watcher was refused without a reason", time, response);
   }
 
-  private refusalOf(create: WatchCreate): string | undefined {
+  private rejectionOf(create: WatchCreate): string | undefined {
     const { startRevision, key, rangeEnd, watchId } = create;
     if (startRevision < 0) return "it starts at a negative revision";
     if (rangeEnd !== "" && rangeEnd !== "\0" && rangeEnd <= key) return "its range is empty";
@@ -375,9 +375,9 @@ class StreamCheck {
   private checkEnd(): void {
     const { stream, replay } = this;
     const end = Math.min(stream.endedAt, this.history.endedAt || Number.POSITIVE_INFINITY) - UNDER_WAY_MS;
-    const unanswered = this.creates[this.created];
-    if (unanswered !== undefined && unanswered.time < end)
-      this.violate("a creation was never answered", stream.endedAt, unanswered);
+    const pending = this.creates[this.created];
+    if (pending !== undefined && pending.time < end)
+      this.violate("a creation was never answered", stream.endedAt, pending);
     for (const [watchId, watcher] of this.watchers) {
       if (watcher.isBroken) continue;
       const next = watcher.peek();

@@ -11,11 +11,11 @@ import { NO_START } from "./machine.js";
 import type { Local } from "./steps.js";
 
 /** Returns the next response to a member's poll. Running members respond immediately. */
-export function answerFor(cluster: Cluster, state: State, place: number): Act | undefined {
+export function responseFor(cluster: Cluster, state: State, place: number): Act | undefined {
   const { machine, id } = cluster.local(state, place);
-  const answers = machine.process?.question?.answers;
-  if (answers === undefined) return undefined;
-  const other = othersOf(cluster, state, place).find(({ isUp, id: from }) => isUp && !answers.has(from));
+  const responses = machine.process?.question?.responses;
+  if (responses === undefined) return undefined;
+  const other = othersOf(cluster, state, place).find(({ isUp, id: from }) => isUp && !responses.has(from));
   const standing = other?.machine.standingOf(id);
   if (other === undefined || standing === undefined) return undefined;
   const name = `hear ${other.id} ${Object.values(standing)}`;
@@ -49,7 +49,7 @@ function othersOf(cluster: Cluster, state: State, place: number): Local[] {
 }
 
 function mayStart({ isUp, machine }: Local): boolean {
-  return !isUp && machine.refusal === "";
+  return !isUp && machine.rejection === "";
 }
 
 function hasEntry({ machine }: Local, entry: Parameters<typeof isUpToDate>[1]): boolean {

@@ -3,7 +3,7 @@
 
 import { type MemberId, NO_MEMBER } from "#proto";
 import type { Configuration } from "#raft";
-import { answerFor, backgroundActsOf } from "./background-acts.js";
+import { backgroundActsOf, responseFor } from "./background-acts.js";
 import { type Act, BEAT, type Cluster, LOSE_DISK, PERSIST, READ, START, STOP, TIME_OUT } from "./cluster.js";
 import type { Budget, State } from "./layout.js";
 import { type Input, NEVER } from "./machine.js";
@@ -37,13 +37,13 @@ class Events {
 
   all(): void {
     const { cluster, state } = this;
-    const isQuestionOpen = cluster.bounds.asks === true && this.answer();
+    const isQuestionOpen = cluster.bounds.asks === true && this.respond();
     if (isQuestionOpen) return;
     if (this.may("blackouts")) this.blackout();
     for (let place = 0; place < cluster.ids.length; place++) {
       const { isUp, machine } = cluster.local(state, place);
       if (isUp) this.ofMember(place);
-      else if (machine.refusal === "") this.ofMachine(place);
+      else if (machine.rejection === "") this.ofMachine(place);
     }
   }
 
@@ -56,9 +56,9 @@ class Events {
     if (this.may(name)) this.happen(this.cluster.layout.spend(this.state, name), place, act);
   }
 
-  private answer(): boolean {
+  private respond(): boolean {
     for (let place = 0; place < this.cluster.ids.length; place++) {
-      const act = answerFor(this.cluster, this.state, place);
+      const act = responseFor(this.cluster, this.state, place);
       if (act === undefined) continue;
       this.happen(this.state.slice(), place, act);
       return true;

@@ -79,7 +79,7 @@ class PowerFailure extends Error {}
 /** The state of a process's poll of the others, until it may vote. */
 interface Question {
   readonly atStart: AtStart;
-  readonly answers: Map<MemberId, Standing>;
+  readonly responses: Map<MemberId, Standing>;
   timeouts: number;
 }
 
@@ -113,7 +113,7 @@ export class Machine {
   process: Process | undefined = undefined;
   starts = 0;
   /** Why the member has stopped for good. */
-  refusal = "";
+  rejection = "";
   private effects: Effects | undefined = undefined;
   /** It has lost its disk, or has an old copy of it. */
   hasForgotten = false;
@@ -133,7 +133,7 @@ export class Machine {
       this.handleInput(input);
       this.settle(effects, failsAt);
     } catch (error) {
-      if (error instanceof Panic) this.refusal = error.message;
+      if (error instanceof Panic) this.rejection = error.message;
       else if (!(error instanceof PowerFailure)) throw error;
       this.process = undefined;
     }
@@ -151,7 +151,7 @@ export class Machine {
       case "start":
         return this.start();
       case "stop for good":
-        this.refusal = "the machine is lost";
+        this.rejection = "the machine is lost";
         this.process = undefined;
         return;
       case "stop":
@@ -207,7 +207,7 @@ export class Machine {
         const { question } = process;
         if (question === undefined) return;
         if (input.do === "wait") question.timeouts = input.timeouts;
-        else question.answers.set(input.from, input.standing);
+        else question.responses.set(input.from, input.standing);
         return this.decide(process, question);
       }
       case "relax":
@@ -251,19 +251,19 @@ export class Machine {
       hadPublished: this.hasPublished(id, commit),
       isOnlyVoter: isOnlyVoter(node, id),
     };
-    this.process.question = { atStart, answers: new Map(), timeouts: 0 };
+    this.process.question = { atStart, responses: new Map(), timeouts: 0 };
     node.abstain();
     this.decide(this.process, this.process.question);
   }
 
   /** As tasks/voting-right.ts does. */
-  private decide(process: Process, { atStart, answers, timeouts }: Question): void {
+  private decide(process: Process, { atStart, responses, timeouts }: Question): void {
     const { id, rules } = this;
     const { last, configuration } = process.node;
     const { incoming, outgoing } = configuration.voters;
     const voters = [incoming.ids, outgoing.ids].filter((ids) => ids.length > 0);
     const members = rules.members.filter((member) => configuration.has(member));
-    const decision = judge({ ...atStart, id, last, voters, members }, answers, timeouts);
+    const decision = judge({ ...atStart, id, last, voters, members }, responses, timeouts);
     if (decision.do === "refuse") throw new Panic(decision.reason);
     if (decision.do === "wait") return;
     const { term, required, requiredWithoutLeader } = decision;

@@ -20,7 +20,7 @@ export class Promises {
     for (let i = 0; i < cluster.ids.length; i++) {
       const local = cluster.local(state, i);
       const { id, machine, isLeader } = local;
-      if (machine.refusal !== "" && !machine.hasForgotten) return `m${id} stops: ${machine.refusal}`;
+      if (machine.rejection !== "" && !machine.hasForgotten) return `m${id} stops: ${machine.rejection}`;
       const problem = isLeader ? this.lackOf(local, state) : undefined;
       if (problem !== undefined) return problem;
       for (let j = i + 1; j < cluster.ids.length; j++) {

@@ -3,7 +3,7 @@
 // which would fail if a member waited forever.
 
 import type { MemberId } from "#proto";
-import { answerFor, backgroundActsOf } from "./background-acts.js";
+import { backgroundActsOf, responseFor } from "./background-acts.js";
 import { type Act, BEAT, type Cluster, PERSIST, START, STOP_FOR_GOOD, TIME_OUT } from "./cluster.js";
 import type { State } from "./layout.js";
 import { Seen } from "./seen.js";
@@ -36,7 +36,7 @@ export function recover(
   };
   for (let round = 0; round < ROUNDS_MAX; round++) {
     cluster.all(next).forEach(({ isUp, machine }, place) => {
-      if (!isUp && machine.refusal === "") perform(place, START);
+      if (!isUp && machine.rejection === "") perform(place, START);
     });
     for (let act = nextAct(cluster, next); act !== undefined; act = nextAct(cluster, next)) perform(...act);
     if (isServing(cluster, next) || isEnough(next)) return { state: next, isServing: true };
@@ -61,7 +61,7 @@ function nextAct(cluster: Cluster, next: number[]): readonly [place: number, act
   }
   if (cluster.bounds.asks !== true) return undefined;
   for (let place = 0; place < cluster.ids.length; place++) {
-    const act = answerFor(cluster, next, place) ?? backgroundActsOf(cluster, next, place)[0];
+    const act = responseFor(cluster, next, place) ?? backgroundActsOf(cluster, next, place)[0];
     if (act !== undefined) return [place, act];
   }
   return undefined;
@@ -137,7 +137,7 @@ function hasMajority(cluster: Cluster, state: State): boolean {
   const locals = cluster.all(state);
   const isAble = (id: MemberId): boolean => {
     const { machine, voters } = locals[Number(id) - 1];
-    return machine.refusal === "" && voters.some((half) => half.includes(id));
+    return machine.rejection === "" && voters.some((half) => half.includes(id));
   };
   const [newest] = locals.filter(({ id }) => isAble(id)).sort((a, b) => b.commit - a.commit);
   return newest?.voters.every((half) => half.filter(isAble).length > half.length / 2) === true;

@@ -94,8 +94,8 @@ export class Clients {
     const send = (): void => {
       const method = METHODS.find((row) => pathOf(row) === METHOD_NAMES[op.type]);
       if (life.services === undefined || method?.kind !== "unary") return;
-      const call = new SimUnaryCall(life, (answer) => {
-        if (answer.ok) done(decodeResult(op, answer.message));
+      const call = new SimUnaryCall(life, (response) => {
+        if (response.ok) done(decodeResult(op, response.message));
       });
       method.handler(life.services)(call, encodeRequest(op));
     };

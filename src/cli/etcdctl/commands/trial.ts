@@ -10,7 +10,7 @@ import { flag, SECOND } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { obstaclesOfRunning } from "../takeover/takeover.js";
 import { checkOutside, checkReportPath, isSameFile, writeReport } from "../trial/files.js";
-import { giveWay } from "../trial/low-priority.js";
+import { lowerProcessPriority } from "../trial/low-priority.js";
 
 const HOUR = 3600 * SECOND;
 const PROGRESS_INTERVAL_MS = 30_000;
@@ -82,7 +82,7 @@ async function run(context: Context): Promise<Report> {
     // The trial repeats what fails at its own pace, and reports it in its own words.
     open: (endpoint) => context.client([endpoint], { maxUnaryRetries: 3, onAttemptFailed: undefined }),
   });
-  giveWay(say);
+  lowerProcessPriority(say);
   useNativeCrc32c();
   const obstacles = await obstaclesOfRunning(
     (path) => isSameFile(path, dataDir),

@@ -65,15 +65,15 @@ async function memberOf(etcd: Found, isWanted = (_dataDir: string): boolean => t
   const { membersOf, v2KeysObstacle } = await import("#offline");
   const parsed = parseArguments(etcd.args, etcd.env, "", (path) => readConfigFile(etcd, path));
   if (parsed.kind === "print") return { dataDir: "", refused: [parsed.stderr.split("\n", 1)[0]] };
-  const refused = parsed.notices.flatMap(({ level, message, fields }) => {
+  const rejected = parsed.notices.flatMap(({ level, message, fields }) => {
     const { remedy = level === "fatal" ? message : undefined, flag, key } = fields;
     return remedy === undefined ? [] : [`${fields["environment-variable"] ?? flag ?? key}: ${remedy}`];
   });
-  if (parsed.kind === "invalid") refused.push(parsed.reason);
-  if (parsed.kind !== "config") return { dataDir: "", refused };
+  if (parsed.kind === "invalid") rejected.push(parsed.reason);
+  if (parsed.kind !== "config") return { dataDir: "", refused: rejected };
   const { config } = parsed;
   const dataDir = resolve(etcd.workingDirectory, dataDirOf(config));
-  if (!isWanted(pathOf(etcd, dataDir))) return { dataDir: "", refused };
+  if (!isWanted(pathOf(etcd, dataDir))) return { dataDir: "", refused: rejected };
   const walDir = config.walDir === "" ? "" : pathOf(etcd, config.walDir);
   const restore = become(etcd.account);
   try {
@@ -83,11 +83,11 @@ async function memberOf(etcd: Found, isWanted = (_dataDir: string): boolean => t
     const isRunningOurs = etcd.pid !== undefined && etcd.version.startsWith("etcd-ts");
     if (!config.discardV2Keys && !isRunningOurs) {
       const obstacle = await v2KeysObstacle(pathOf(etcd, dataDir), walDir, version);
-      if (obstacle !== undefined) refused.push(obstacle);
+      if (obstacle !== undefined) rejected.push(obstacle);
     }
-    return { dataDir, cluster, refused };
+    return { dataDir, cluster, refused: rejected };
   } catch (error) {
-    return { dataDir, refused: [...refused, `${UNREADABLE}: ${errorText(error)}`] };
+    return { dataDir, refused: [...rejected, `${UNREADABLE}: ${errorText(error)}`] };
   } finally {
     restore();
   }

@@ -6,7 +6,7 @@ import { errorText } from "#base";
 
 const NICE = constants.priority.PRIORITY_BELOW_NORMAL;
 
-export function giveWay(say: (text: string) => void): void {
+export function lowerProcessPriority(say: (text: string) => void): void {
   try {
     const isLinux = process.platform === "linux";
     // On Linux each thread has its own priority, which new threads inherit.
