@@ -187,6 +187,8 @@ function waitForCluster({ own, responses }: StartFacts, running: readonly Runnin
     if (isMember || (entry !== undefined && isListedByQuorum(entry, voters, running))) return wait("leader");
     const hasEntry = ({ list }: RunningReport): boolean => list.some((listed) => isAt(own, listed));
     const names = running.filter((report) => !hasEntry(report)).map(({ name }) => name);
+    // A learner that replays the log reports former voters, which may be gone although all members list this one.
+    if (names.length === 0) return wait("leader");
     return { ...wait("not listed", names), needsOnlyRestarts: [...responses.values()].every(isReport) };
   }
   const hasData = (response: Response): boolean => response.state !== "unreachable" && !isUnclaimed(response);

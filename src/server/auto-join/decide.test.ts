@@ -81,6 +81,7 @@ const START_CASES: readonly StartCase[] = [
   ["The same, but only the spelling of all addresses has changed", cloneOf(1n, 1), [cloneOf(2n, 2), cloneOf(3n, 3)], "take over", { ...ownedBy(7), isAtOwnersAddress: true }],
   ["It is a founder, and a volume from an earlier bootstrap has appeared", empty(3), [empty(1, { founders: FOUNDERS }), running(2, { founders: [{ ...FOUNDERS[2], reservedId: 9n }] })], "start as founder"],
   ["It is new, and one of three voters lists it", empty(4, {}, FIVE), [running(1), running(2), running(3, {}, FIVE), DOWN], "wait: not listed"],
+  ["All list it, and a learner still reports former voters", empty(3), [running(1, { members: [1, 4, 5].map((n) => member(n)) }), empty(2)], "wait: leader"],
   ["The others run without `--auto-join`", empty(3), [{ state: "unsupported" }, { state: "unsupported" }], "wait: no auto-join"],
   ["Two disks were lost", empty(1), [empty(2), running(3, { hasLeader: false })], "wait: no quorum"],
   ["Two disks were lost, and the third member is down", empty(1), [empty(2), DOWN], "wait: unreachable"],
