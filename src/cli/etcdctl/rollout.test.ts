@@ -15,7 +15,7 @@ test.each<Case>([
   ["the survivor is forced again", 1, [2], 3, "force-new-cluster"],
   ["the survivor gets its peers back", 1, [2], 3, "rolling"],
 ])("there is no objection if %s", (_, voters, ready, pods, kind) => {
-  expect(objectionTo({ pods, kind }, { voters, ready })).toBeUndefined();
+  expect(objectionTo({ pods, kind, survivor: 2 }, { voters, ready })).toBeUndefined();
 });
 
 test.each<readonly [...Case, string]>([
@@ -26,7 +26,8 @@ test.each<readonly [...Case, string]>([
   ["the second of three is down during a growth", 3, [0, 2], 5, "rolling", "pod 1 is not ready"],
   ["the first two of five are down", 5, [2, 3, 4], 5, "rolling", "pod 0 is not ready"],
   ["a healthy cluster would be forced", 3, [0, 1, 2], 3, "force-new-cluster", "although the cluster has"],
+  ["another pod would replace the survivor", 1, [0], 3, "force-new-cluster", "includes pod 0"],
   ["a healthy cluster would be restored", 3, [0, 1, 2], 3, "restore", "restores a backup"],
 ])("there is an objection if %s", (_, voters, ready, pods, kind, text) => {
-  expect(objectionTo({ pods, kind }, { voters, ready })).toContain(text);
+  expect(objectionTo({ pods, kind, survivor: 2 }, { voters, ready })).toContain(text);
 });

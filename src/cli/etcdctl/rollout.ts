@@ -9,6 +9,8 @@ export const ROLLOUT_KINDS = ["rolling", "on-delete", "force-new-cluster", "rest
 export interface Rollout {
   readonly pods: number;
   readonly kind: (typeof ROLLOUT_KINDS)[number];
+  /** For force-new-cluster, the number of the only pod that keeps running. */
+  readonly survivor?: number;
 }
 
 /** A cluster that has a quorum. Its voters are the first pods, unless all of them are ready. */
@@ -19,13 +21,17 @@ export interface Quorum {
 }
 
 /** Returns why the rollout must not begin, or undefined if it may. */
-export function objectionTo({ pods, kind }: Rollout, { voters, ready }: Quorum): string | undefined {
+export function objectionTo(
+  { pods, kind, survivor }: Rollout,
+  { voters, ready }: Quorum,
+): string | undefined {
   if (kind === "restore")
     return "this revision restores a backup, and its pods would not start on the members' data. Choose one without backup.restore";
   if (kind === "force-new-cluster")
-    return voters === 1
+    return voters === 1 && ready[0] === survivor
       ? undefined
-      : "this revision stops all members but one, although the cluster has a quorum. Choose one without survivor";
+      : `this revision stops all pods but number ${survivor}, although the cluster has a quorum that includes pod ` +
+          `${ready.find((pod) => pod !== survivor)}. Choose one without survivor`;
   const quorum = Math.floor(voters / 2) + 1;
   const staying = ready.filter((pod) => pod < pods);
   if (staying.length < quorum)

@@ -89,13 +89,29 @@ export async function repairs(cluster: Cluster): Promise<void> {
     await breakPod(cluster, release, "repairs", "etcd-0");
     cluster.brokenPods.clear();
     const variables = { POD: "etcd-0", CHANGE: `image=${NEXT_IMAGE}` };
-    await release.run(release.steps("While a member is down", 1)[0], variables);
+    await release.run(release.steps("While a member is down", 2)[0], variables);
     for (const { spec } of await release.pods()) assert.equal(spec.containers[0].image, NEXT_IMAGE);
+  });
+
+  const repairAll = async (): Promise<void> => {
+    await release.run(`${UPGRADE} --set image=registry.example/misspelt:1; kubectl delete pod etcd-0 etcd-1`);
+    await release.untilReady();
+    await release.run(release.steps("While a member is down", 2)[1], { CHANGE: `image=${NEXT_IMAGE}` });
+  };
+  // The last pod may be deleted before its process handles SIGTERM, and is then killed.
+  await release.stage("an upgrade repairs all members", 3, repairAll, ["etcd-2"]);
+
+  await release.stage("the volumes grow while a member is down", 3, async () => {
+    await breakPod(cluster, release, "repairs", "etcd-0");
+    cluster.brokenPods.clear();
+    await release.run(release.steps("Growing the volumes", 1)[0], { SIZE: "16Gi" });
+    await release.run("kubectl delete pod etcd-0");
+    await release.untilReady("etcd-0", "etcd-1", "etcd-2");
   });
 
   await release.stage("a member is replaced after a CORRUPT alarm", 3, () => clearCorruptAlarm(release));
 
-  await release.stage("the last pod survives, after a wrong choice", 3, async () => {
+  const survive = async (): Promise<void> => {
     await breakPod(cluster, release, "repairs", "etcd-0");
     await release.writer.untilProgress();
     await loseVolume(release, "etcd-1");
@@ -105,9 +121,12 @@ export async function repairs(cluster: Cluster): Promise<void> {
     await release.rejects(`${UPGRADE} --set survivor=etcd-0 --wait --timeout 15s`, /not ready/);
     await release.run(`${UPGRADE} --set survivor=etcd-2 --wait`);
     await release.rejects(`${UPGRADE} --set survivor=etcd-0`, /has continued with the data of etcd-2/);
+    // Revision 0 is the previous one, which has the wrong survivor.
+    await rejectsRollback(release, 0, /all pods but number 0.*includes pod 2/);
     // These volumes are empty, so they need not be deleted.
     await release.run(release.steps("Lost quorum", 4)[3]);
-  });
+  };
+  await release.stage("the last pod survives, after a wrong choice", 3, survive, [CHECK]);
   await release.uninstall();
 }
 
@@ -140,6 +159,8 @@ async function recoverQuorum(release: Release, survivor: string, lost: readonly 
   await release.run(force, variables);
   await release.writer.untilProgress();
   await release.run(deleteClaims, variables);
+  const policies = "kubectl get pv -o jsonpath='{..persistentVolumeReclaimPolicy}'";
+  assert.match(await release.run(policies), /Retain.*Retain/);
   await release.run(grow);
 }
 

@@ -15,7 +15,9 @@ export async function rejections(cluster: Cluster): Promise<void> {
     "ok        names and sizes that cannot change are rejected, and certificates follow the others",
   );
   await customizedAdoption(cluster);
-  console.log("ok        an adoption keeps the selector, the NodePort, the NetworkPolicy and the snapshots");
+  console.log(
+    "ok        an adoption keeps the selector, the NodePort, the NetworkPolicy, the snapshots and the settings",
+  );
 }
 
 async function changedNames(cluster: Cluster): Promise<void> {
@@ -40,6 +42,13 @@ async function changedNames(cluster: Cluster): Promise<void> {
   await release.rejects(`${UPGRADE} --set fullnameOverride=other`, /which has empty volumes/);
   await release.rejects(`${UPGRADE} --set storage.size=2Gi`, /Set storage.size=1536Mi/);
   await release.rejects(`${UPGRADE} --set storage.className=fast`, /cannot change its StorageClass/);
+
+  // After a failed upgrade, client-side apply compares with the revision before it.
+  const clientSide = `${UPGRADE} --server-side=false`;
+  await release.rejects(`${clientSide} --set survivor=etcd-2 --wait --timeout 1s`, /UPGRADE FAILED/);
+  const start = "kubectl get statefulset etcd -o jsonpath={.spec.ordinals.start}";
+  assert.equal(await release.run(start), "2");
+  assert.equal(await release.run(`${clientSide} --set survivor= >/dev/null; ${start}`), "0");
   await release.uninstall();
 }
 
@@ -53,10 +62,14 @@ async function customizedAdoption(cluster: Cluster): Promise<void> {
   const [keepSecrets, writeValues] = release.steps("Adopting a release of Bitnami's chart", 3);
   await release.run(keepSecrets + writeValues, variables);
 
-  const upgrade = "helm upgrade store contrib/helm/etcd -f adopt.yaml --no-hooks";
+  let upgrade = "helm upgrade store contrib/helm/etcd -f adopt.yaml --no-hooks";
   await release.rejects(`${upgrade} --set selectorLabels=null`, /cannot change its selector/);
+  upgrade += " --set tls.client.source=secret,tls.client.secretName=certificates";
+  await release.rejects(`${upgrade} --set tls.client.requireCertificate=false`, /with a certificate/);
   await release.rejects(upgrade, /would delete the claim store-etcd-snapshotter/);
   await release.run("kubectl annotate pvc store-etcd-snapshotter helm.sh/resource-policy=keep");
+  await release.rejects(upgrade, /ends the monitoring/);
+  upgrade += String.raw` --set-string 'podAnnotations.prometheus\.io/scrape=true'`;
   await release.run(`! ${upgrade} 2>rejection; sed '1d; /^$/,$d' rejection >kept.yaml`);
   assert.equal(await release.run(OBJECTS), before, "a rejected upgrade has changed an object");
 
@@ -71,12 +84,23 @@ async function customizedAdoption(cluster: Cluster): Promise<void> {
   );
   const clients = ingress.find(({ ports }) => ports[0].port === 2379);
   assert.deepEqual(clients?.from?.[0], { podSelector: { matchLabels: { "etcd-client": "true" } } });
-  assert.match(await release.run(OBJECTS), /"ETCD_AUTO_COMPACTION_RETENTION","value":"1h"/);
+  const after = await release.run(OBJECTS);
+  for (const kept of [
+    '"ETCD_AUTO_COMPACTION_RETENTION","value":"1h"',
+    '"ETCD_QUOTA_BACKEND_BYTES","value":"8589934592"',
+    '"ETCD_MAX_TXN_OPS","value":"500"',
+    '"ETCD_ELECTION_TIMEOUT","value":"5000"',
+    '"ETCD_MAX_REQUEST_BYTES","value":"10485760"',
+    '"key":"pool"',
+    '"runAsUser":2000',
+    '"team":"storage"',
+  ])
+    assert(after.includes(kept), `the adoption has dropped ${kept}`);
   await release.uninstall("store");
 }
 
 async function serviceOf(release: Release): Promise<object> {
-  type Service = { spec: { type: string; selector: object; ports: { nodePort: number }[] } };
+  type Service = { spec: { type: string; selector: object; ports: { port: number; nodePort: number }[] } };
   const { type, selector, ports } = (await release.get<Service>("services/store-etcd")).spec;
-  return { type, selector, nodePort: ports[0].nodePort };
+  return { type, selector, port: ports[0].port, nodePort: ports[0].nodePort };
 }

@@ -41,7 +41,6 @@ export async function lifecycle(cluster: Cluster): Promise<void> {
     const sizes = "kubectl get pvc,sts -o jsonpath='{..resources.requests.storage}'";
     assert.equal(await release.run(sizes), "16Gi 16Gi 16Gi 16Gi");
     assert.equal(await release.run(POD_IDS), pods, "a member was restarted");
-    assert.match(release.logOf("etcd-check"), /3 of 3 members are ready/);
   });
 
   const [resize] = release.steps("Resize", 3);

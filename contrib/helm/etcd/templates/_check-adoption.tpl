@@ -7,18 +7,27 @@ values must repeat what the release has. These templates take the same dict as t
 {{- $values := .chart.Values }}
 {{- $name := .set.metadata.name }}
 {{- $namespace := .set.metadata.namespace }}
+{{- $settings := include "etcd-ts.previousSettings" . | fromJson }}
 {{- if dig "lifecycle" "preStop" "" .container }}
   {{- fail "Bitnami's pods have a preStop hook, which removes each member when it stops. First upgrade that release with removeMemberOnContainerTermination=false" }}
 {{- end }}
 {{- if or (ne (int $values.replicas) .members) $values.retiringPods }}
   {{- fail (printf "adopt Bitnami's release with replicas=%d, and resize it afterwards" .members) }}
 {{- end }}
-{{- if ne (hasPrefix "jwt" (.env.ETCD_AUTH_TOKEN | default "")) (not (empty $values.auth.jwtKey.secretName)) }}
+{{- if ne (hasPrefix "jwt" ($settings.ETCD_AUTH_TOKEN | default "")) (not (empty $values.auth.jwtKey.secretName)) }}
   {{- fail "all members must issue the same kind of token. Set auth.jwtKey.secretName if, and only if, Bitnami's release uses JWTs" }}
 {{- end }}
-{{- with .env.ETCD_LISTEN_CLIENT_URLS }}
+{{- $dataDir := "" }}
+{{- range .container.volumeMounts }}
+  {{- if eq .name "data" }}{{ $dataDir = print .mountPath "/data" | clean }}{{ end }}
+{{- end }}
+{{- if or $settings.ETCD_WAL_DIR (ne ($settings.ETCD_DATA_DIR | default $dataDir | clean) (clean $dataDir)) }}
+  {{- fail (printf "the members would not find their data, because it is not all in %s. Restore a snapshot into a new release" $dataDir) }}
+{{- end }}
+{{- with $settings.ETCD_LISTEN_CLIENT_URLS }}
   {{- $hasTls := ne $values.tls.client.source "none" }}
-  {{- $needsCertificate := eq (toString $.env.ETCD_CLIENT_CERT_AUTH) "true" }}
+  {{- /* A trusted CA alone makes etcd require certificates. */}}
+  {{- $needsCertificate := or (eq (toString $settings.ETCD_CLIENT_CERT_AUTH) "true") (not (empty $settings.ETCD_TRUSTED_CA_FILE)) }}
   {{- if or (ne (hasPrefix "https" .) $hasTls) (and $hasTls (ne $needsCertificate $values.tls.client.requireCertificate)) }}
     {{- fail (printf "clients connect to %s %s a certificate. Set tls.client.source and tls.client.requireCertificate to match" . (ternary "with" "without" $needsCertificate)) }}
   {{- end }}
@@ -31,13 +40,10 @@ values must repeat what the release has. These templates take the same dict as t
 {{- if and (lookup "batch/v1" "CronJob" $namespace (print $name "-snapshotter")) (not (or $values.backup.claimName $values.backup.url)) }}
   {{- fail (printf "the CronJob %s-snapshotter would be deleted, which ends the backups. Set backup.claimName or backup.url" $name) }}
 {{- end }}
-{{- if .chart.Capabilities.APIVersions.Has "monitoring.coreos.com/v1/PodMonitor" }}
-  {{- if and (lookup "monitoring.coreos.com/v1" "PodMonitor" $namespace $name) (not $values.monitoring.serviceMonitor) }}
-    {{- fail (printf "the PodMonitor %s would be deleted, which ends the monitoring. Set monitoring.serviceMonitor=true" $name) }}
-  {{- end }}
-{{- end }}
+{{- include "etcd-ts.checkMonitoring" . }}
 
 {{- $kept := include "etcd-ts.valuesOfPods" . | fromJson }}
+{{- $_ := set $kept "env" (pick $settings "ETCD_AUTO_COMPACTION_MODE" "ETCD_AUTO_COMPACTION_RETENTION" "ETCD_QUOTA_BACKEND_BYTES" "ETCD_MAX_REQUEST_BYTES" "ETCD_MAX_TXN_OPS" "ETCD_HEARTBEAT_INTERVAL" "ETCD_ELECTION_TIMEOUT" "ETCD_CIPHER_SUITES" "ETCD_TLS_MIN_VERSION") }}
 {{- $_ := set $kept "service" (include "etcd-ts.valuesOfService" . | fromJson) }}
 {{- $_ := set $kept "networkPolicy" (include "etcd-ts.valuesOfPolicy" . | fromJson) }}
 {{- $missing := dict }}
@@ -61,16 +67,42 @@ values must repeat what the release has. These templates take the same dict as t
 {{- end }}
 {{- end -}}
 
+{{/* The PodMonitor is in another namespace by default, which Helm may be unable to read. The annotation comes with it. */}}
+{{- define "etcd-ts.checkMonitoring" -}}
+{{- $values := .chart.Values }}
+{{- $objects := dict }}
+{{- range list "PodMonitor" "PrometheusRule" }}
+  {{- if $.chart.Capabilities.APIVersions.Has (print "monitoring.coreos.com/v1/" .) }}
+    {{- $_ := set $objects . (lookup "monitoring.coreos.com/v1" . $.set.metadata.namespace $.set.metadata.name) }}
+  {{- end }}
+{{- end }}
+{{- $losesAnnotation := and (eq (dig "spec" "template" "metadata" "annotations" "prometheus.io/scrape" "" .set) "true") (not (hasKey ($values.podAnnotations | default dict) "prometheus.io/scrape")) }}
+{{- if and (or $objects.PodMonitor $losesAnnotation) (not $values.monitoring.serviceMonitor) }}
+  {{- fail "the release's PodMonitor and scrape annotations would be deleted, which ends the monitoring. Set monitoring.serviceMonitor=true. If it has no PodMonitor, you can instead set the podAnnotations prometheus.io/scrape=true and prometheus.io/port=2381" }}
+{{- end }}
+{{- if and $objects.PrometheusRule (not $values.monitoring.alerts) }}
+  {{- fail (printf "the PrometheusRule %s would be deleted, which ends the alerts. Copy the rules that you still need to another object, and set monitoring.alerts=true" .set.metadata.name) }}
+{{- end }}
+{{- end -}}
+
 {{/* The next three templates print, as JSON, the values that keep an object as it is. */}}
 
 {{- define "etcd-ts.valuesOfPods" -}}
 {{- $pod := .set.spec.template }}
 {{- $kept := pick $pod.spec "nodeSelector" "tolerations" "priorityClassName" }}
-{{- $settings := list "AUTO_COMPACTION_MODE" "AUTO_COMPACTION_RETENTION" "QUOTA_BACKEND_BYTES" "MAX_REQUEST_BYTES" "MAX_TXN_OPS" "HEARTBEAT_INTERVAL" "ELECTION_TIMEOUT" "CIPHER_SUITES" "TLS_MIN_VERSION" }}
-{{- $env := dict }}
-{{- range $name, $value := .env }}
-  {{- if and $value (has (trimPrefix "ETCD_" $name) $settings) }}
-    {{- $_ := set $env $name $value }}
+{{- $affinity := dict }}
+{{- range $kind, $rules := $pod.spec.affinity }}
+  {{- /* The value `spread` takes the place of Bitnami's default, which prefers separate nodes. */}}
+  {{- if and $rules (or (ne $kind "podAntiAffinity") $rules.requiredDuringSchedulingIgnoredDuringExecution) }}
+    {{- $_ := set $affinity $kind $rules }}
+  {{- end }}
+{{- end }}
+{{- /* Only their owner can read the members' files. */}}
+{{- $ids := merge (pick (.container.securityContext | default dict) "runAsUser") (pick ($pod.spec.securityContext | default dict) "runAsUser" "fsGroup") }}
+{{- $annotations := dict }}
+{{- range $name, $value := $pod.metadata.annotations }}
+  {{- if not (regexMatch "^(checksum|prometheus.io|kubectl.kubernetes.io)/" $name) }}
+    {{- $_ := set $annotations $name $value }}
   {{- end }}
 {{- end }}
 {{- $labels := dict }}
@@ -79,7 +111,7 @@ values must repeat what the release has. These templates take the same dict as t
     {{- $_ := set $labels $name $value }}
   {{- end }}
 {{- end }}
-{{- merge $kept (dict "env" $env "podLabels" $labels) | toJson }}
+{{- merge $kept (dict "affinity" $affinity "podSecurityContext" $ids "podLabels" $labels "podAnnotations" $annotations) | toJson }}
 {{- end -}}
 
 {{- define "etcd-ts.valuesOfService" -}}
@@ -89,7 +121,7 @@ values must repeat what the release has. These templates take the same dict as t
     {{- $_ := set $kept "type" .spec.type }}
   {{- end }}
   {{- range .spec.ports }}
-    {{- if eq (toString .name) "client" }}
+    {{- if and (not $kept.port) (has (toString .targetPort) (list "client" "2379")) }}
       {{- $kept = merge $kept (pick . "port" "nodePort") }}
     {{- end }}
   {{- end }}

@@ -43,4 +43,7 @@ spec:
             - http://{{ $name }}-%d.{{ include "etcd-ts.domain" . }}.:2381
             - {{ add .Values.replicas .Values.retiringPods | quote }}
             - {{ $kind }}
+            {{- with .Values.survivor }}
+            - {{ splitList "-" . | last | quote }}
+            {{- end }}
 {{- end }}

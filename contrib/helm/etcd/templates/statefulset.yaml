@@ -15,6 +15,8 @@ spec:
   ordinals: {start: {{ splitList "-" . | last | atoi }}}
   {{- else }}
   replicas: {{ add .Values.replicas .Values.retiringPods }}
+  # Helm's client-side apply would otherwise keep the start that a timed-out upgrade with a survivor has set.
+  ordinals: {start: 0}
   {{- end }}
   serviceName: {{ $name }}-headless
   # No member of a new cluster is ready before all have started. Upgrades still replace one pod at a time.

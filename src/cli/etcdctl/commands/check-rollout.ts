@@ -14,9 +14,12 @@ import { objectionTo, ROLLOUT_KINDS } from "../rollout.js";
 const PODS_MAX = 16;
 /** The CORRUPT alarm makes all members unready, although they have a quorum. */
 const READINESS = "/readyz?exclude=data_corruption";
-const USAGE = `check rollout needs a metrics URL with %d for a pod's number, the number of pods, and one of ${ROLLOUT_KINDS.join(", ")}`;
+const USAGE = `check rollout needs a metrics URL with %d for a pod's number, the number of pods, one of ${ROLLOUT_KINDS.join(", ")}, and for force-new-cluster the survivor's number`;
 
-export const CHECK_ROLLOUT: CtlCommand = { args: "<metrics URL> <pods> <kind>", run: checkRollout };
+export const CHECK_ROLLOUT: CtlCommand = {
+  args: "<metrics URL> <pods> <kind> [survivor]",
+  run: checkRollout,
+};
 
 interface Probe {
   /** Why the member is not ready. Undefined if it is. */
@@ -27,7 +30,9 @@ interface Probe {
 }
 
 async function checkRollout(context: Context): Promise<undefined> {
-  const [pattern, count, given] = context.exactly(3, USAGE);
+  const isForced = context.args[2] === "force-new-cluster";
+  const [pattern, count, given, survivor] = context.exactly(isForced ? 4 : 3, USAGE);
+  if (isForced && !/^\d+$/.test(survivor)) throw badArgs(USAGE);
   const kind = ROLLOUT_KINDS.find((known) => known === given);
   if (!pattern.includes("%d") || !/^[1-9]\d*$/.test(count) || kind === undefined) throw badArgs(USAGE);
   const urls = Array.from({ length: PODS_MAX }, (_, pod) => pattern.replace("%d", String(pod)));
@@ -39,7 +44,8 @@ async function checkRollout(context: Context): Promise<undefined> {
     return;
   }
   const voters = probes[ready[0]].members - probes.filter(({ isLearner }) => isLearner).length;
-  const objection = objectionTo({ pods: Number(count), kind }, { voters, ready });
+  const rollout = { pods: Number(count), kind, survivor: isForced ? Number(survivor) : undefined };
+  const objection = objectionTo(rollout, { voters, ready });
   if (objection !== undefined) throw new ExitError(ExitCode.Error, objection);
   context.streams.out(`${ready.length} of ${voters} members are ready, and the rollout may begin\n`);
 }

@@ -20,6 +20,22 @@ kind: PersistentVolumeClaim
 metadata: {name: {{ $name }}-snapshotter}
 spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
 ---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: {{ $name }}-settings}
+data:
+  ETCD_QUOTA_BACKEND_BYTES: "8589934592"
+  timeout: "5000"
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: {{ $name }}-configuration}
+data:
+  etcd.conf.yml: |
+    max-request-bytes: 10485760
+    listen-client-urls: https://0.0.0.0:2379
+    client-transport-security: {trusted-ca-file: /ca.crt}
+---
 {{- end }}
 apiVersion: v1
 kind: ServiceAccount
@@ -41,7 +57,11 @@ metadata: {name: {{ $name }}}
 spec:
   type: {{ .Values.isCustomized | default false | ternary "NodePort" "ClusterIP" }}
   selector: {{ $labels }}
+  {{- if .Values.isCustomized }}
+  ports: [{name: tcp-client, port: 4001, targetPort: client}, {name: peer, port: 2380}]
+  {{- else }}
   ports: [{name: client, port: 2379}, {name: peer, port: 2380}]
+  {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -61,22 +81,38 @@ spec:
   podManagementPolicy: Parallel
   selector: {matchLabels: {{ $labels }}}
   template:
-    metadata: {labels: {{ $labels }}}
+    metadata:
+      labels: {{ $labels }}
+      {{- if .Values.isCustomized }}
+      annotations: {prometheus.io/scrape: "true", team: storage}
+      {{- end }}
     spec:
+      {{- if .Values.isCustomized }}
+      # No node has this label, so the kubelet stand-in never sees these pods.
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms: [{matchExpressions: [{key: pool, operator: Exists}]}]
+      {{- end }}
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: false
-      securityContext: {runAsUser: 1001, runAsGroup: 1001, fsGroup: 1001, runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+      securityContext: {runAsUser: {{ .Values.isCustomized | default false | ternary 2000 1001 }}, runAsGroup: 1001, fsGroup: 1001, runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: etcd
           image: {{ with .Values.image }}{{ .registry }}/{{ .repository }}:{{ .tag }}{{ end }}
           command: {{ toJson .Values.command }}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           readinessProbe: {{ toJson .Values.customReadinessProbe }}
+          {{- if .Values.isCustomized }}
+          args: [--max-txn-ops, "500"]
+          envFrom: [{configMapRef: {name: {{ $name }}-settings}}]
+          {{- end }}
           env:
             - {name: ETCD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: ETCD_ON_K8S, value: "yes"}
             {{- if .Values.isCustomized }}
             - {name: ETCD_AUTO_COMPACTION_RETENTION, value: 1h}
+            - {name: ETCD_ELECTION_TIMEOUT, valueFrom: {configMapKeyRef: {name: {{ $name }}-settings, key: timeout}}}
             {{- end }}
             - {name: ETCD_DATA_DIR, value: /bitnami/etcd/data}
             - {name: ETCD_AUTH_TOKEN, value: "jwt,priv-key=/token/jwt-token.pem,sign-method=RS256"}
@@ -88,7 +124,11 @@ spec:
             - name: ETCD_INITIAL_CLUSTER
               value: {{ range $i := until (int .Values.replicaCount) }}{{ if $i }},{{ end }}{{ $name }}-{{ $i }}=http://{{ $name }}-{{ $i }}.{{ $domain }}:2380{{ end }}
           volumeMounts: [{name: data, mountPath: /bitnami/etcd}, {name: token, mountPath: /token}]
-      volumes: [{name: token, secret: {secretName: {{ $name }}-jwt-token}}]
+      volumes:
+        - {name: token, secret: {secretName: {{ $name }}-jwt-token}}
+        {{- if .Values.isCustomized }}
+        - {name: configuration, configMap: {name: {{ $name }}-configuration}}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Gi}}}
