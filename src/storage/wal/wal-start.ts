@@ -5,6 +5,7 @@ import {
   type AsyncFile,
   type Clock,
   type Disk,
+  DiskError,
   type Histogram,
   type Logger,
   type Panic,
@@ -12,6 +13,7 @@ import {
   SILENT,
 } from "#base";
 import { type Entry, HardState } from "#proto";
+import { DataDirError } from "../datadir.js";
 import { makeDurableDirectory, parentOf } from "../disk/directories.js";
 import { listSegments, type SegmentName, segmentName, segmentsFrom } from "./names.js";
 import { removePrepared } from "./next-segment.js";
@@ -20,6 +22,9 @@ import { Replay } from "./replay.js";
 import { noSegments, scanSegments, snapshotNotFound } from "./scan.js";
 import { createFilled, openSegment, repairTail } from "./segment-file.js";
 import { WalError } from "./wal-error.js";
+
+/** A preallocated segment, a copy from before a repair, or the copy of the history ID. */
+const LEFTOVER = /^(\d\.tmp|.*\.wal\.broken|history\.json(\.tmp)?)$/;
 
 /** etcd's size of a segment. A segment exceeds it by at most one batch. */
 export const SEGMENT_BYTES = 64_000_000;
@@ -80,6 +85,7 @@ export async function buildFirstSegment(
   if ((await listSegments(disk, directory)).length > 0) {
     throw new WalError("exists", "wal: file exists", { file: directory, cause: "there is a log already" });
   }
+  await checkReplaceable(disk, directory);
   const building = `${directory}.tmp`;
   const sync = options.unsafeNoFsync !== true;
   const name = segmentName(0, 0);
@@ -97,7 +103,10 @@ export async function buildFirstSegment(
       await built.datasync();
       await disk.syncDirectory(building);
     }
-    await disk.removeTree(directory);
+    await disk.removeTree(directory).catch((error: unknown) => {
+      const isMounted = error instanceof DiskError && error.code === "EBUSY";
+      throw isMounted ? notReplaceable(directory, "it is a mount point") : error;
+    });
     await disk.rename(building, directory);
     if (sync) await disk.syncDirectory(parentOf(directory));
     const segments = [{ name, sequence: 0, firstIndex: 0 }];
@@ -109,6 +118,23 @@ export async function buildFirstSegment(
   } finally {
     await built.close();
   }
+}
+
+/** The rename replaces the directory, so it may hold only empty files and what an earlier WAL has left. */
+async function checkReplaceable(disk: Disk, directory: string): Promise<void> {
+  if ((await disk.stat(directory)) === undefined) return;
+  for (const name of await disk.list(directory)) {
+    if (LEFTOVER.test(name)) continue;
+    const stat = await disk.stat(`${directory}/${name}`);
+    if (stat !== undefined && (stat.isDirectory || stat.size > 0))
+      throw notReplaceable(directory, `it contains ${name}, which would be deleted`);
+  }
+}
+
+function notReplaceable(directory: string, cause: string): DataDirError {
+  return new DataDirError(
+    `cannot create a WAL in ${directory}: ${cause}. Remedy: give the WAL a directory of its own, such as --wal-dir ${directory}/wal`,
+  );
 }
 
 export async function readAndRepair(

@@ -59,6 +59,18 @@ test("a WAL can be created only once", async () => {
   expect(await disk.stat(`${DIRECTORY}.tmp`)).toBeUndefined();
 });
 
+test("a new WAL replaces the leftovers of an earlier one, but deletes no other file", async () => {
+  const { disk, wal } = await newWal();
+  await wal.close();
+  const [segment] = (await disk.list(DIRECTORY)).filter((name) => name.endsWith(".wal"));
+  await disk.rename(`${DIRECTORY}/${segment}`, `${DIRECTORY}/backup.db`);
+  await expect(Wal.create(disk, DIRECTORY, METADATA, SMALL)).rejects.toThrow("it contains backup.db");
+  await disk.rename(`${DIRECTORY}/backup.db`, `${DIRECTORY}/history.json`);
+  await (await disk.open(`${DIRECTORY}/.keep`, "w+")).close();
+  await (await Wal.create(disk, DIRECTORY, METADATA, SMALL)).close();
+  expect(await disk.list(DIRECTORY)).toEqual([segment]);
+});
+
 test("records that were saved in either way are read back across segments", async () => {
   const { disk, wal } = await newWal();
   const saved: Entry[] = [];
