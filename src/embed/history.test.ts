@@ -131,6 +131,25 @@ test("members that are restored one by one get one new ID, and one with another 
   expect(restored).toMatchObject({ cause: "restore", ancestors: [old.id] });
 });
 
+test("backups of one revision with other leases or roles begin different logs", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const member = await start("old", 0);
+  const backups = [await save(member, "first.db")];
+  await member.client().lease.grant(600);
+  backups.push(await save(member, "lease.db"));
+  await member.client().auth.addRole("r");
+  backups.push(await save(member, "role.db"), await save(member, "same.db"));
+  await stop([member]);
+  const bases: string[] = [];
+  for (const [i, backup] of backups.entries()) {
+    await restore(backup, `restored${i}`, 0);
+    const restored = await start(`restored${i}`, 0);
+    bases.push(restored["server"].history["record"].base);
+    await stop([restored]);
+  }
+  expect(bases.map((base) => bases.indexOf(base))).toEqual([0, 1, 2, 2]);
+});
+
 test("the volume of a forced member does not stop a restored quorum that has no ID yet", async () => {
   const first = await startAll("old");
   await historyOf(first);

@@ -2,7 +2,7 @@
 // ID, tells the peer transport which senders have another one, and stops a member whose peers have gone on
 // without its data. decide.ts makes the decisions.
 
-import { type Backoff, backoffMs, DiskError } from "#base";
+import { type Backoff, backoffMs, crc32c, DiskError, utf8 } from "#base";
 import { type History, hexId, type Member, type Membership } from "#cluster";
 import type { Environment } from "#config";
 import type { Standing } from "#peer";
@@ -49,7 +49,7 @@ export class MemberHistory implements BackgroundTask {
 
   constructor(
     private readonly booted: Pick<Booted, "clusterId" | "localId" | "historyFile" | "origin">,
-    private readonly state: Pick<State, "members" | "store">,
+    private readonly state: Pick<State, "auth" | "leases" | "members" | "store">,
     private readonly replica: Replica,
     private readonly ask: Pick<Questions, "standing">,
     private readonly environment: Environment,
@@ -222,7 +222,11 @@ export class MemberHistory implements BackgroundTask {
     // A member that joins has an empty log, and takes whatever the leader has.
     if (contents === undefined) return peers.length > 0 ? EMPTY_BASE : "";
     if (contents.hardState.term > BOOTSTRAP_TERM) return null;
-    return snapshot === undefined ? EMPTY_BASE : `a backup of revision ${this.state.store.currentRevision}`;
+    if (snapshot === undefined) return EMPTY_BASE;
+    // Users, roles and leases change without a new revision.
+    const { auth, leases, store } = this.state;
+    const leaseSum = crc32c(0, utf8(leases.list().sort().join())).toString(16);
+    return `a backup of revision ${store.currentRevision} (auth ${auth.enabled ? "on" : "off"} at revision ${auth.revision}, lease checksum ${leaseSum})`;
   }
 
   private fresh(): Fresh {
