@@ -83,6 +83,26 @@ test("a long range is not returned after a change of users", async () => {
   expect(outcome).toBe("etcdserver: revision of auth store is old");
 });
 
+test.each([
+  ["3.4.0", 0],
+  ["3.6.0", 0],
+  ["3.7.0", 1],
+])("at cluster version %s, a denied transaction leaves %i entries in the log", async (version, entries) => {
+  const { replica, state } = life.server;
+  const put = { request: { case: "requestPut", value: { key: utf8("k") } } } as const;
+  const nested: MessageInitShape<typeof rpcpb.TxnRequestSchema> = {
+    success: [{ request: { case: "requestTxn", value: { success: [put] } } }],
+  };
+  const [before, rootToken] = [replica.appliedIndex, token];
+  state.members.setVersion(version);
+  token = "";
+  const outcome = call("/etcdserverpb.KV/Txn", rpcpb.TxnRequestSchema, nested);
+  token = rootToken;
+  expect(await outcome).toBe("etcdserver: user name is empty");
+  expect(replica.appliedIndex - before).toBe(entries);
+  expect(await call("/etcdserverpb.KV/Txn", rpcpb.TxnRequestSchema, nested)).toBe("permitted");
+});
+
 test("an entry without a user is rejected when it is applied", async () => {
   const request = messageBytes(rpcpb.PutRequestSchema, { key: utf8("k") });
   expect(await life.propose(Operation.Put, request)).toHaveProperty("name", "UserEmpty");

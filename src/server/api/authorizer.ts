@@ -33,7 +33,7 @@ export class Authorizer {
     /** Whether a client certificate identifies the user (--client-cert-auth). */
     private readonly clientCertAuth: boolean,
     /** Whether some member may apply an entry without authorizing it (see early-denial.ts). */
-    private readonly mayBeUnchecked: () => boolean,
+    private readonly mayBeUnchecked: (operation: LogOperation) => boolean,
   ) {}
 
   /** Whether the token was issued by a log entry that this member has not applied yet. */
@@ -121,7 +121,8 @@ export class Authorizer {
     const identity = this.identify(call);
     if (identity === undefined) return waiter.onFailed(ErrInvalidAuthToken);
     const { auth } = this;
-    const denial = auth.enabled && this.mayBeUnchecked() && earlyDenial(auth, identity, operation, body);
+    const denial =
+      auth.enabled && this.mayBeUnchecked(operation) && earlyDenial(auth, identity, operation, body);
     if (denial) waiter.onFailed(denial);
     else this.scheduler.propose(call, operation, body, waiter, identity.caller, workCost);
   }

@@ -1,7 +1,10 @@
-// While a NOSPACE alarm is active, members of etcd 3.5 and older apply entries without checking permissions. They
-// would make the deletions and the changes of users that every other member denies. In that state, this member
-// therefore checks a request before it proposes it. Puts and lease grants need no check, because the alarm
-// rejects them everywhere.
+// Every member authorizes a write when it applies the entry, but some versions of etcd skip checks. They would
+// make the changes that all other members deny, so this member then checks a request before it proposes it.
+//
+// - etcd before 3.5.30 and 3.6.11 omits parts of a transaction, such as nested transactions, and the lease and
+//   `prev_kv` of a put. The cluster version does not show the patch release.
+// - While a NOSPACE alarm is active, etcd 3.5 and older check nothing. Puts and lease grants need no check,
+//   because the alarm rejects them everywhere.
 
 import { type Auth, type Identity, ROOT_OPERATIONS } from "#auth";
 import {
@@ -11,6 +14,17 @@ import {
   Operation,
   type RpcError,
 } from "#proto";
+import type { State } from "#state";
+
+/** Whether some member may apply an entry of this kind without all permission checks. */
+export function mayBeUnchecked(
+  { alarms, members }: Pick<State, "alarms" | "members">,
+  { field }: LogOperation,
+): boolean {
+  return (
+    (field === Operation.Txn.field && members.mayBeBefore37) || (alarms.noSpace && members.mayBeBefore36)
+  );
+}
 
 /** Returns the error with which the entry would be denied if it were applied now. */
 export function earlyDenial(

@@ -16,6 +16,7 @@ import { AuthService } from "./auth.js";
 import { Authorizer } from "./authorizer.js";
 import { ClientsService } from "./clients.js";
 import { ClusterService } from "./cluster.js";
+import { mayBeUnchecked } from "./early-denial.js";
 import { HealthService } from "./health.js";
 import { KvService } from "./kv.js";
 import { LeaderGuard } from "./leader-guard.js";
@@ -51,8 +52,9 @@ export class Services {
     const { alarms, auth, leases, members, store } = state;
     const scheduler = new Scheduler(replica, leases, environment);
     const { clientCertAuth } = config.clientTls;
-    const mayBeUnchecked = (): boolean => alarms.noSpace && members.mayBeBefore36;
-    const authorizer = new Authorizer(auth, replica, scheduler, clock, clientCertAuth, mayBeUnchecked);
+    const authorizer = new Authorizer(auth, replica, scheduler, clock, clientCertAuth, (operation) =>
+      mayBeUnchecked(state, operation),
+    );
     const responder = new Responder(store, authorizer, replica, scheduler);
     const leaderGuard = new LeaderGuard(replica, clock, config.electionTimeoutMs);
     this.scheduler = scheduler;
