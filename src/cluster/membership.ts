@@ -11,7 +11,16 @@
 import { EMPTY_BYTES, panic, utf8, utf8Text } from "#base";
 import type { ConfChange, MemberId, Outcome } from "#proto";
 import { judge } from "./conf-change.js";
-import { byId, goJson, hexId, type Member, memberJson, parseMember, parseObject } from "./member.js";
+import {
+  byId,
+  goJson,
+  hexId,
+  isStarted,
+  type Member,
+  memberJson,
+  parseMember,
+  parseObject,
+} from "./member.js";
 import {
   compareVersions,
   type Downgrade,
@@ -41,10 +50,13 @@ const STORAGE_VERSION = utf8("storageVersion");
 /** From this cluster version on, the backend records its schema version and persists lease checkpoints. */
 const FIRST_STORAGE_VERSION = { major: 3, minor: 6, patch: 0 };
 
-/** The membership information that a Raft snapshot carries. */
-export interface MembershipState {
+export interface MemberList {
   readonly members: readonly Member[];
   readonly removed: readonly MemberId[];
+}
+
+/** The membership information that a Raft snapshot carries. */
+export interface MembershipState extends MemberList {
   readonly version: string;
 }
 
@@ -87,6 +99,23 @@ export class Membership {
     this.version = version === undefined ? "" : versionText(version);
     const downgrade = this.backend.get("cluster", KEY_DOWNGRADE);
     this.downgrade = downgrade === undefined ? NO_DOWNGRADE : parseDowngrade(utf8Text(downgrade));
+  }
+
+  /**
+   * Replaces the stored members with those of a Raft snapshot after the given changes. This is for a database
+   * of etcd 3.4, which writes the member buckets but never reads them. Published names and URLs are kept.
+   */
+  rebuild(snapshot: MemberList, changes: readonly ConfChange[] = []): void {
+    const stored = this.list();
+    for (const { id } of stored) this.backend.delete("members", idKey(id));
+    for (const id of this.removed) this.backend.delete("members_removed", idKey(id));
+    this.members.clear();
+    this.removed.clear();
+    this.changes++;
+    for (const id of snapshot.removed) this.remove(id);
+    for (const member of snapshot.members) this.store(member);
+    for (const change of changes) this.apply(change);
+    for (const { id, name, clientUrls } of stored.filter(isStarted)) this.publish(id, name, clientUrls);
   }
 
   // Queries.

@@ -1,4 +1,4 @@
-// Encodes the membership in the JSON format of etcd's v2 store. The v2 API is long gone, but the data of a
+// Encodes and decodes the membership in the JSON format of etcd's v2 store. The v2 API is long gone, but the data of a
 // Raft snapshot still has this format, and members up to 3.6 read the membership from it when they receive a
 // snapshot or start from one. Only this tree is written:
 //
@@ -11,9 +11,19 @@
 // The other fields (indexes, and an event history with 1000 empty slots) only need to be present and well
 // formed.
 
-import { utf8 } from "#base";
-import { attributesJson, goJson, hexId, isStarted, type Member, raftAttributesJson } from "./member.js";
-import type { MembershipState } from "./membership.js";
+import { utf8, utf8Text } from "#base";
+import type { Snapshot } from "#proto";
+import {
+  attributesJson,
+  goJson,
+  hexId,
+  isStarted,
+  type Member,
+  parseMember,
+  parseObject,
+  raftAttributesJson,
+} from "./member.js";
+import type { MemberList, MembershipState } from "./membership.js";
 
 const HISTORY_PLACES = 1000;
 
@@ -73,4 +83,20 @@ export function encodeV2Store(state: MembershipState): Uint8Array {
     CurrentVersion: 2,
   };
   return utf8(goJson(store));
+}
+
+/** Returns the members in the data of a Raft snapshot, or undefined unless they are those of its configuration. */
+export function membersOfSnapshot({ data, confState }: Snapshot): MemberList | undefined {
+  const root = parseObject(utf8Text(data))?.["Root"] as Node | undefined;
+  const childrenOf = (name: string): [string, Node][] =>
+    Object.entries(root?.Children?.["0"]?.Children?.[name]?.Children ?? {});
+  const members = childrenOf("members").flatMap(([id, { Children }]) => {
+    const fieldsOf = (name: string) => parseObject(Children?.[name]?.Value ?? "");
+    const member = parseMember(JSON.stringify({ ...fieldsOf("raftAttributes"), ...fieldsOf("attributes") }));
+    return member === undefined ? [] : [{ ...member, id: BigInt(`0x${id}`) }];
+  });
+  const ids = [...confState.voters, ...confState.learners];
+  if (ids.length === 0 || ids.length !== members.length) return undefined;
+  if (!members.every(({ id }) => ids.includes(id))) return undefined;
+  return { members, removed: childrenOf("removed_members").map(([id]) => BigInt(`0x${id}`)) };
 }

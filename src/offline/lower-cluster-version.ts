@@ -77,7 +77,12 @@ export async function lowerClusterVersion(
   try {
     const { hardState, entries } = contents;
     if (isBefore35) rejectNewRequests(entries, index);
-    completeConfState(database, newest?.confState ?? new ConfState(), entries);
+    completeConfState(
+      database,
+      newest?.confState ?? new ConfState(),
+      entries,
+      (id) => membership.member(id) !== undefined,
+    );
     const confState = readConfState(database);
     await snapshotter.save(new Snapshot(index, term, confState, data));
     const state = new HardState(hardState.term, hardState.vote, Math.max(hardState.commit, index));

@@ -55,11 +55,13 @@ export function writeConfState(backend: Pick<Backend, "put">, confState: ConfSta
  * after a restore it is still the old cluster's.
  * @param confState that of the Raft snapshot; empty if there is no snapshot
  * @param entries the entries after the snapshot
+ * @param isMember whether the database has this member. The log also contains additions that were rejected.
  */
 export function completeConfState(
   backend: Pick<Backend, "get" | "put">,
   confState: ConfState,
-  entries: readonly Entry[],
+  entries: readonly Entry[] = [],
+  isMember: (id: MemberId) => boolean = () => true,
 ): void {
   const { index } = readApplied(backend);
   const changed = membersChanged(entries, index);
@@ -74,7 +76,11 @@ export function completeConfState(
   // Raft snapshots of the first releases may name no members.
   const isComparable = confState.voters.length > 0 && !hasJoint;
   const isForeign = isComparable && unchanged(readConfState(backend)) !== unchanged(confState);
-  if (isMissing || isForeign) writeConfState(backend, confStateAfter(confState, changesUpTo(entries, index)));
+  if (!isMissing && !isForeign) return;
+  const changes = changesUpTo(entries, index).filter(
+    ({ type, nodeId }) => type === ConfChangeType.RemoveNode || isMember(nodeId),
+  );
+  writeConfState(backend, confStateAfter(confState, changes));
 }
 
 function confStateAfter({ voters, learners }: ConfState, changes: readonly ConfChange[]): ConfState {
@@ -94,7 +100,8 @@ export function membersChanged(entries: readonly Entry[], upToIndex: number): Me
   return changesUpTo(entries, upToIndex).map(({ nodeId }) => nodeId);
 }
 
-function changesUpTo(entries: readonly Entry[], upToIndex: number): ConfChange[] {
+/** Returns the configuration changes up to an index, including those that were rejected. */
+export function changesUpTo(entries: readonly Entry[], upToIndex: number): ConfChange[] {
   const changes = entries.filter(({ type, index }) => type === EntryType.ConfChange && index <= upToIndex);
   return changes.map(({ data }) => decodeConfChange(data));
 }

@@ -2,7 +2,16 @@
 // applies committed entries to a state machine. Start reading at replica.ts, then driver.ts; ports.ts has the
 // interfaces to other modules.
 
-export { completeConfState, membersChanged, readApplied, readConfState, writeConfState } from "./applied.js";
+export {
+  changesUpTo,
+  completeConfState,
+  membersChanged,
+  readApplied,
+  readConfState,
+  writeAppliedIndex,
+  writeAppliedTerm,
+  writeConfState,
+} from "./applied.js";
 export { installDatabaseSnapshot } from "./database-snapshots.js";
 export type { RaftDriver } from "./driver.js";
 export { REQUEST_TIMEOUT_MS, TICK_MS } from "./limits.js";

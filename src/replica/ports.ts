@@ -11,6 +11,7 @@ import type {
   ParsedRequest,
   RaftMessage,
   RpcError,
+  Snapshot,
   SnapshotTransfer,
 } from "#proto";
 
@@ -30,6 +31,8 @@ export interface StateMachine {
   applyChange(change: ConfChange): { readonly effective: ConfChange; readonly error: RpcError | undefined };
   /** Reloads all state from the database, after a snapshot has replaced it. */
   restore(): void;
+  /** Corrects the reloaded members, if the sender's database may not list those of the snapshot. */
+  completeMembers(snapshot: Snapshot): void;
   /** Returns the data to store in a Raft snapshot. */
   snapshotData(): Uint8Array;
 }

@@ -426,7 +426,8 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     // state must not look for its records in the new database.
     await this.snapshots.installSnapshot(snapshot, () => this.state.restore());
     const { backend } = this.origin;
-    completeConfState(backend, snapshot.confState, []);
+    this.state.completeMembers(snapshot);
+    completeConfState(backend, snapshot.confState);
     this.useConfState(readConfState(backend));
     this.committer.release(snapshot.index, snapshot.term);
     this.proposals.onSnapshotInstalled(snapshot.term);

@@ -81,6 +81,7 @@ class Member {
       apply: (_request: ParsedRequest, entry: Entry) => this.say(`applies ${textOf(entry)}`),
       applyChange: (effective: never) => ({ effective, error: undefined }),
       restore: () => {},
+      completeMembers: () => {},
       snapshotData: () => EMPTY_BYTES,
     };
     const links = {

@@ -10,7 +10,7 @@
 
 import { Auth, type TokenProvider } from "#auth";
 import { type Logger, panic } from "#base";
-import { encodeV2Store, Membership } from "#cluster";
+import { encodeV2Store, Membership, membersOfSnapshot } from "#cluster";
 import { type Environment, featureEnabled, requestTimeoutMs } from "#config";
 import { Lessor, ttlSecondsMin } from "#lease";
 import { Store, txnCost, WatchHub } from "#mvcc";
@@ -28,6 +28,7 @@ import {
   type ParsedRequest,
   type RequestOp,
   type RpcError,
+  type Snapshot,
 } from "#proto";
 import { Alarms } from "./alarms.js";
 import { applyMore, identityOf } from "./apply.js";
@@ -117,6 +118,12 @@ export class State {
       return { effective: change, error: undefined };
     }
     return { effective: new ConfChange(change.id, change.type, NO_MEMBER), error: outcome.error };
+  }
+
+  /** The database of a leader that runs etcd 3.4 may list members of the cluster from which it was restored. */
+  completeMembers(snapshot: Snapshot): void {
+    const list = this.members.mayBeBefore35 ? membersOfSnapshot(snapshot) : undefined;
+    if (list !== undefined) this.members.rebuild(list);
   }
 
   /** Returns the data for a Raft snapshot: the membership, in the format that Go etcd members read. */

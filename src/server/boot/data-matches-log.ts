@@ -17,6 +17,7 @@ import { type DataDir, type StorageBackend, verifyWal, type WalContents, WalSnap
 import { historyOfDatabase } from "../history/record.js";
 import { describeHistory } from "../history/texts.js";
 import { type Named, replacementOf } from "../lost-data.js";
+import { mayBeOf34, termAt } from "./complete-database.js";
 import type { BootContext } from "./open-files.js";
 
 /** The term of a database that has not followed a leader since it was restored. */
@@ -121,16 +122,14 @@ export function checkDataMatchesLog(
     );
   if (applied.index > last)
     refuse(`${database} has applied index ${applied.index}, but ${log} ends at ${last}`);
-  const term =
-    applied.index === first ? (snapshot?.term ?? 0) : contents.entries[applied.index - first - 1].term;
-  // Databases of etcd before 3.5 have no term.
-  if (applied.term !== 0 && applied.term !== term)
+  const known = new Membership(backend);
+  known.restore();
+  const term = termAt(applied.index, snapshot, contents.entries);
+  if (!mayBeOf34(applied.term, known) && applied.term !== term)
     refuse(
       `${database} has applied entry ${applied.index} of term ${applied.term}, but ${log} has it in term ${term}`,
     );
   const named = membersNamed(snapshot, contents, applied.index);
-  const known = new Membership(backend);
-  known.restore();
   if (named.length === 0 || known.list().length === 0) return;
   if (!named.some((id) => known.member(id) !== undefined || known.isRemoved(id)))
     refuse(`${database} and ${log} have no member in common`);

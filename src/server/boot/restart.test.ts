@@ -3,8 +3,9 @@
 
 import { beforeEach, describe, expect, test } from "vitest";
 import { utf8 } from "#base";
+import { Membership } from "#cluster";
 import { ConfState, Snapshot } from "#proto";
-import { writeConfState } from "#replica";
+import { writeAppliedTerm, writeConfState } from "#replica";
 import { BboltBackend, MemoryDisk } from "#storage";
 import { Life } from "../testkit.js";
 
@@ -75,5 +76,49 @@ test("a member that installs a snapshot takes its voters and learners", async ()
   await receiveDatabase(behind, appliedIndex);
   await behind.server.replica.installer.installSnapshot(new Snapshot(appliedIndex, term, withLearner));
   expect(behind.server.replica.confState).toEqual(withLearner);
+  await behind.server.stop();
+});
+
+/** Leaves the database as etcd 3.4 does: with an outdated term, and a member from before a restore. */
+async function storeAs34(): Promise<void> {
+  const backend = await BboltBackend.open({ disk, path: DATABASE, inProcess: true });
+  const membership = new Membership(backend);
+  membership.restore();
+  membership.setVersion("3.4.0");
+  const former = {
+    id: 7n,
+    name: "former",
+    peerUrls: ["http://former:2380"],
+    clientUrls: [],
+    isLearner: false,
+  };
+  membership.rebuild({ members: [...membership.list(), former], removed: [] });
+  writeAppliedTerm(backend, 99);
+  await backend.commit();
+  await backend.close();
+}
+
+test("a member starts on a database that etcd 3.4 has written after it", async () => {
+  await storeAs34();
+  const { server } = await live(disk, 1);
+  expect(server.state.members.list().map(({ id }) => id)).toEqual([server.replica.localId]);
+  await server.stop();
+});
+
+test("a member that receives a snapshot of etcd 3.4 lists only the members of that snapshot", async () => {
+  const behind = await live(disk.clone(), 0);
+  const ahead = await live(disk, 20);
+  await ahead.server.stop();
+  const { localId, appliedIndex, term } = ahead.server.replica;
+  const snapshot = new Snapshot(
+    appliedIndex,
+    term,
+    new ConfState([localId]),
+    ahead.server.state.snapshotData(),
+  );
+  await storeAs34();
+  await receiveDatabase(behind, appliedIndex);
+  await behind.server.replica.installer.installSnapshot(snapshot);
+  expect(behind.server.state.members.list().map(({ id }) => id)).toEqual([localId]);
   await behind.server.stop();
 });

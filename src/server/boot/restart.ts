@@ -3,9 +3,10 @@
 // describe a new cluster are ignored.
 
 import { WireReader } from "#base";
-import { ConfState, Snapshot } from "#proto";
-import { completeConfState, installDatabaseSnapshot, readApplied, readConfState } from "#replica";
+import { Snapshot } from "#proto";
+import { installDatabaseSnapshot, readApplied, readConfState } from "#replica";
 import { validSnapshots, Wal, type WalContents, WalSnapshot } from "#storage";
+import { completeDatabase } from "./complete-database.js";
 import { checkDataMatchesLog, checkHistoryOfLog, checkRestoredLog } from "./data-matches-log.js";
 import type { BootContext, LocalMember } from "./open-files.js";
 import { checkNoV2Keys } from "./v2-data.js";
@@ -52,9 +53,9 @@ export async function restart(parts: BootContext, log: MemberLog): Promise<Local
   await checkHistoryOfLog(parts);
   checkNoV2Keys(parts, log);
   if (snapshot !== undefined) await finishSnapshotInstall(parts, snapshot.index);
-  completeConfState(backend, snapshot?.confState ?? new ConfState(), contents.entries);
   const self = { id: localId, name: config.name, peerUrls: config.initialAdvertisePeerUrls };
   checkDataMatchesLog(backend, snapshot, contents, dataDir, self);
+  completeDatabase(backend, snapshot, contents.entries, config.maxLearners);
   logger.info("restarting local member", {
     "local-member-id": localId,
     "cluster-id": clusterId,
