@@ -186,7 +186,7 @@ export class Caller {
         // The transport reports only that the stream ended, not that the application canceled it.
         if (options.signal?.aborted || this.balancer.isClosed) throw canceled(options.signal);
         const isRejected =
-          this.credentials.isRejection(error.text, options.metadata) || this.isForOthers(error.text, options);
+          this.credentials.isRefusal(error.text, options.metadata) || this.isForOthers(error.text, options);
         if (hasResponded || !isRejected || rejections >= TOKEN_REJECTIONS_MAX) throw error;
       }
     }
@@ -258,7 +258,7 @@ export class Caller {
     const error = errorOf(failure);
     call.last = error;
     call.attempt++;
-    if (call.tokenRejections < TOKEN_REJECTIONS_MAX && this.credentials.isRejection(failure.detail, metadata))
+    if (call.tokenRejections < TOKEN_REJECTIONS_MAX && this.credentials.isRefusal(failure.detail, metadata))
       call.tokenRejections++;
     else if (call.attempt >= this.config.maxUnaryRetries) throw error;
     else if (!mayRepeat(failure, call) && !this.isForOthers(failure.detail, call)) throw error;

@@ -62,7 +62,7 @@ export class Credentials {
    * @param detail the server's error message
    * @param metadata what the failed call was sent with; by default, the metadata of the latest token
    */
-  isRejection(detail: string, metadata?: CallMetadata): boolean {
+  isRefusal(detail: string, metadata?: CallMetadata): boolean {
     if (detail === ErrAuthOldRevision.message && this.config.token === undefined && !this.canLogIn)
       return true;
     if (!this.canLogIn) return false;

@@ -190,7 +190,7 @@ export class LeaseKeeper implements StreamObserver {
 
   onEnd(failure: CallFailure | undefined): void {
     this.lastError = failure === undefined ? undefined : errorOf(failure);
-    if (failure !== undefined) this.caller.credentials.isRejection(failure.detail);
+    if (failure !== undefined) this.caller.credentials.isRefusal(failure.detail);
     this.retryAt = performance.now() + TICK_MS;
     this.postponePending();
     this.disconnect();

@@ -325,7 +325,7 @@ export class WatchStream implements StreamObserver {
     if (this.rejections >= REJECTIONS_MAX) return false;
     const { caller } = this;
     const reason = plainReason(text);
-    if (!caller.isForOthers(reason) && !caller.credentials.isRejection(reason)) return false;
+    if (!caller.isForOthers(reason) && !caller.credentials.isRefusal(reason)) return false;
     this.rejections++;
     return true;
   }
