@@ -6,6 +6,7 @@ import fs, {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
@@ -15,7 +16,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { SILENT, utf8 } from "#base";
 import { DataReserve } from "#storage";
 import { ManualClock } from "#testing";
-import { CHECK_MS, openAuditOutput } from "./audit-output.js";
+import { CHECK_MS, linkedStream, openAuditOutput } from "./audit-output.js";
 import { parseRotation } from "./log-file.js";
 
 let directory: string;
@@ -93,4 +94,14 @@ test.runIf(existsSync("/dev/full"))("reports a full disk", async () => {
   const output = await openAuditOutput("/dev/full", SILENT);
   expect(await output.write(utf8("a\n"))).toMatchObject({ bytes: 0, error: { code: "ENOSPC" } });
   await output.close();
+});
+
+test.runIf(process.platform === "linux")("a symlink to a standard stream counts as that stream", async () => {
+  const [toStream, toFile] = [join(directory, "stream"), join(directory, "file")];
+  symlinkSync("/dev/stderr", toStream);
+  symlinkSync(path, toFile);
+  expect(await linkedStream(toFile)).toBeUndefined();
+  writeFileSync(path, "");
+  const found = await Promise.all([toStream, "/dev/stdout", toFile, path].map(linkedStream));
+  expect(found).toEqual([2, expect.any(Number), undefined, undefined]);
 });

@@ -2,7 +2,8 @@
 // outputs, they report how much they have written, so that the caller can retry the rest, and a running member
 // never opens or closes a file on the main thread.
 
-import { writeSync } from "node:fs";
+import { fstatSync, writeSync } from "node:fs";
+import { lstat, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { BACKGROUND_CLOCK, type Clock, errorText, type Logger, type Timer, WorkQueue } from "#base";
 import { ConfigError } from "#config";
@@ -43,7 +44,7 @@ export async function openAuditOutput(
   logger: Logger,
   options: AuditFileOptions = {},
 ): Promise<ReopenableOutput> {
-  const fd = AUDIT_STREAMS.get(path);
+  const fd = AUDIT_STREAMS.get(path) ?? (await linkedStream(path));
   if (fd !== undefined) return streamOutput(fd);
   const file = new AuditFile(resolve(path), logger, options);
   try {
@@ -55,6 +56,20 @@ export async function openAuditOutput(
     );
   }
   return file;
+}
+
+/**
+ * Returns the stream to which a symlink such as /dev/stdout leads. It must not be opened again: that fails for
+ * the socket of systemd's journal, and in a file the ordinary log would overwrite the appended lines.
+ */
+export async function linkedStream(path: string): Promise<1 | 2 | undefined> {
+  // Opening the path reports whatever is wrong with it.
+  const [link, target] = await Promise.all([lstat(path), stat(path)]).catch(() => []);
+  if (link?.isSymbolicLink() !== true) return undefined;
+  return ([2, 1] as const).find((fd) => {
+    const { dev, ino } = fstatSync(fd);
+    return dev === target?.dev && ino === target.ino;
+  });
 }
 
 function streamOutput(fd: 1 | 2): ReopenableOutput {

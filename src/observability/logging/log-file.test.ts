@@ -20,7 +20,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { defaultConfig } from "#config";
 import { checkConfig, Etcd } from "#embed";
 import { until } from "#testing";
-import { LogFile, parseRotation } from "./log-file.js";
+import { LogFile, logFiles, parseRotation } from "./log-file.js";
 
 let folder: string;
 let path: string;
@@ -129,6 +129,15 @@ test.runIf(existsSync("/proc/self"))("a rotating log fails if its directory cann
 test("the keys of a rotation configuration are case-insensitive", () => {
   const { maxBytes, maxBackups, maxAgeMs } = parseRotation('{"MaxSize": 5, "maxBackups": 3, "maxage": null}');
   expect([maxBytes, maxBackups, maxAgeMs]).toEqual([5 * 1024 * 1024, 3, 0]);
+});
+
+test("a negative maxsize means no limit, and not a rotation at every line", () => {
+  expect(parseRotation('{"maxsize": -1}').maxBytes).toBe(Number.POSITIVE_INFINITY);
+});
+
+test("a log file may be given as a URL", () => {
+  const outputs = ["stderr", "file:///var/a%20b.log", "file://localhost/c.log", "d%20.log"];
+  expect(logFiles(outputs)).toEqual(["/var/a b.log", "/c.log", "d%20.log"]);
 });
 
 describe("an invalid rotation configuration is rejected", () => {

@@ -1,6 +1,7 @@
 // A file of the ordinary log, and the settings of its rotation. A line that cannot be written is dropped with a
 // process warning, because a full log disk must not stop a member.
 
+import { unescape as percentDecoded } from "node:querystring";
 import { errorText } from "#base";
 import { ConfigError, orConfigError } from "#config";
 import { runAsync, runSync, type Steps } from "./file-steps.js";
@@ -106,8 +107,9 @@ export function parseRotation(json: string): Rotation {
       );
   }
   const number = (name: string): number => Number(given[name] ?? 0);
+  const megabytes = number("maxsize") || SIZE_MB_DEFAULT;
   return {
-    maxBytes: (number("maxsize") || SIZE_MB_DEFAULT) * MEGABYTE,
+    maxBytes: megabytes < 0 ? Number.POSITIVE_INFINITY : megabytes * MEGABYTE,
     maxAgeMs: number("maxage") * DAY_MS,
     maxBackups: number("maxbackups"),
     isLocalTime: given.localtime === true,
@@ -119,9 +121,15 @@ export function parseRotation(json: string): Rotation {
 export const JOURNAL = "systemd/journal";
 const STREAMS = ["default", "stderr", "stdout", JOURNAL];
 
-/** Returns the outputs that are files. */
+/** Returns the paths of the outputs that are files. */
 export function logFiles(logOutputs: readonly string[]): readonly string[] {
-  return logOutputs.filter((output) => !STREAMS.includes(output));
+  return logOutputs.filter((output) => !STREAMS.includes(output)).map(logPath);
+}
+
+/** As in etcd, a file may be given as a `file://` URL. */
+export function logPath(output: string): string {
+  const path = /^file:\/\/(?:localhost)?(\/.*)$/.exec(output)?.[1];
+  return path === undefined ? output : percentDecoded(path);
 }
 
 /** @throws ConfigError unless exactly one output is a file, which rotation requires */

@@ -13,7 +13,7 @@ import { readFileSync } from "node:fs";
 import { errorStack, errorText, type Logger, type LogLevel, printable } from "#base";
 import type { EtcdConfig, LogFormat } from "#config";
 import { type AsyncLogSink, BackgroundSink } from "./background-sink.js";
-import { JOURNAL, LogFile, type LogSink, parseRotation } from "./log-file.js";
+import { JOURNAL, LogFile, type LogSink, logPath, parseRotation } from "./log-file.js";
 import type { Rotation } from "./rotated-files.js";
 import { StandardOutput } from "./standard-output.js";
 
@@ -121,7 +121,9 @@ export function createLogger(
   onReaderGone?: () => void,
 ): ZapShapedLogger {
   const paths = new Set(
-    config.logOutputs.map((output) => (output === "default" || output === JOURNAL ? "stderr" : output)),
+    config.logOutputs.map((output) =>
+      output === "default" || output === JOURNAL ? "stderr" : logPath(output),
+    ),
   );
   const rotation = config.enableLogRotation ? parseRotation(config.logRotation ?? "{}") : undefined;
   const sinks = [...paths].map((path) => openOutput(path, rotation, onReaderGone));
