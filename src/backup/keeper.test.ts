@@ -304,6 +304,7 @@ test("a backup that cannot be deleted keeps its archive, and does not hold up th
   await member.run(8);
   expect(world.backups).toHaveLength(3);
   expect(world.spans()).toMatchObject([{ fromMs, toMs: world.nowMs - INTERVAL_MS }]);
+  expect([...world.files.keys()].filter((name) => name.endsWith(".ref"))).toHaveLength(3);
 });
 
 test("credentials that do not cover the labels still save and delete backups", async () => {

@@ -126,19 +126,24 @@ export class Keeper {
     const deleteAll = async (paths: readonly string[]): Promise<void> => {
       for (const path of paths) await store.delete(path);
     };
-    let [deleted, failed] = [0, 0];
+    const deleted: string[] = [];
+    let failed = 0;
     await this.tryToDelete(async () => {
       const { backups, cuts, labels } = this.planFor(await this.listAll());
       for (const paths of backups) {
-        if (await this.tryToDelete(() => deleteAll(paths))) deleted++;
+        if (await this.tryToDelete(() => deleteAll(paths))) deleted.push(stemOf(paths[0]));
         else if (++failed === FAILED_DELETIONS_MAX) break;
       }
-      if (failed > 0) return;
+      if (failed > 0) {
+        // The archive stays, but a base without its backup would make the location fail verification.
+        const bases = cuts.flatMap((cut) => cut.bases);
+        return deleteAll(bases.filter((path) => deleted.some((stem) => path.includes(stem))));
+      }
       for (const cut of cuts) await this.cut(cut);
       await deleteAll(labels);
-      if (deleted > 0) this.warned.delete(NOT_DELETED);
+      if (deleted.length > 0) this.warned.delete(NOT_DELETED);
     });
-    return deleted;
+    return deleted.length;
   }
 
   private async listAll(): Promise<Holdings> {

@@ -4,7 +4,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { Stats } from "node:fs";
-import { type FileHandle, mkdir, open, readdir, rm, rmdir, stat } from "node:fs/promises";
+import { type FileHandle, mkdir, open, readdir, rmdir, stat, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Clock, type Disk, errorCode, errorText, NODE_CLOCK, systemReason } from "#base";
 import { type DataReserve, NodeDisk } from "#storage";
@@ -117,7 +117,7 @@ export class DirectoryStore implements BackupStore {
   }
 
   async delete(name: string): Promise<void> {
-    await this.calls.run(() => rm(this.localPath(name), { force: true }));
+    await this.unlink(name);
     for (const directory of parentsOf(name).reverse()) if (!(await this.removeIfEmpty(directory))) return;
   }
 
@@ -146,6 +146,11 @@ export class DirectoryStore implements BackupStore {
     return this.calls.run(() => unless(["ENOENT"], stat(this.localPath(name))));
   }
 
+  /** Node's `rm` would report EPERM as "not a directory". */
+  private unlink(name: string): Promise<void> {
+    return this.calls.run(() => unless(["ENOENT"], unlink(this.localPath(name))));
+  }
+
   /** The parent is fsynced even if the directory exists, because its creator may have crashed before that. */
   private makeDirectory(name: string): Promise<void> {
     const path = this.localPath(name);
@@ -163,7 +168,7 @@ export class DirectoryStore implements BackupStore {
     for (const name of names.map((last) => `${directory}/${last}`)) {
       const found = await this.stat(name);
       if (found !== undefined && this.deadlines.clock.wallTime() - found.mtimeMs < ABANDONED_MS) return false;
-      await this.calls.run(() => rm(this.localPath(name), { force: true }));
+      await this.unlink(name);
     }
     // Another member may have removed the directory or added a file, and it may be a mount point or a symlink.
     const expected = ["ENOENT", "ENOTEMPTY", "EEXIST", "EBUSY", "ENOTDIR"];
