@@ -258,6 +258,7 @@ export class Backups {
           this.soonMs = RETRY_MS + (random() % RETRY_MS);
         return;
       }
+      await this.checkListed(name);
       deleted += await this.keeper.prune();
       await this.survey();
       this.logger.info("saved a backup", { ...where, name, size: this.figures.newestBytes, deleted });
@@ -339,6 +340,15 @@ export class Backups {
     } finally {
       await view.close();
     }
+  }
+
+  /** A server may store an upload under another key. Neither a restore nor retention would find it then. */
+  private async checkListed(name: string): Promise<void> {
+    if (!(this.destination instanceof BackupBucket)) return;
+    if ((await this.destination.store.list("", name)).some((entry) => entry.name === name)) return;
+    throw new Error(
+      `the server accepted ${name}, but does not list it; some servers do that if the prefix contains // or ./`,
+    );
   }
 
   /**

@@ -5,6 +5,7 @@
 // configuration may have caused, the SDK's client is replaced by one that reads the files again.
 
 import { readFile } from "node:fs/promises";
+import { STATUS_CODES } from "node:http";
 import { createRequire } from "node:module";
 import { type Clock, errorCode, errorText } from "#base";
 import { SILENCE_MS } from "./deadlines.js";
@@ -16,6 +17,12 @@ export const RELOAD_MS = 5000;
 
 /** The statuses with which servers reject a key. An expired token gets 400. */
 const REJECTIONS = [400, 401, 403];
+
+/** Amazon's status for a request to another region than the bucket's. */
+const MOVED = 301;
+
+/** The SDK's messages for a response that is empty or is not XML. */
+const NO_S3_ERROR = /^UnknownError$|Deserialization error/;
 
 /** The codes of OpenSSL's errors for a certificate whose CA is not trusted. */
 const UNKNOWN_CA = /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/;
@@ -118,7 +125,7 @@ export class ReloadingClient implements S3Client {
   }
 
   private explained(error: unknown): unknown {
-    if (!UNKNOWN_CA.test(errorCode(error) ?? "")) return error;
+    if (!UNKNOWN_CA.test(errorCode(error) ?? "")) return withResponse(error);
     const remedy =
       this.bundleError === undefined
         ? "set AWS_CA_BUNDLE to a PEM file with its CA"
@@ -127,6 +134,21 @@ export class ReloadingClient implements S3Client {
       cause: error,
     });
   }
+}
+
+/** Replaces the SDK's message where it omits what the response says. The error keeps its name and status. */
+function withResponse(error: unknown): unknown {
+  const status = statusOf(error);
+  if (status === undefined || !(error instanceof Error)) return error;
+  const { $response } = error as { $response?: { headers?: Settings } };
+  const region = $response?.headers?.["x-amz-bucket-region"];
+  if (status === MOVED && region !== undefined)
+    error.message = `the bucket is in the region ${region}: set AWS_REGION to that`;
+  else if (NO_S3_ERROR.test(error.message))
+    error.message =
+      `the response is HTTP ${status} ${STATUS_CODES[status] ?? "with an unknown meaning"}, and not in S3's format: ` +
+      "check AWS_ENDPOINT_URL, and any gateway in front of the server";
+  return error;
 }
 
 /** Returns the HTTP status of a failed request, or undefined if there was no response. */

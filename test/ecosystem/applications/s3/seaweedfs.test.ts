@@ -163,6 +163,22 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     expect(await store.write("rotated", SMALL)).toBe(7);
   });
 
+  test.each([
+    [200, "<html><body>Sign in</body></html>", "is not an S3 listing"],
+    [200, "", "is not an S3 listing"],
+    [413, "<html><body>Too large<hr></body></html>", "HTTP 413 Payload Too Large"],
+    [405, "", "HTTP 405 Method Not Allowed"],
+    [301, "<Error><Code>PermanentRedirect</Code></Error>", "the bucket is in the region eu-west-1"],
+  ])("the response %d %j is reported with its cause", async (status, body, message) => {
+    const other = createServer((_, response) => {
+      response.writeHead(status, { "x-amz-bucket-region": "eu-west-1" }).end(body);
+    });
+    await once(other.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void other.close());
+    vi.stubEnv("AWS_ENDPOINT_URL", `http://127.0.0.1:${(other.address() as AddressInfo).port}`);
+    await expect(open().list("")).rejects.toThrow(message);
+  });
+
   test("empty variables count as unset", async () => {
     const names =
       "REGION DEFAULT_REGION ENDPOINT_URL_S3 PROFILE ACCESS_KEY_ID SECRET_ACCESS_KEY SESSION_TOKEN ROLE_ARN " +
