@@ -333,6 +333,17 @@ describe("tokens", () => {
     return { cluster, client, logins: () => logins };
   }
 
+  test("logs in again when etcd 3.5 rejects the token of a maintenance call", async () => {
+    const { cluster, client, logins } = guarded(() => "t2");
+    const { handler } = cluster;
+    cluster.handler = (port, path, call, ...rest) =>
+      call.metadata["token"] === "t1"
+        ? new CallFailure(StatusCode.Unknown, "auth: invalid auth token")
+        : handler(port, path, call, ...rest);
+    await client.maintenance.defragment();
+    expect(logins()).toBe(2);
+  });
+
   test("logs in once for all calls, and again when the token is rejected, writes included", async () => {
     let accepted = "t1";
     const { client, logins } = guarded(() => accepted);

@@ -123,6 +123,8 @@ const REJECTIONS: ReadonlySet<string> = new Set([
   ErrInvalidAuthToken.message,
   ErrAuthOldRevision.message,
   ErrUserEmpty.message,
+  // The Maintenance service of etcd 3.5 returns its internal error.
+  "auth: invalid auth token",
 ]);
 
 function metadataWith(token: string | undefined): CallMetadata {
