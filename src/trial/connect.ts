@@ -1,8 +1,9 @@
 // Finds the endpoint of the member that owns a WAL, and checks that a trial can follow that member.
 
 import { type Disk, errorText } from "#base";
-import type { CallOptions, Client, StatusResponse } from "#client";
+import { type CallOptions, type Client, EtcdError, type StatusResponse } from "#client";
 import { hexId, parseVersion } from "#cluster";
+import { clientspb, StatusCode } from "#proto";
 import { ownerOf } from "#server";
 import { metadataOfWal, WalError } from "#storage";
 import { isOwner, liveMember, type Owner } from "./live-member.js";
@@ -32,7 +33,10 @@ export async function connectTo({
     try {
       client = await open(endpoint);
       const status = await client.maintenance.status(options);
-      if (isOwner(status, owner)) return liveMember(client, checked(status, owner), options);
+      if (isOwner(status, owner)) {
+        await rejectOurs(client, options);
+        return liveMember(client, checked(status, owner), options);
+      }
       others.push(`${endpoint} is ${nameOf(status.header.memberId, status.header.clusterId)}`);
     } catch (error) {
       if (error instanceof TrialError) throw error;
@@ -53,6 +57,19 @@ async function ownerOfWal(disk: Disk, directory: string): Promise<Owner> {
   if (metadata !== undefined) return ownerOf(metadata);
   throw new TrialError(
     `${directory} has no WAL. Run the trial on the member's machine, with its --data-dir and, if it has one, its --wal-dir`,
+  );
+}
+
+/** etcd-ts reports the version of etcd that it replaces, so it is recognized by a method that only it has. */
+async function rejectOurs(client: Client, options: CallOptions): Promise<void> {
+  try {
+    await client.call(clientspb.Clients.method.top, { limit: 1 }, options);
+  } catch (error) {
+    if (error instanceof EtcdError && error.code === StatusCode.Unimplemented) return;
+    throw error;
+  }
+  throw new TrialError(
+    "the member already runs etcd-ts, which a trial would only compare with itself. Choose a member that runs the Go etcd",
   );
 }
 

@@ -291,9 +291,11 @@ function warnings(values: FlagValues, config: EtcdConfig): Notice[] {
 
 /** The lists are not joined, because units and charts override a flag by repeating it, as etcd allows. */
 function repetitionWarning(flag: string): Notice {
-  return warning(`--${flag} is given more than once, and its earlier values are ignored`, {
-    remedy: "to use all of them, give the flag once, with commas between the values",
-  });
+  // A `remedy` field would make this an obstacle to a takeover.
+  return warning(
+    `--${flag} is given more than once, and its earlier values are ignored. To use all of them, give it once, with commas between the values`,
+    {},
+  );
 }
 
 function fileNotice(path: string): Notice {

@@ -4,8 +4,11 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { getPriority } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { op } from "#client";
+import { Etcd } from "#embed";
+import { NodeDisk } from "#storage";
+import { connectTo } from "#trial";
 import { DIST, patched } from "../../../src/sim/bugs/build.js";
 import { runOurs } from "../../e2e/cli/in-process.js";
 import { BUGS } from "../../e2e/trial/bugs.js";
@@ -176,6 +179,20 @@ describe.runIf(have("reference"))("etcdctl trial", () => {
     },
   );
 
+  test("reports flags for client certificates that etcd ignores, but no repeated list flag", async () => {
+    const repeated = ["--host-whitelist=a", "--host-whitelist=*"];
+    const { cluster } = await startCluster(1, [
+      ...FAST_START,
+      ...repeated,
+      "--auto-tls",
+      "--client-cert-auth",
+    ]);
+    const trial = new TrialProcess(cluster.members[0], { flags: ["--for=1ms"] });
+    expect((await trial.report()).findings).toEqual([
+      { isObstacle: true, description: expect.stringContaining("ignores --client-cert-auth") },
+    ]);
+  });
+
   test("names the requests that older versions of etcd apply differently", async () => {
     const flags = [...FAST_START, "--bcrypt-cost=4", "--strict-reconfig-check=false"];
     const { cluster, connect } = await startCluster(1, flags);
@@ -245,4 +262,22 @@ describe.runIf(have("reference"))("etcdctl trial", () => {
       expect(outcome).toMatchObject({ code, stderr: expect.stringContaining(message) });
     }
   });
+});
+
+test("a trial beside a member of etcd-ts is rejected", async () => {
+  const dataDir = temporaryDirectory();
+  const member = await Etcd.start({
+    dataDir,
+    listenClientUrls: ["http://127.0.0.1:0"],
+    listenPeerUrls: [`http://127.0.0.1:${await freePort()}`],
+  });
+  onTestFinished(() => member.stop());
+  const connecting = connectTo({
+    disk: new NodeDisk(),
+    walDirectory: join(dataDir, "member", "wal"),
+    endpoints: ["in-process"],
+    options: {},
+    open: async () => member.client(),
+  });
+  await expect(connecting).rejects.toThrow("already runs etcd-ts");
 });

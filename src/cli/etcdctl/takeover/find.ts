@@ -57,7 +57,9 @@ function ofProcess(machine: Machine, pid: number, service: Found | undefined): F
   const account = accountIn(read("status"));
   if (account === undefined) return undefined;
   const variables = read("environ").split("\0");
-  const env = variables.filter((text) => /^ETCD_\w+=/.test(text)).map((text) => text.split(/=(.*)/s, 2));
+  const env = variables
+    .filter((text) => /^(?:ETCD_\w+|JOURNAL_STREAM)=/.test(text))
+    .map((text) => text.split(/=(.*)/s, 2));
   const cgroup = read("cgroup");
   const container = CONTAINER.exec(cgroup)?.slice(1).find(Boolean);
   // Users can name their own units and cgroups as they like.

@@ -13,6 +13,8 @@ export interface Member {
   readonly cluster?: { readonly version: string; readonly names: readonly string[] };
   /** The problems that etcd-ts finds with the member's flags, variables and data. */
   readonly refused: readonly string[];
+  /** Whether its flags ask for client certificates in a way that only etcd-ts enforces. */
+  readonly ignoresClientCertAuth?: boolean;
 }
 
 const UNKNOWN_VERSION =

@@ -16,6 +16,8 @@ import { type Member, obstaclesOf, reportOf } from "./report.js";
 const CONFIG_BYTES_MAX = 1 << 20;
 const UNREADABLE = "the data cannot be read";
 const READ_ATTEMPTS = 3;
+const IGNORED_CERT_AUTH =
+  "with --auto-tls, etcd ignores --client-cert-auth and --trusted-ca-file, but etcd-ts rejects clients without a certificate: remove both flags";
 
 export async function printTakeover(context: Context): Promise<void> {
   const found = findEtcd();
@@ -45,7 +47,7 @@ export async function obstaclesOfRunning(
     // A read can collide with a write or a purge of the WAL.
     for (let i = 1; i < READ_ATTEMPTS && member.refused.some((text) => text.startsWith(UNREADABLE)); i++)
       member = await memberOf(etcd, isDataDir);
-    return obstaclesOf(etcd, member);
+    return [...obstaclesOf(etcd, member), ...(member.ignoresClientCertAuth ? [IGNORED_CERT_AUTH] : [])];
   }
   return undefined;
 }
@@ -63,7 +65,9 @@ async function memberOf(etcd: Found, isWanted = (_dataDir: string): boolean => t
   const { parseArguments } = await import("../../etcd/arguments.js");
   const { dataDirOf } = await import("#embed");
   const { membersOf, v2KeysObstacle } = await import("#offline");
-  const parsed = parseArguments(etcd.args, etcd.env, "", (path) => readConfigFile(etcd, path));
+  // systemd sets this variable when it starts a unit.
+  const env = etcd.pid === undefined ? { JOURNAL_STREAM: "", ...etcd.env } : etcd.env;
+  const parsed = parseArguments(etcd.args, env, "", (path) => readConfigFile(etcd, path));
   if (parsed.kind === "print") return { dataDir: "", refused: [parsed.stderr.split("\n", 1)[0]] };
   const rejected = parsed.notices.flatMap(({ level, message, fields }) => {
     const { remedy = level === "fatal" ? message : undefined, flag, key } = fields;
@@ -85,7 +89,9 @@ async function memberOf(etcd: Found, isWanted = (_dataDir: string): boolean => t
       const obstacle = await v2KeysObstacle(pathOf(etcd, dataDir), walDir, version);
       if (obstacle !== undefined) rejected.push(obstacle);
     }
-    return { dataDir, cluster, refused: rejected };
+    const { autoTls, certFile, clientCertAuth, trustedCaFile } = config.clientTls;
+    const ignoresClientCertAuth = autoTls && certFile === "" && (clientCertAuth || trustedCaFile !== "");
+    return { dataDir, cluster, refused: rejected, ignoresClientCertAuth };
   } catch (error) {
     return { dataDir, refused: [...rejected, `${UNREADABLE}: ${errorText(error)}`] };
   } finally {
