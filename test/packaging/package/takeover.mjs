@@ -234,8 +234,10 @@ async function checkThreeMembers() {
     "members of etcd 3.4 are replaced one after the other",
     running.every(({ member }) => member.exitCode === null),
   );
-  // The leader raises the version once it has heard from all.
-  while ((await (await fetch(`${urls[0]}/version`)).json()).etcdcluster.startsWith("3.4")) await pause(100);
+  // The leader raises the version once it has heard from all. A member that stops before it has applied that
+  // entry cannot be migrated.
+  for (const url of urls.slice(0, 3))
+    while (!(await (await fetch(`${url}/version`)).json()).etcdcluster.startsWith("3.7")) await pause(100);
   for (const member of running) await stop(member);
   const migrate = (i, ...more) =>
     inRoot("etcdutl", "migrate", "--data-dir", folder(i), "--target-version", "3.4", ...more);
