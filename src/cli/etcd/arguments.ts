@@ -294,7 +294,6 @@ function repetitionWarning(flag: string): Notice {
   // A `remedy` field would make this an obstacle to a takeover.
   return warning(
     `--${flag} is given more than once, and its earlier values are ignored. To use all of them, give it once, with commas between the values`,
-    {},
   );
 }
 

@@ -12,7 +12,7 @@ export interface Member {
   /** Undefined while the member runs, or without data. */
   readonly cluster?: { readonly version: string; readonly names: readonly string[] };
   /** The problems that etcd-ts finds with the member's flags, variables and data. */
-  readonly refused: readonly string[];
+  readonly rejected: readonly string[];
   /** Whether its flags ask for client certificates in a way that only etcd-ts enforces. */
   readonly ignoresClientCertAuth?: boolean;
 }
@@ -70,9 +70,9 @@ function variables({ env }: Found): string[] {
 
 export function obstaclesOf(
   { version, acceptsNotification, isWrapped, program }: Found,
-  { refused }: Member,
+  { rejected }: Member,
 ): string[] {
-  const obstacles = [...refused];
+  const obstacles = [...rejected];
   if (isWrapped)
     obstacles.push(`the unit starts ${program}, which hides the flags of etcd: start it, and run this again`);
   const patch = /^etcd 3\.5\.(\d+)/.exec(version)?.[1];

@@ -113,7 +113,7 @@ test.each(["/opt/start-etcd.sh", '/bin/sh -c "cd /opt && etcd"', '/bin/sh -c "et
   "the flags behind %s are not guessed",
   (command) => {
     const [found] = findEtcd(machine({ [ETC]: `[Service]\nExecStart=${command}` }));
-    expect(reportOf(found, { dataDir: "", refused: [] })).toEqual({
+    expect(reportOf(found, { dataDir: "", rejected: [] })).toEqual({
       hasObstacles: true,
       text: expect.stringContaining("hides the flags of etcd"),
     });
@@ -173,7 +173,7 @@ test("the report names what must be done first, and the steps", () => {
   expect(started.acceptsNotification).toBe(false);
   const found = { ...started, unit: "etcd.service", version: "etcd 3.5.9" };
   const cluster = { version: "3.5.0", names: ["host1"] };
-  const member = { dataDir: "/var/lib/etcd/default", cluster, refused: ["--enable-v2: leave it out"] };
+  const member = { dataDir: "/var/lib/etcd/default", cluster, rejected: ["--enable-v2: leave it out"] };
   const report = reportOf(found, member);
   expect(report.hasObstacles).toBe(true);
   expect(report.text).toMatchInlineSnapshot(`
@@ -192,7 +192,7 @@ test("the report names what must be done first, and the steps", () => {
     "
   `);
   expect(
-    reportOf({ ...found, version: "etcd 3.4.23", acceptsNotification: true }, { ...member, refused: [] })
+    reportOf({ ...found, version: "etcd 3.4.23", acceptsNotification: true }, { ...member, rejected: [] })
       .hasObstacles,
   ).toBe(false);
 });

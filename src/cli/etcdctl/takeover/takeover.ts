@@ -43,9 +43,9 @@ export async function obstaclesOfRunning(
 ): Promise<string[] | undefined> {
   for (const etcd of findEtcd().filter(({ pid }) => pid !== undefined)) {
     let member = await memberOf(etcd, isDataDir);
-    if (member.dataDir === "" && !(member.refused.length > 0 && openFiles(etcd).some(isDatabase))) continue;
+    if (member.dataDir === "" && !(member.rejected.length > 0 && openFiles(etcd).some(isDatabase))) continue;
     // A read can collide with a write or a purge of the WAL.
-    for (let i = 1; i < READ_ATTEMPTS && member.refused.some((text) => text.startsWith(UNREADABLE)); i++)
+    for (let i = 1; i < READ_ATTEMPTS && member.rejected.some((text) => text.startsWith(UNREADABLE)); i++)
       member = await memberOf(etcd, isDataDir);
     return [...obstaclesOf(etcd, member), ...(member.ignoresClientCertAuth ? [IGNORED_CERT_AUTH] : [])];
   }
@@ -61,23 +61,23 @@ function openFiles({ pid }: Found): string[] {
  * @param isWanted another data directory is treated as unknown
  */
 async function memberOf(etcd: Found, isWanted = (_dataDir: string): boolean => true): Promise<Member> {
-  if (etcd.isWrapped) return { dataDir: "", refused: [] };
+  if (etcd.isWrapped) return { dataDir: "", rejected: [] };
   const { parseArguments } = await import("../../etcd/arguments.js");
   const { dataDirOf } = await import("#embed");
   const { membersOf, v2KeysObstacle } = await import("#offline");
   // systemd sets this variable when it starts a unit.
   const env = etcd.pid === undefined ? { JOURNAL_STREAM: "", ...etcd.env } : etcd.env;
   const parsed = parseArguments(etcd.args, env, "", (path) => readConfigFile(etcd, path));
-  if (parsed.kind === "print") return { dataDir: "", refused: [parsed.stderr.split("\n", 1)[0]] };
+  if (parsed.kind === "print") return { dataDir: "", rejected: [parsed.stderr.split("\n", 1)[0]] };
   const rejected = parsed.notices.flatMap(({ level, message, fields }) => {
     const { remedy = level === "fatal" ? message : undefined, flag, key } = fields;
     return remedy === undefined ? [] : [`${fields["environment-variable"] ?? flag ?? key}: ${remedy}`];
   });
   if (parsed.kind === "invalid") rejected.push(parsed.reason);
-  if (parsed.kind !== "config") return { dataDir: "", refused: rejected };
+  if (parsed.kind !== "config") return { dataDir: "", rejected };
   const { config } = parsed;
   const dataDir = resolve(etcd.workingDirectory, dataDirOf(config));
-  if (!isWanted(pathOf(etcd, dataDir))) return { dataDir: "", refused: rejected };
+  if (!isWanted(pathOf(etcd, dataDir))) return { dataDir: "", rejected };
   const walDir = config.walDir === "" ? "" : pathOf(etcd, config.walDir);
   const restore = become(etcd.account);
   try {
@@ -91,9 +91,9 @@ async function memberOf(etcd: Found, isWanted = (_dataDir: string): boolean => t
     }
     const { autoTls, certFile, clientCertAuth, trustedCaFile } = config.clientTls;
     const ignoresClientCertAuth = autoTls && certFile === "" && (clientCertAuth || trustedCaFile !== "");
-    return { dataDir, cluster, refused: rejected, ignoresClientCertAuth };
+    return { dataDir, cluster, rejected, ignoresClientCertAuth };
   } catch (error) {
-    return { dataDir, refused: [...rejected, `${UNREADABLE}: ${errorText(error)}`] };
+    return { dataDir, rejected: [...rejected, `${UNREADABLE}: ${errorText(error)}`] };
   } finally {
     restore();
   }
