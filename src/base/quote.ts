@@ -62,7 +62,7 @@ function hex(code: number, digits: number): string {
   return code.toString(16).padStart(digits, "0");
 }
 
-/** Formats an unsigned 64-bit id in lowercase hexadecimal. */
+/** Formats a 64-bit ID as it appears in keys, URLs and logs: unsigned, lowercase hexadecimal without padding. */
 export function hexId(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }

@@ -21,10 +21,7 @@ export function isStarted(member: Member): boolean {
   return member.name !== "";
 }
 
-/** Formats an ID as it appears in keys, URLs and logs: lowercase hexadecimal without padding. */
-export function hexId(id: MemberId): string {
-  return id.toString(16);
-}
+export { hexId } from "#base";
 
 /** Encodes JSON as Go does, which also escapes <, > and &. */
 export function goJson(value: unknown): string {
