@@ -4,7 +4,8 @@
 //
 // Both branches of each transaction are measured at this member's latest revision, so the result holds
 // whichever branch runs. Only keys that are written between the measurement and the apply can make the
-// response larger. In that case `WriteTxn` stops building the response.
+// response larger. In that case `WriteTxn` stops building the response. That does no harm to a transaction
+// that only reads, so its ranges are not read twice if a sample shows that they are far below the limit.
 
 import { EMPTY_BYTES, WireWriter } from "#base";
 import {
@@ -24,9 +25,13 @@ import { KeyCursor } from "./keys/cursor.js";
 import { PUT_COST, RECORD_COST, UNMEASURED_OPS, VALUE_SORT_COST, type WriteLimits } from "./limits.js";
 import { endOf, RangeReader } from "./range.js";
 import type { StoreState } from "./state.js";
+import { isTxnReadOnly } from "./txn.js";
 
 /** The response is measured in chunks of this size, which reuse one buffer. */
 const SLICE_BYTES = 256 * 1024;
+const SAMPLE_KEYS = 256;
+/** The part of the limit on the response that may be estimated from samples. */
+const ESTIMATED_PART = 1 / 8;
 
 export class WriteSize {
   private readonly cursor: KeyCursor;
@@ -35,6 +40,8 @@ export class WriteSize {
   /** The keys visited so far, weighted by their cost. */
   private keys = 0;
   private puts = 0;
+  /** How many more bytes of the response may be estimated instead of measured. */
+  private estimableBytes = 0;
 
   constructor(
     private readonly state: StoreState,
@@ -57,6 +64,8 @@ export class WriteSize {
     this.keys = 0;
     this.puts = 0;
     if (isSmall(req)) return undefined;
+    const isReadOnly = req instanceof TxnRequest && isTxnReadOnly(req);
+    this.estimableBytes = isReadOnly ? ESTIMATED_PART * this.limits.answerBytes : 0;
     const bytes = req instanceof TxnRequest ? this.txnBytes(req) : this.opBytes(req);
     this.out.resetWithin(SLICE_BYTES);
     if (this.keys > this.limits.keys) return ErrTooManyOps;
@@ -83,11 +92,29 @@ export class WriteSize {
   private opBytes(op: RequestOp): number {
     this.keys++;
     if (op instanceof TxnRequest) return this.txnBytes(op);
-    if (op instanceof RangeRequest) return this.rangeBytes(op);
+    if (op instanceof RangeRequest) return this.isFarBelowLimit(op) ? 0 : this.rangeBytes(op);
     if (op instanceof DeleteRangeRequest) return this.rangeBytes(rangeOf(op.key, op.rangeEnd, op.prevKv));
     if (!(op instanceof PutRequest)) return 0;
     this.puts++;
     return op.prevKv ? this.rangeBytes(rangeOf(op.key, EMPTY_BYTES, true)) : 0;
+  }
+
+  /** Estimates the size of a range that returns all its present keys. If that will do, it counts the keys. */
+  private isFarBelowLimit(req: RangeRequest): boolean {
+    const { out, reader, state } = this;
+    const isPlain =
+      !req.countOnly && req.limit <= 0 && req.revision === 0 && req.sortTarget === SortTarget.Key;
+    if (!isPlain || this.estimableBytes <= 0 || req.rangeEnd.length === 0) return false;
+    out.reset();
+    if (reader.open(req, out, state.currentRevision) !== undefined) return false;
+    const isComplete = reader.step(SAMPLE_KEYS, SLICE_BYTES);
+    reader.close();
+    if (isComplete) return false;
+    const count = this.countKeys(req, RECORD_COST);
+    this.estimableBytes -= (count * out.length) / reader.visited;
+    if (this.estimableBytes < 0) return false;
+    this.keys += count * RECORD_COST;
+    return true;
   }
 
   /** Returns the size of the range's response. It stops counting as soon as a limit is exceeded. */
@@ -111,12 +138,18 @@ export class WriteSize {
   private countCompared(compare: Compare): void {
     const cost = compare.target === CompareTarget.Value ? RECORD_COST : 1;
     this.keys += cost;
-    if (compare.rangeEnd.length === 0) return;
+    if (compare.rangeEnd.length > 0) this.keys += this.countKeys(compare, cost) * cost;
+  }
+
+  /** Stops counting when the keys exceed the limit at this cost for each. */
+  private countKeys({ key, rangeEnd }: Compare | RangeRequest, cost: number): number {
     const { cursor, state } = this;
     cursor.index = state.index;
-    cursor.seek(compare.key, endOf(compare.key, compare.rangeEnd), state.currentRevision, false);
-    for (let keys = cursor.countLeaf(); keys >= 0 && this.keys <= this.limits.keys; keys = cursor.countLeaf())
-      this.keys += keys * cost;
+    cursor.seek(key, endOf(key, rangeEnd), state.currentRevision, false);
+    let count = 0;
+    for (let keys = 0; keys >= 0 && this.keys + count * cost <= this.limits.keys; keys = cursor.countLeaf())
+      count += keys;
+    return count;
   }
 }
 

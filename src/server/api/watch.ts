@@ -170,7 +170,8 @@ class WatchSession implements CallObserver, Task {
   }
 
   step(records: number): boolean {
-    this.hub.syncStep(this.stream, records);
+    // Each slice visits all lagging watchers, so very many of them need longer slices to get anywhere.
+    this.hub.syncStep(this.stream, Math.max(records, this.hub.slowWatchers / 16));
     this.service.pump();
     return !this.isDone;
   }

@@ -1,0 +1,36 @@
+// Tests which transactions are measured by reading all their records.
+
+import { expect, test, vi } from "vitest";
+import { utf8 } from "#base";
+import { PutRequest, RangeRequest, TxnRequest } from "#proto";
+import { RECORD_COST } from "./limits.js";
+import { Store } from "./store.js";
+import { TestBackend } from "./testing/memory-backend.js";
+import { TestLeases } from "./testing/session.js";
+
+const KEYS = 2000;
+const LIST = Object.assign(new RangeRequest(), { key: utf8("k"), rangeEnd: utf8("l") });
+const putOf = (key: string): PutRequest => Object.assign(new PutRequest(), { key: utf8(key) });
+
+test.each([
+  ["a read far below the limits is only sampled", [LIST], 1e6, 1e6, false, undefined],
+  ["a read near the limit is measured", [LIST], 1e6, 1e5, true, undefined],
+  [
+    "many reads that exceed the limit together are rejected",
+    Array(40).fill(LIST),
+    1e7,
+    1e6,
+    true,
+    "MessageTooLarge",
+  ],
+  ["a sampled read of too many keys is rejected", [LIST], KEYS, 1e6, false, "TooManyOps"],
+  ["a write is always measured", [LIST, putOf("x")], 1e6, 1e6, true, undefined],
+])("%s", (_title, success, keys, answerBytes, readsAll, error) => {
+  const backend = new TestBackend();
+  const store = new Store(backend, { leases: new TestLeases(), limits: { keys, answerBytes } });
+  for (let i = 0; i < KEYS; i++) store.applyPut(putOf(`k${i}`), undefined);
+  const reads = vi.spyOn(backend, "readRevision");
+  expect(store.writeRefusal(Object.assign(new TxnRequest(), { success }))?.name).toBe(error);
+  expect(reads.mock.calls.length >= KEYS).toBe(readsAll);
+  if (error === undefined) expect(store.writeCost).toBeGreaterThanOrEqual(KEYS * RECORD_COST);
+});
