@@ -109,6 +109,7 @@ interface CallOwner extends Http2Connection, ConnectionSlot {
   readonly origin: CallOrigin | undefined;
   readonly onPanic: ((panic: Panic) => void) | undefined;
   awaitTurn(): void;
+  onRejected(): void;
   countHead(head: RequestHead, by: 1 | -1): number;
 }
 
@@ -507,7 +508,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
    * lets the client retry a call that has not begun.
    */
   protected override onCrowded(): void {
-    this.owner.group.overloadLog.rejected(this.owner.account, "request memory");
+    this.owner.onRejected();
     if (this.dispatched) return super.onCrowded();
     this.owner.resetStream(this, ErrorCode.RefusedStream);
     this.receiveReset(ErrorCode.RefusedStream, "");

@@ -77,6 +77,8 @@ export class ServerConnection extends Http2Connection {
   readonly inbox = new StreamInbox();
   /** True while the connection waits for a turn of the dispatcher. */
   private awaitsTurn = false;
+  /** True from a rejection until the connection's next turn. */
+  private restsAfterRejection = false;
   /** The last second in which the queue was full, so that the client could not send its messages. */
   private fullAt = 0;
   /** The memory used by the headers of open streams. */
@@ -266,6 +268,20 @@ export class ServerConnection extends Http2Connection {
     return bytes <= 0 || this.partial.admits(0);
   }
 
+  /**
+   * A call was rejected for lack of memory. Its client may send it again at once, and reading that takes time
+   * too, so the connection is not read before its next turn.
+   */
+  onRejected(): void {
+    this.group.overloadLog.rejected(this.account, "request memory");
+    if (this.restsAfterRejection) return;
+    this.restsAfterRejection = true;
+    void this.group.dispatcher.turnFor(this.account, BUDGETS.dispatchQuantumMs).then(() => {
+      this.restsAfterRejection = false;
+      this.touch();
+    });
+  }
+
   override isIdle(streamId: number): boolean {
     return streamId > this.lastStreamId || (streamId & 1) === 0;
   }
@@ -332,7 +348,7 @@ export class ServerConnection extends Http2Connection {
    * is blocked by flow control, the client's WINDOW_UPDATE must still be read.
    */
   protected override get wantsInput(): boolean {
-    if (this.out.blocked || this.inbox.length > 0) return false;
+    if (this.out.blocked || this.inbox.length > 0 || this.restsAfterRejection) return false;
     return !this.queue.isFull || this.sender.queuedBytes > BUDGETS.parkCallsBytes;
   }
 
