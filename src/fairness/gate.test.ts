@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
-import { seeds } from "#testing";
+import { ManualClock, seeds } from "#testing";
 import type { Account } from "./account.js";
 import type { Work } from "./backlog.js";
 import { ALONE_WINDOW_MIN, costOf, PROBE_INTERVAL_MS, WINDOW_MAX, WINDOW_MIN } from "./limits.js";
@@ -141,7 +141,7 @@ function median(values: readonly number[]): number {
  * This model is the worst case for a short pipeline: the disk idles for a whole round trip per window, which
  * costs up to 1 / WINDOW_GAIN, and the probes and the window's growth at the start come on top.
  */
-const SHARED_THROUGHPUT = 0.55;
+const SHARED_THROUGHPUT = 0.5;
 const RUN_MS = 4 * PROBE_INTERVAL_MS;
 
 describe("in front of a log", () => {
@@ -274,6 +274,26 @@ describe("with a full window", () => {
     expect(gate.tryEnter({ client: "light" }, costOf(10))).toBe(true);
     expect(gate.tryEnter({ client: "heavy" }, WINDOW_MAX)).toBe(false);
     expect(gate.tryEnter({ client: "other" }, WINDOW_MAX)).toBe(false);
+  });
+
+  test.each([
+    ["a long transaction is followed by a rest", WINDOW_MAX / 4, 10, false, 30],
+    ["the rest after a very long transaction is limited", WINDOW_MAX / 4, 5000, false, 150],
+    ["a small request that met a pause is followed by no rest", 2 * WINDOW_MIN, 10, false, 0],
+    ["a client alone never rests", WINDOW_MAX / 4, 10, true, 0],
+  ])("%s", (_title, cost, workedMs, isAlone, restMs) => {
+    const { gate, events, work } = blocked(cost);
+    const clock = new ManualClock();
+    gate.company.isAlone = isAlone;
+    gate.enqueue(work("next", cost));
+    gate.restAfter(cost, workedMs, 3, clock);
+    gate.leave(cost);
+    let waitedMs = 0;
+    for (; events.length === 0 && waitedMs < 1000; waitedMs++) {
+      if (waitedMs === 1) expect(gate.tryEnter({ client: "light" }, costOf(10))).toBe(true);
+      clock.advance(1);
+    }
+    expect(waitedMs).toBe(restMs);
   });
 
   test("the backlog enters when it has not moved for the stall time", () => {

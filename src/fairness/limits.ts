@@ -38,15 +38,18 @@ export const WINDOW_MIN = 128 * KIB;
 export const WINDOW_MAX = 64 * MIB;
 /**
  * The window holds this many times what is completed in one unloaded round trip. The fixed part of a round
- * trip (fsync and network) then takes at most a quarter of the time, and a light client waits for less than
+ * trip (fsync and network) then takes at most a third of the time, and a light client waits for less than
  * the whole window.
  */
-export const WINDOW_GAIN = 4;
+export const WINDOW_GAIN = 3;
 /** While there is no light client, the window is this many times larger, and at least ALONE_WINDOW_MIN. */
 export const ALONE_FACTOR = 8;
 export const ALONE_WINDOW_MIN = 8 * MIB;
 /** Light clients may exceed the window by its own size, and by at least this much. */
 export const WINDOW_RESERVE_MIN = MIB;
+/** A request that holds the event loop for this long is followed by a rest, of at most REST_MS_MAX. */
+export const LONG_WORK_MS = 2;
+export const REST_MS_MAX = 150;
 /** A client or connection counts as light if it asks for, or holds, this many times less than the others. */
 export const LIGHT_RATIO = 4;
 export const COMPANY_EPOCH_MS = 1000;

@@ -1,10 +1,19 @@
 // The gate in front of a FIFO pipeline, such as the Raft log. Nothing overtakes a request that is in there,
 // so the limit follows a measured window (window.ts), which keeps the pipeline as short as throughput allows.
 
+import type { Clock } from "#base";
 import type { Account } from "./account.js";
 import { Company } from "./company.js";
 import { Gate } from "./gate.js";
-import { PIPELINE_BACKLOG, WINDOW_MAX, WINDOW_MIN, WINDOW_RESERVE_MIN } from "./limits.js";
+import {
+  COST_PER_CPU_MS,
+  LONG_WORK_MS,
+  PIPELINE_BACKLOG,
+  REST_MS_MAX,
+  WINDOW_MAX,
+  WINDOW_MIN,
+  WINDOW_RESERVE_MIN,
+} from "./limits.js";
 import type { AdaptiveWindow } from "./window.js";
 
 export class PipelineGate extends Gate {
@@ -13,6 +22,7 @@ export class PipelineGate extends Gate {
   private hasMoved = false;
   private progressMs = 0;
   private isPaused = false;
+  private rests = 0;
 
   /** @param stallMs if the backlog does not move for this long, the gate opens: see `open` */
   constructor(
@@ -34,6 +44,23 @@ export class PipelineGate extends Gate {
     this.window.observe(cost, nowMs - enteredMs, this.inFlight, nowMs);
     this.followWindow();
     this.leave(cost);
+  }
+
+  /**
+   * To be called before `succeed` for work that cannot be interrupted. A light call needs several event-loop
+   * iterations, and would wait for one long request in each. So only light clients enter for `factor` times
+   * as long as the work took.
+   */
+  restAfter(cost: number, workedMs: number, factor: number, clock: Pick<Clock, "setTimer">): void {
+    // A cheap request that took long has met a pause of the process.
+    if (workedMs < LONG_WORK_MS || cost < LONG_WORK_MS * COST_PER_CPU_MS) return;
+    if (this.backlog.length === 0 || this.company.isAlone) return;
+    this.rests++;
+    this.followWindow();
+    clock.setTimer(Math.min(factor * workedMs, REST_MS_MAX), () => {
+      this.rests--;
+      this.setPaused(this.isPaused);
+    });
   }
 
   /**
@@ -74,7 +101,7 @@ export class PipelineGate extends Gate {
 
   private followWindow(): void {
     const { limit, size } = this.window;
-    this.limit = this.isPaused ? 0 : limit;
+    this.limit = this.isPaused || this.rests > 0 ? 0 : limit;
     this.reserve = Math.max(size, WINDOW_RESERVE_MIN);
   }
 }

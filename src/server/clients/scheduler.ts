@@ -25,6 +25,13 @@ import { accountOf, sessionOf } from "./session.js";
 
 type Call = Unauthorized<unknown>;
 
+/**
+ * The rest after a long transaction, as a multiple of its duration, which leaves the event loop free for half
+ * of the time. A write also takes as long to be measured as to be applied.
+ */
+const READ_REST = 1;
+const WRITE_REST = 3;
+
 /** Holds the bodies of queued requests. */
 const pages = new BytePages();
 
@@ -156,6 +163,7 @@ class Write extends Waiter implements Work {
     this.waiter.onApplied(outcome);
     const nowMs = scheduler.clock.now();
     call.meter?.onWorked(nowMs - outcome.beganMs);
+    scheduler.writes.restAfter(this.cost - this.bytes, nowMs - outcome.beganMs, WRITE_REST, scheduler.clock);
     scheduler.writes.succeed(this.cost, this.enteredMs, nowMs);
   }
 
@@ -199,6 +207,7 @@ class Read extends ReadWaiter implements Work {
     const nowMs = scheduler.clock.now();
     scheduler.readEndedMs = nowMs;
     this.call.meter?.onWorked(nowMs - beganMs);
+    scheduler.reads.restAfter(this.cost, nowMs - beganMs, READ_REST, scheduler.clock);
     scheduler.reads.succeed(this.cost, this.enteredMs, nowMs);
   }
 
