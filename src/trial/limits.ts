@@ -18,6 +18,8 @@ export const WATCH_WAIT_MS = 15_000;
 export const SNAPSHOT_BACKOFF = { firstMs: 5000, maxMs: 1_800_000 };
 /** The timeout of a hash, which reads the whole database. */
 export const HASH_TIMEOUT_MS = 300_000;
+/** How often the member is asked during a hash whether it is still there. */
+export const HASH_CHECK_MS = 500;
 /** How long a snapshot may deliver nothing. */
 export const SNAPSHOT_SILENCE_MS = 60_000;
 

@@ -5,7 +5,7 @@ import { errorText } from "#base";
 import { type CallOptions, type Client, EtcdError, type StatusResponse } from "#client";
 import { hexId } from "#cluster";
 import { ErrAuthFailed, ErrRoleNotFound, ErrUserNotFound, type RpcError } from "#proto";
-import { HASH_TIMEOUT_MS, SNAPSHOT_SILENCE_MS } from "./limits.js";
+import { HASH_CHECK_MS, HASH_TIMEOUT_MS, SNAPSHOT_SILENCE_MS } from "./limits.js";
 import { type Member, MemberError, type Status, TrialError } from "./ports.js";
 
 export interface Owner {
@@ -39,9 +39,13 @@ export function liveMember(client: Client, owner: Owner, options: CallOptions): 
       (await call(kv.get(key, { ...options, rangeEnd, revision, limit, serializable: true }))).kvs,
     revision: async () => (await call(kv.get(ZERO, { ...options, countOnly: true }))).header.revision,
     async hash() {
+      // The client would otherwise spend the whole timeout waiting for a member that has stopped.
+      const down = new AbortController();
+      const check = (): void => void maintenance.status(options).catch((error: unknown) => down.abort(error));
+      const timer = setInterval(check, HASH_CHECK_MS);
       const { header, hash, compactRevision } = await call(
-        maintenance.hashKV(0, { timeoutMs: HASH_TIMEOUT_MS }),
-      );
+        maintenance.hashKV(0, { timeoutMs: HASH_TIMEOUT_MS, signal: down.signal }),
+      ).finally(() => clearInterval(timer));
       return { hash, revision: header.revision, compactRevision };
     },
     leases: async () => (await call(lease.leases(options))).leases,
