@@ -20,7 +20,7 @@ export async function removePrepared(disk: Disk, directory: string): Promise<voi
   for (const round of [0, 1]) await disk.remove(preparedPath(directory, round));
 }
 
-function preparedPath(directory: string, round: number): string {
+export function preparedPath(directory: string, round: number): string {
   return `${directory}/${round % 2}.tmp`;
 }
 

@@ -5,7 +5,6 @@ import {
   type AsyncFile,
   type Clock,
   type Disk,
-  DiskError,
   type Histogram,
   type Logger,
   type Panic,
@@ -13,18 +12,14 @@ import {
   SILENT,
 } from "#base";
 import { type Entry, HardState } from "#proto";
-import { DataDirError } from "../datadir.js";
 import { makeDurableDirectory, parentOf } from "../disk/directories.js";
 import { listSegments, type SegmentName, segmentName, segmentsFrom } from "./names.js";
-import { removePrepared } from "./next-segment.js";
+import { preparedPath, removePrepared } from "./next-segment.js";
 import { RecordEncoder, WalSnapshot } from "./record.js";
 import { Replay } from "./replay.js";
 import { noSegments, scanSegments, snapshotNotFound } from "./scan.js";
 import { createFilled, openSegment, repairTail } from "./segment-file.js";
 import { WalError } from "./wal-error.js";
-
-/** A preallocated segment, a copy from before a repair, or the copy of the history ID. */
-const LEFTOVER = /^(\d\.tmp|.*\.wal\.broken|history\.json(\.tmp)?)$/;
 
 /** etcd's size of a segment. A segment exceeds it by at most one batch. */
 export const SEGMENT_BYTES = 64_000_000;
@@ -73,8 +68,8 @@ export interface WalStart {
 }
 
 /**
- * Creates a WAL in a temporary directory, and renames it into place once it is durable. A crash therefore
- * leaves either no WAL or a complete one.
+ * Writes the first segment under a temporary name, and renames it once it is durable. A crash therefore leaves
+ * either no WAL or a complete one. Other files in the directory are kept.
  */
 export async function buildFirstSegment(
   disk: Disk,
@@ -85,30 +80,23 @@ export async function buildFirstSegment(
   if ((await listSegments(disk, directory)).length > 0) {
     throw new WalError("exists", "wal: file exists", { file: directory, cause: "there is a log already" });
   }
-  await checkReplaceable(disk, directory);
-  const building = `${directory}.tmp`;
   const sync = options.unsafeNoFsync !== true;
   const name = segmentName(0, 0);
-  await disk.removeTree(building);
-  await makeDurableDirectory(disk, building);
+  const building = preparedPath(directory, 0);
+  await makeDurableDirectory(disk, directory);
+  // The copy of a history ID describes an earlier WAL.
+  await disk.remove(`${directory}/history.json`);
   const fullAt = Math.min(FIRST_SEGMENT_BYTES, options.segmentBytes ?? SEGMENT_BYTES);
-  const built = await createFilled(disk, `${building}/${name}`, fullAt, sync);
+  const built = await createFilled(disk, building, fullAt, sync);
   try {
     const encoder = new RecordEncoder(0);
     encoder.carryCrc();
     encoder.metadata(metadata);
     encoder.snapshot(new WalSnapshot());
     await built.write(0, encoder.out.view());
-    if (sync) {
-      await built.datasync();
-      await disk.syncDirectory(building);
-    }
-    await disk.removeTree(directory).catch((error: unknown) => {
-      const isMounted = error instanceof DiskError && error.code === "EBUSY";
-      throw isMounted ? notReplaceable(directory, "it is a mount point") : error;
-    });
-    await disk.rename(building, directory);
-    if (sync) await disk.syncDirectory(parentOf(directory));
+    if (sync) await built.datasync();
+    await disk.rename(building, `${directory}/${name}`);
+    if (sync) for (const path of [directory, parentOf(directory)]) await disk.syncDirectory(path);
     const segments = [{ name, sequence: 0, firstIndex: 0 }];
     const { crc, out } = encoder;
     const state = new HardState();
@@ -118,23 +106,6 @@ export async function buildFirstSegment(
   } finally {
     await built.close();
   }
-}
-
-/** The rename replaces the directory, so it may hold only empty files and what an earlier WAL has left. */
-async function checkReplaceable(disk: Disk, directory: string): Promise<void> {
-  if ((await disk.stat(directory)) === undefined) return;
-  for (const name of await disk.list(directory)) {
-    if (LEFTOVER.test(name)) continue;
-    const stat = await disk.stat(`${directory}/${name}`);
-    if (stat !== undefined && (stat.isDirectory || stat.size > 0))
-      throw notReplaceable(directory, `it contains ${name}, which would be deleted`);
-  }
-}
-
-function notReplaceable(directory: string, cause: string): DataDirError {
-  return new DataDirError(
-    `cannot create a WAL in ${directory}: ${cause}. Remedy: give the WAL a directory of its own, such as --wal-dir ${directory}/wal`,
-  );
 }
 
 export async function readAndRepair(

@@ -56,19 +56,16 @@ test("a WAL can be created only once", async () => {
   expect(await Wal.exists(disk, DIRECTORY)).toBe(true);
   expect(await Wal.exists(disk, "/elsewhere")).toBe(false);
   await expect(Wal.open(disk, "/elsewhere")).rejects.toThrow("wal: file not found");
-  expect(await disk.stat(`${DIRECTORY}.tmp`)).toBeUndefined();
 });
 
-test("a new WAL replaces the leftovers of an earlier one, but deletes no other file", async () => {
+test("a new WAL keeps the other files in its directory, but not the history ID of an earlier WAL", async () => {
   const { disk, wal } = await newWal();
   await wal.close();
   const [segment] = (await disk.list(DIRECTORY)).filter((name) => name.endsWith(".wal"));
   await disk.rename(`${DIRECTORY}/${segment}`, `${DIRECTORY}/backup.db`);
-  await expect(Wal.create(disk, DIRECTORY, METADATA, SMALL)).rejects.toThrow("it contains backup.db");
-  await disk.rename(`${DIRECTORY}/backup.db`, `${DIRECTORY}/history.json`);
-  await (await disk.open(`${DIRECTORY}/.keep`, "w+")).close();
+  await (await disk.open(`${DIRECTORY}/history.json`, "w+")).close();
   await (await Wal.create(disk, DIRECTORY, METADATA, SMALL)).close();
-  expect(await disk.list(DIRECTORY)).toEqual([segment]);
+  expect((await disk.list(DIRECTORY)).sort()).toEqual([segment, "backup.db"]);
 });
 
 test("records that were saved in either way are read back across segments", async () => {
@@ -307,6 +304,7 @@ describe("segments", () => {
       };
       const options = { segmentBytes: 1 << 20 };
       const wal = await Wal.create(Object.assign(disk, { allocate }), DIRECTORY, METADATA, options);
+      filled = 0;
       const count = 500;
       for (let index = 1; index <= count; index++) await wal.save(undefined, [entry(index, 1, 1000)]);
       await wal.close();
