@@ -1,4 +1,4 @@
-// Tests a member whose S3 server accepts uploads, but stores them under other keys than the requested ones.
+// Tests a member whose S3 location cannot hold its backups.
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Etcd } from "#embed";
@@ -25,3 +25,12 @@ test("a backup that the server does not list is reported as a failure", async ()
   await until(() => outcome() !== undefined);
   expect(outcome()).toMatch(/but does not list it.*failed to save a backup/);
 });
+
+test.each(["s3://key:hidden@b/etcd", "https://key:hid/den@host/b"])(
+  "the backup URL %s is rejected without printing its password",
+  async (backupUrl) => {
+    const error = await Etcd.start({ backupUrl }, { memory: true }).catch((thrown) => thrown);
+    expect(error.message).toContain("cannot carry credentials");
+    expect(error.message).not.toContain("hid");
+  },
+);

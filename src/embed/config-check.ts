@@ -101,6 +101,10 @@ function checkBackups(config: Required<EtcdConfig>): void {
   const { backupContinuous, backupDir, backupIntervalMs, backupKeep, backupUrl } = config;
   demand(backupUrl === "" || backupDir === "", "--backup-dir and --backup-url exclude each other");
   demand(
+    !/^\w+:\/\/(?!arn:)[^/]*:.*@/.test(backupUrl),
+    "--backup-url cannot carry credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead",
+  );
+  demand(
     backupUrl === "" || parseBucketUrl(backupUrl) !== undefined,
     `--backup-url must be s3://BUCKET/PREFIX, not ${JSON.stringify(backupUrl)}`,
   );
