@@ -78,7 +78,9 @@ test.runIf(existsSync(join(KUBE_BIN, "kube-apiserver")))(
     await eventually("the API server is ready", () => shell("kubectl get --raw /readyz")).catch((cause) => {
       throw new Error(apiServer.log, { cause });
     });
-    const controllers = run("kube-controller-manager", `--kubeconfig=${kubeconfig}`, "--secure-port=0");
+    const startControllers = () =>
+      run("kube-controller-manager", `--kubeconfig=${kubeconfig}`, "--secure-port=0", "--leader-elect=false");
+    let controllers = startControllers();
 
     await shell(`kubectl create namespace shop
     kubectl create namespace other
@@ -112,6 +114,8 @@ test.runIf(existsSync(join(KUBE_BIN, "kube-apiserver")))(
       return lines.includes(" deleted ") && lines;
     });
     const revision = /(\d+) +- +changed /.exec(changes)![1];
+    await controllers.end();
+    controllers = startControllers();
     const output = await shell(`REVISION=${revision}\n${undo.trimEnd()} --yes`);
     console.log(changes, output);
     expect(output).toContain("from the backups in");
