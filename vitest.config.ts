@@ -18,6 +18,19 @@ const LONG = [
 /** Files of the suite `main` that take ten seconds of processor time or more, most of it in processes that they start. `npm test` leaves
  *  them to CI, to stay below five minutes on two cores; `CI=1 npm test` runs them too. */
 const HEAVY = [
+  "test/e2e/cli/auth.test.ts",
+  "test/e2e/cli/differential.test.ts",
+  "test/e2e/cli/doctor.test.ts",
+  "test/e2e/cli/member.test.ts",
+  "test/e2e/cli/tls.test.ts",
+  "test/e2e/cli/undo.test.ts",
+  "test/e2e/client/cluster.test.ts",
+  "test/e2e/client/lock-rounds.test.ts",
+  "test/e2e/client/queue.test.ts",
+  "test/compatibility/differential/auth.test.ts",
+  "test/compatibility/differential/json.test.ts",
+  "test/reliability/crash/crash.test.ts",
+  "test/security/advisories/surroundings.test.ts",
   "test/e2e/cli/restore-point.test.ts",
   "test/e2e/client/examples.test.ts",
   "test/compatibility/differential/bad-input.test.ts",
@@ -48,6 +61,10 @@ const REPLACING = readdirSync("src", { recursive: true, encoding: "utf8" })
 
 /** Files that take longest. They start first, so that no core waits for the last one. */
 const LONGEST = [
+  "test/e2e/diagnosis/members.test.ts",
+  "test/e2e/diagnosis/care.test.ts",
+  "test/compatibility/mixed/contract.test.ts",
+  "test/compatibility/mixed/install-crash.test.ts",
   "test/e2e/server/auto-join.test.ts",
   "src/test-cluster/cluster.test.ts",
   "test/compatibility/contract/contract.test.ts",
