@@ -5,6 +5,7 @@
 // The Debian package goes into an empty Debian root; three members with TLS start there, one is killed, and
 // the others go on. The archive and the image's layer have to answer as well. A member for arm64 runs in an
 // emulator. Of what macOS gets, the signatures are checked, and the scripts run with this Node.
+// With --short, only the checksums and the image for amd64 are checked.
 
 import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -243,17 +244,24 @@ async function checkImage(architecture) {
   check(`the ${architecture} image writes nothing but member`, readdirSync(volume).join() === "member");
 }
 
-try {
-  checkSums();
+async function checkOnDebian() {
   const root = join(folder, "debian");
   run("debootstrap", "--variant=minbase", "--include=libatomic1", DEBIAN, root);
   mountProc(root);
   check("the Debian root has no Node", !existsSync(join(root, "usr/bin/node")));
   checkArchive(root);
   await checkDebian(root);
-  for (const architecture of ["amd64", "arm64"]) await checkImage(architecture);
   await checkArm64(root);
-  for (const system of ["darwin-arm64", "darwin-x64"]) checkMacOs(system);
+}
+
+try {
+  checkSums();
+  await checkImage("amd64");
+  if (!process.argv.includes("--short")) {
+    await checkImage("arm64");
+    await checkOnDebian();
+    for (const system of ["darwin-arm64", "darwin-x64"]) checkMacOs(system);
+  }
 } finally {
   for (const member of members) member.kill("SIGKILL");
   await Promise.all(members.map((member) => member.exitCode ?? member.signalCode ?? once(member, "exit")));

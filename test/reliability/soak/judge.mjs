@@ -29,6 +29,10 @@ export function judge(samples) {
   );
   console.log(`memory: ${mebibytes(before)} MiB in the third quarter, ${mebibytes(after)} MiB in the last`);
   const problems = [];
+  if (samples.at(-1).seconds < LIVE_SECONDS) {
+    console.log(`disk and memory are not judged in a run of less than ${LIVE_SECONDS} s`);
+    return problems;
+  }
   if (!(disk <= DISK_FACTOR_MAX))
     problems.push(`the database took more than ${DISK_FACTOR_MAX} times the live data`);
   if (rewriting > REWRITING_MAX)
