@@ -46,6 +46,18 @@ export function stemOf(name: string): string {
   return STEM.exec(name)?.[0] ?? name;
 }
 
+/** Groups items by the stem of a name, and keeps their order. */
+export function byStem<T>(items: readonly T[], nameOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const stem = stemOf(nameOf(item));
+    const group = groups.get(stem);
+    if (group === undefined) groups.set(stem, [item]);
+    else group.push(item);
+  }
+  return groups;
+}
+
 /** Returns the time in a name that starts like that of a backup, and NaN for any other name. */
 export function madeAtOf(name: string): number {
   const [year, month, day, hour, minute, second] = STEM.exec(name)?.slice(1).map(Number) ?? [];

@@ -36,7 +36,8 @@ export function newlyDiverged(
   const archives = directories
     .map(({ name }) => name)
     .filter((name) => foreign.includes(name) && hasOwnId(name));
-  return [...backups, ...archives].filter((name) => !labels.diverged.some((label) => label.name === name));
+  const labeled = new Set(labels.diverged.map(({ name }) => name));
+  return [...backups, ...archives].filter((name) => !labeled.has(name));
 }
 
 /** Returns a function that gives `Evidence.aloneAfter`. Call it before the member has applied new entries. */

@@ -32,16 +32,17 @@ export function turnOf(
     .filter((backup) => backup.bytes > 0 && !isInFuture(backup, policy, nowMs))
     .sort((a, b) => b.madeAt - a.madeAt);
   // Without an ID, the members that share a location can take turns only by trusting the cluster ID.
-  const own = backups.filter(({ name }) => {
+  const isOwn = ({ name }: Backup): boolean => {
     const id = ownership.ofBackup(name);
     return id === ownership.ownId || (id === undefined && owner.history === null);
-  });
+  };
+  const own = backups.filter(isOwn);
   const isOld = (backup: Backup | undefined): boolean =>
     backup === undefined || nowMs - backup.madeAt >= intervalMs;
   const recent = backups.filter(({ madeAt }) => nowMs - madeAt < keep * intervalMs);
   // Another history counts once, so that a second cluster with the same ID does not use up the limit.
   const counted = new Set(
-    recent.map((backup) => (own.includes(backup) ? backup.madeAt : ownership.ofBackup(backup.name))),
+    recent.map((backup) => (isOwn(backup) ? backup.madeAt : ownership.ofBackup(backup.name))),
   );
   return {
     own,

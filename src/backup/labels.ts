@@ -8,6 +8,7 @@
 //   .histories/diverged-CLUSTER-NAME                             a backup or directory that is not of the same
 //                                                                log as all others with its history ID
 
+import { byStem, stemOf } from "./backup-files.js";
 import type { BackupStore } from "./store/index.js";
 
 export const LABELS_DIRECTORY = ".histories";
@@ -119,9 +120,14 @@ export function lineageOfBackup(labels: Labels, name: string): Lineage | undefin
   return onlyLineage(labels, idsOfBackup(labels, name));
 }
 
+/** Callers look up every backup of a listing, and there can be thousands. */
+const indexes = new WeakMap<Labels["backups"], ReadonlyMap<string, readonly BackupLabel[]>>();
+
 /** Returns the histories that labels give for a backup, which is normally one. */
 export function idsOfBackup({ backups }: Labels, name: string): string[] {
-  return [...new Set(backups.flatMap(({ backup, id }) => (name.startsWith(backup) ? (id ?? []) : [])))];
+  const index = indexes.get(backups) ?? byStem(backups, ({ backup }) => backup);
+  indexes.set(backups, index);
+  return [...new Set(index.get(stemOf(name))?.flatMap(({ id }) => id ?? []))];
 }
 
 /**

@@ -85,7 +85,7 @@ export class Ownership {
   ofBackup(name: string): string | undefined {
     const stem = stemOf(name);
     if (!this.ofBackups.has(stem)) {
-      const [labeled, rival] = idsOfBackup(this.holdings.labels, `${stem}.db`);
+      const [labeled, rival] = idsOfBackup(this.holdings.labels, stem);
       const isWritten = this.owner.written.has(stem);
       const unlabeled = isWritten ? this.ownId : this.ofBases.get(stem);
       const hasDiverged = !isWritten && (this.diverged.has(stem) || unlabeled === CONTESTED);

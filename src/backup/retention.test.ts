@@ -140,6 +140,30 @@ test.each(CASES)("%s", (_, location, expected) => {
   expect(outcomeOf(location)).toBe(expected);
 });
 
+// A member does this on its event loop, so quadratic work would stall it once a location has grown.
+test.each([24, 1000])("the work for 1,000 backups is linear if %i are kept", (keep) => {
+  const minutes = Array.from({ length: 1000 }, (_, i) => 60 * i);
+  const { holdings, owner, nowMs } = situationOf({
+    backups: minutes.map((minute) => `${minute}a`).join(" "),
+    archives: { a: { bases: minutes, end: 60_000 } },
+  });
+  let reads = 0;
+  const get = (item: object, field: string): unknown => {
+    reads++;
+    return Reflect.get(item, field);
+  };
+  const counting = <T extends object>(items: readonly T[]): T[] =>
+    items.map((item) => new Proxy<T>(item, { get }));
+  const labels = { ...holdings.labels, backups: counting(holdings.labels.backups) };
+  const counted = { ...holdings, backups: counting(holdings.backups), labels };
+  const policy = { ...POLICY, keep };
+  const { backups, cuts } = planRetention(counted, owner, policy, nowMs);
+  expect(backups.flat()).toHaveLength(2 * (1000 - keep));
+  expect(cuts.flatMap(({ bases }) => bases)).toHaveLength(1000 - keep);
+  expect(turnOf(counted, owner, policy, nowMs, 0).own).toHaveLength(1000);
+  expect(reads / minutes.length).toBeLessThan(100);
+});
+
 const LOOP = Array.from({ length: 13 }, (_, i) => `${100 + i}a`).join(" ");
 
 // biome-ignore format: a table, one case a line

@@ -7,8 +7,11 @@
 //
 // Only files that are provably this cluster's are deleted (ownership.ts), and only for their age. That a file
 // is missing proves nothing, because another program may have moved it for a while.
+//
+// This runs on the member's event loop, and a location can hold many thousands of backups, above all if the
+// members may not delete. So nothing here may search one list for each item of another.
 
-import { type Backup, isCopy, madeAtOf, stemOf } from "./backup-files.js";
+import { type Backup, byStem, isCopy, madeAtOf, stemOf } from "./backup-files.js";
 import { type ArchiveDirectory, type Holdings, type Owner, Ownership } from "./ownership.js";
 
 export interface Policy {
@@ -47,11 +50,17 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
   const needed = new Set(
     directories.flatMap((one) => neededBases(one, present, ages, ownership.ofDirectory(one.name))),
   );
-  const expired = managed.filter(
-    ({ name, madeAt }) => ages.isExpired(madeAt, ownership.ofBackup(name)) && !needed.has(stemOf(name)),
+  const expired = byStem(
+    managed.filter(
+      ({ name, madeAt }) => ages.isExpired(madeAt, ownership.ofBackup(name)) && !needed.has(stemOf(name)),
+    ),
+    ({ name }) => name,
   );
   const copies = copiesOf(holdings);
-  const remaining = stemsOf([...holdings.backups.filter((backup) => !expired.includes(backup)), ...copies]);
+  const remaining = stemsOf([
+    ...holdings.backups.filter(({ name }) => !expired.has(stemOf(name))),
+    ...copies,
+  ]);
   const isGone = (name: string, id: string | undefined): boolean =>
     !remaining.has(stemOf(name)) && ages.isExpired(madeAtOf(name), id);
 
@@ -66,10 +75,11 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
   const oldLabels = holdings.labels.backups.filter(
     ({ backup, id }) => (id === undefined || ownership.manages(id)) && isGone(backup, id),
   );
+  const labelsOfStem = byStem(oldLabels, ({ backup }) => backup);
   return {
-    backups: [...stemsOf(expired)].map((stem) => [
-      ...expired.filter(({ name }) => stemOf(name) === stem).map(({ name }) => name),
-      ...oldLabels.filter(({ backup }) => stemOf(backup) === stem).map(({ path }) => path),
+    backups: [...expired].map(([stem, files]) => [
+      ...files.map(({ name }) => name),
+      ...(labelsOfStem.get(stem) ?? []).map(({ path }) => path),
     ]),
     cuts: cuts.filter(({ beforeIndex, bases }) => beforeIndex > 0 || bases.length > 0),
     labels: [
@@ -129,7 +139,13 @@ class Ages {
   }
 
   private ageOf(timeMs: number): number {
-    const next = this.series.findLast(({ madeAt }) => madeAt > timeMs);
+    let [low, high] = [0, this.series.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (this.series[middle].madeAt > timeMs) low = middle + 1;
+      else high = middle;
+    }
+    const next = low === 0 ? undefined : this.series[low - 1];
     return next === undefined ? 0 : next.ageMs + Math.min(next.madeAt - timeMs, this.policy.intervalMs);
   }
 }
@@ -161,7 +177,7 @@ function cutOf(
   const held = bases.filter((base) => !isGone(base.name));
   const cut = {
     directory: name,
-    bases: bases.filter((base) => !held.includes(base)).map(({ path }) => path),
+    bases: bases.filter((base) => isGone(base.name)).map(({ path }) => path),
   };
   // Without a base, a member that still writes the directory is about to add one.
   const isOver = !isNewest && isBeforeSpan(tip?.timeMs ?? 0);
@@ -203,12 +219,13 @@ function unmanagedOf(
 ): Plan["unmanaged"] {
   const all = [...backups, ...copies].sort((a, b) => b.madeAt - a.madeAt);
   const ages = new Ages(all, policy, nowMs);
+  const converted = new Set(copies);
   const isOther = (id: string | undefined): boolean =>
     history !== null && id !== undefined && !ownership.manages(id);
   const isReported = (backup: Backup): boolean => {
     const id = ownership.ofBackup(backup.name);
     if (isOther(id) || isInFuture(backup, policy, nowMs)) return true;
-    return (!ownership.manages(id) || copies.includes(backup)) && ages.isExpired(backup.madeAt);
+    return (!ownership.manages(id) || converted.has(backup)) && ages.isExpired(backup.madeAt);
   };
   const isLeft = ({ name, tip }: ArchiveDirectory): boolean => {
     const id = ownership.ofDirectory(name);
