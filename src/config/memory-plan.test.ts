@@ -34,7 +34,7 @@ test("the largest request always fits", () => {
 
 test("the required memory grows with the number of keys", () => {
   expect(memoryNeeded(0)).toBe(MEMORY_LIMIT_MIN);
-  expect(memoryNeeded(10_000_000)).toBeGreaterThan(1024 * MIB);
+  expect(memoryNeeded(256 * MIB)).toBeGreaterThan(1024 * MIB);
 });
 
 test("a plan never raises a constant", () => {

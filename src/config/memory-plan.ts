@@ -12,8 +12,6 @@ const MIB = 1024 * KIB;
 const RUNTIME_BYTES = 96 * MIB;
 /** Below this limit, a member may be killed under load. Its queues are not made any smaller. */
 export const MEMORY_LIMIT_MIN = 256 * MIB;
-/** The memory of the key index per key, for keys of about 40 bytes. */
-const INDEX_BYTES_PER_KEY = 80;
 
 export interface MemoryPlan {
   /** What the main thread's heap and buffers may grow to before their garbage is collected. */
@@ -68,13 +66,13 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
 }
 
 /** Returns the lowest limit at which a key index of this size leaves three quarters of the plan to load. */
-export function memoryNeeded(keys: number): number {
-  return Math.max(MEMORY_LIMIT_MIN, RUNTIME_BYTES + 4 * keys * INDEX_BYTES_PER_KEY);
+export function memoryNeeded(indexBytes: number): number {
+  return Math.max(MEMORY_LIMIT_MIN, RUNTIME_BYTES + 4 * indexBytes);
 }
 
-/** Returns the resident memory of a member with this many keys under a light load (docs/tuning.md). */
-export function residentMemory(keys: number): number {
-  return 130 * MIB + keys * INDEX_BYTES_PER_KEY;
+/** Returns the resident memory of a member with a key index of this size under a light load (docs/tuning.md). */
+export function residentMemory(indexBytes: number): number {
+  return 130 * MIB + indexBytes;
 }
 
 /** Returns a part's own limit, or its share of a memory plan if there is one and that is lower. */

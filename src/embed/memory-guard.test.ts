@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 /** Starts a guard over a model of a process. Closing connections frees `output`, but not `fixed`. */
 function guarded(limitMib = 256) {
   const heap = { fixed: 20 * MIB, output: 0, garbage: 0, collections: 0, closed: 0 };
-  const store = { keyCount: 0 };
+  const store = { keyCount: 0, indexBytes: 0 };
   const warnings: string[] = [];
   const clock = new ManualClock();
   const plan = planMemory(limitMib * MIB, 2 * MIB);
@@ -86,7 +86,7 @@ test("backs off from closing connections while that frees next to nothing, unles
 
 test("warns once about a limit that is too low for the keys, and names a sufficient one", () => {
   const { store, warnings, clock } = guarded();
-  store.keyCount = 1_000_000;
+  store.indexBytes = 80_000_000;
   clock.advance(10_000);
   expect(warnings).toEqual([expect.stringMatching(/too low.*at least 402 MiB$/)]);
   expect(guarded(128).warnings).toEqual([expect.stringMatching(/too low.*at least 256 MiB$/)]);

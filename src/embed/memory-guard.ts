@@ -31,7 +31,7 @@ export interface MemoryLimit {
 }
 
 export interface GuardedMember {
-  readonly store: { readonly keyCount: number };
+  readonly store: { readonly keyCount: number; readonly indexBytes: number };
   readonly connections: {
     readonly members: { readonly size: number };
     /**
@@ -137,8 +137,8 @@ export class MemoryGuard {
   }
 
   private checkDatabase(): void {
-    const keys = this.member.store.keyCount;
-    const needed = memoryNeeded(keys);
+    const { keyCount: keys, indexBytes } = this.member.store;
+    const needed = memoryNeeded(indexBytes);
     if (needed <= this.limit.bytes || needed < this.warnedBytes * 1.25) return;
     this.warnedBytes = needed;
     this.logger.warn("the memory limit is too low for this member, which may be killed under load", {

@@ -135,6 +135,11 @@ export class Store implements History {
     return this.state.index.liveKeys;
   }
 
+  /** The approximate memory of the key index, which grows with the keys' lengths and their history. */
+  get indexBytes(): number {
+    return this.state.index.bytes;
+  }
+
   /**
    * Returns an error if a write must not be proposed, because it would visit too many keys or its response
    * would be too large. If the response becomes too large only because of writes made after this check, the

@@ -39,13 +39,18 @@ export class Copy {
    * Stores a snapshot at `path`, in place of an earlier one, and loads it.
    * @throws DifferenceFound if the snapshot is intact and cannot be loaded
    */
-  static async of(snapshot: AsyncIterable<Uint8Array>, disk: Disk, path: string): Promise<Copy> {
+  static async of(
+    snapshot: AsyncIterable<Uint8Array>,
+    disk: Disk,
+    path: string,
+    maxLearners: number,
+  ): Promise<Copy> {
     await download(snapshot, disk, path);
     let backend: BboltBackend | undefined;
     try {
       // Commits are fsynced, because the member's own fsyncs would otherwise wait behind our dirty pages.
       backend = await BboltBackend.open({ disk, path, inProcess: true });
-      return new Copy(backend, new Replayer(backend));
+      return new Copy(backend, new Replayer(backend, undefined, maxLearners));
     } catch (error) {
       await backend?.close();
       if (error instanceof DiskError) throw error;

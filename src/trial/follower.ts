@@ -50,7 +50,7 @@ export class Follower {
 
   /** Starts the watch before the snapshot, so that the member need not read its history for it. */
   async start(): Promise<void> {
-    const { member, disk, directory } = this.environment;
+    const { member, disk, directory, maxLearners } = this.environment;
     await this.status();
     const { checkpoint } = this;
     async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -59,7 +59,7 @@ export class Follower {
         yield chunk;
       }
     }
-    this.copy = await Copy.of(chunks(), disk, `${directory}/db`);
+    this.copy = await Copy.of(chunks(), disk, `${directory}/db`, maxLearners);
     this.snapshotIndex = this.copy.index;
     this.changes.begin(this.copy.revision, this.copy.index);
     this.measure();
@@ -230,6 +230,7 @@ export class Follower {
     const { copy, ledger } = this;
     ledger.index = copy.index;
     ledger.keysMax = Math.max(ledger.keysMax, copy.state.store.keyCount);
+    ledger.indexBytesMax = Math.max(ledger.indexBytesMax, copy.state.store.indexBytes);
     ledger.databaseBytesMax = Math.max(ledger.databaseBytesMax, copy.databaseBytes);
   }
 

@@ -42,6 +42,7 @@ export class Ledger implements Evidence {
   index = 0;
   memberIndex = 0;
   keysMax = 0;
+  indexBytesMax = 0;
   databaseBytesMax = 0;
   etcdDatabaseBytesMax = 0;
   applyMs = 0;
@@ -101,8 +102,8 @@ export class Ledger implements Evidence {
       findings,
       resources: {
         keysMax: this.keysMax,
-        memberMemoryBytes: residentMemory(this.keysMax),
-        memberMemoryLimitBytesMin: memoryNeeded(this.keysMax),
+        memberMemoryBytes: residentMemory(this.indexBytesMax),
+        memberMemoryLimitBytesMin: memoryNeeded(this.indexBytesMax),
         // A snapshot from the leader is stored beside the database.
         memberDiskBytes: 2 * this.databaseBytesMax + WAL_SEGMENTS * SEGMENT_BYTES,
         databaseBytesMax: this.databaseBytesMax,

@@ -27,7 +27,8 @@ export function liveMember(client: Client, owner: Owner, options: CallOptions): 
     status: async () => statusOf(await call(maintenance.status(options)), owner),
     snapshot: () => snapshotOf(client),
     watch(startRevision, onEvents, onFailed) {
-      const watcher = client.watch.create(ZERO, { fromKey: true, startRevision, fragment: true });
+      // No fragments: the Go etcd splits a response in quadratic time, which is minutes for a large delete.
+      const watcher = client.watch.create(ZERO, { fromKey: true, startRevision });
       const read = async (): Promise<void> => {
         for await (const { events } of watcher) onEvents(events.map((event) => event.kv));
       };

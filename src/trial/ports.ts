@@ -58,6 +58,8 @@ export interface TrialEnvironment {
   readonly directory: string;
   /** The pause between two hashes. With 0, none is computed. */
   readonly hashIntervalMs: number;
+  /** The member's --max-learners. An addition beyond it is in the log, and is rejected when it is applied. */
+  readonly maxLearners: number;
   /** Receives a sentence about an event that the operator should see at once. */
   say(text: string): void;
 }

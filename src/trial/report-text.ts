@@ -71,7 +71,7 @@ function findingLine({ isObstacle, description, entries }: Finding): string {
 function resourceLines({ resources: r, comparisons }: Report): string[] {
   const speed = `${r.timesRealTime} times faster than real time (${r.applySeconds} s of work)`;
   return [
-    `memory: about ${bytesText(r.memberMemoryBytes)}, estimated for ${r.keysMax} keys without clients. A limit must be at least ${bytesText(r.memberMemoryLimitBytesMin)}`,
+    `memory: about ${bytesText(r.memberMemoryBytes)}, estimated for ${r.keysMax} keys and their history, without leases and clients. A limit must be at least ${bytesText(r.memberMemoryLimitBytesMin)}`,
     `disk:   about ${bytesText(r.memberDiskBytes)}. The database reached ${bytesText(r.databaseBytesMax)} here, and ${bytesText(r.etcdDatabaseBytesMax)} in etcd`,
     `speed:  ${r.timesRealTime === null ? "not measured" : speed}`,
     ...(comparisons.hash.equal > 0 ? [`hashes: the longest took the member ${r.longestHashSeconds} s`] : []),

@@ -86,7 +86,7 @@ export interface Report extends Evidence {
   readonly findings: readonly Finding[];
   readonly resources: {
     readonly keysMax: number;
-    /** Estimated from the number of keys. */
+    /** Estimated from the size of the key index, which includes the history. */
     readonly memberMemoryBytes: number;
     readonly memberMemoryLimitBytesMin: number;
     /** Estimated from the size of the copy. */
@@ -116,7 +116,7 @@ export function notComparedIn(evidence: Evidence): string[] {
   if (evidence.difference !== null) return [...reasons, "everything after the difference"];
   if (!isFinished) return [...reasons, "the trial has not finished"];
   if (failure !== null) return [...reasons, `the trial ended early: ${failure}`];
-  if (revisionsEqual === 0) reasons.push("no key was written during the trial");
+  if (revisionsEqual === 0 && gaps.length === 0) reasons.push("no key was written during the trial");
   for (const subject of SUBJECTS) {
     const { notCompared } = comparisons[subject];
     if (notCompared !== null && (subject !== "hash" || comparesHashes))

@@ -132,6 +132,7 @@ export class SimulatedMember {
       walDirectory: WAL,
       directory: "/trial",
       hashIntervalMs: 15_000,
+      maxLearners: 1,
       say,
     };
   }

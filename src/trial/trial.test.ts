@@ -103,7 +103,20 @@ describe("beside a member with the same data", () => {
       verdict: "incomplete",
       revisionsEqual: 0,
       gaps: [{ of: "revisions" }],
+      notCompared: [expect.stringContaining("did not deliver")],
     });
+  });
+
+  test("the memory estimate covers the length of the keys, and their history", async () => {
+    const estimateAfter = async (payloads: Uint8Array[]): Promise<number> => {
+      const member = await start();
+      member.isWriting = false;
+      await member.commit(payloads);
+      return (await run(member, { hashIntervalMs: 0 })).resources.memberMemoryBytes;
+    };
+    const least = await estimateAfter([put("a", "")]);
+    expect(await estimateAfter([put("a".repeat(5000), "")])).toBeGreaterThan(least + 4900);
+    expect(await estimateAfter(Array(500).fill(put("a", "")))).toBeGreaterThan(least + 499 * 16);
   });
 
   test("a member that is down at the end makes the trial incomplete", async () => {

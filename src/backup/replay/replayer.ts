@@ -36,8 +36,6 @@ const SETTINGS = {
   // These give the lowest minimum TTL. The restored members raise TTLs to their own minimum when they start.
   electionTimeoutMs: 1,
   heartbeatIntervalMs: 1,
-  // A restore replaces the members.
-  maxLearners: Number.MAX_SAFE_INTEGER,
   // Keys that Go members stored for the v2 API are not in a full backup either.
   discardV2Keys: true,
   // Otherwise a checkpoint in the full backup would outlive the entry that cleared it.
@@ -57,11 +55,13 @@ export class Replayer {
   private readonly request = new ParsedRequest();
   private readonly outcome = new EntryOutcome(new WireWriter());
 
+  /** @param maxLearners the members' own limit. A restore does not need it, because it replaces the members. */
   constructor(
     private readonly backend: BboltBackend,
     relevant?: RelevantKeys,
+    maxLearners = Number.MAX_SAFE_INTEGER,
   ) {
-    const config = { ...defaultConfig(), ...SETTINGS };
+    const config = { ...defaultConfig(), ...SETTINGS, maxLearners };
     this.state = new State(relevant?.filter(backend) ?? backend, NO_TOKENS, {
       config,
       random: new SeededRandom(0),

@@ -25,6 +25,9 @@ import { LeaseSlots } from "./lease-slots.js";
 import { OrderedKeys } from "./order.js";
 import type { Pieces } from "./pieces.js";
 
+/** What the hash table and the ordered keys take per key, with their unused slots. */
+const LOOKUP_BYTES_PER_KEY = 24;
+
 export class KeyIndex {
   readonly entries = new KeyEntries();
   readonly order = new OrderedKeys(this.entries);
@@ -228,6 +231,11 @@ export class KeyIndex {
         if (this.entries.leaseSlot(ref) !== 0) visit(this.entries.keyView(ref), this.leaseOf(ref));
       }
     }
+  }
+
+  /** The approximate memory of the keys and their revisions. */
+  get bytes(): number {
+    return this.entries.memory.bytesUsed + this.keys * LOOKUP_BYTES_PER_KEY;
   }
 
   /**

@@ -224,6 +224,24 @@ describe.runIf(have("reference"))("etcdctl trial", () => {
     );
   });
 
+  test("rejects a learner beyond the member's limit, as the member does", async () => {
+    // etcd 3.5 has a fixed limit.
+    const [limit, flags] = referenceRelease() === "3.5" ? [1, []] : [2, ["--max-learners=2"]];
+    const { cluster, connect } = await startCluster(1, [
+      ...FAST_START,
+      "--strict-reconfig-check=false",
+      ...flags,
+    ]);
+    const client = connect();
+    const trial = new TrialProcess(cluster.members[0]);
+    await trial.untilFollowing();
+    const add = async () => client.cluster.addAsLearner([`http://127.0.0.1:${await freePort()}`]);
+    for (let i = 0; i < limit; i++) await add();
+    await expect(add()).rejects.toThrow("too many learner");
+    await client.kv.put("a", "1");
+    expect(await trial.finish()).toMatchObject({ difference: null, verdict: "identical" });
+  });
+
   test("ends when its password changes", async () => {
     const { cluster, connect } = await startCluster(1, [...FAST_START, "--bcrypt-cost=4"]);
     const { auth } = connect();

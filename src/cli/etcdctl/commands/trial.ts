@@ -3,12 +3,13 @@
 
 import { dirname } from "node:path";
 import { errorText, NODE_CLOCK } from "#base";
+import { defaultConfig } from "#config";
 import { dataDirPaths, NodeDisk, useNativeCrc32c } from "#storage";
 import { connectTo, progressText, type Report, reportText, Trial, TrialError, Workspace } from "#trial";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag, SECOND } from "../../flags/index.js";
 import type { Context, CtlCommand } from "../context.js";
-import { obstaclesOfRunning } from "../takeover/takeover.js";
+import { inspectRunning } from "../takeover/takeover.js";
 import { checkOutside, checkReportPath, isSameFile, writeReport } from "../trial/files.js";
 import { lowerProcessPriority } from "../trial/low-priority.js";
 
@@ -84,7 +85,7 @@ async function run(context: Context): Promise<Report> {
   });
   lowerProcessPriority(say);
   useNativeCrc32c();
-  const obstacles = await obstaclesOfRunning(
+  const running = await inspectRunning(
     (path) => isSameFile(path, dataDir),
     (path) => isSameFile(path, `${dataDirPaths(dataDir).snap}/db`),
   );
@@ -92,10 +93,20 @@ async function run(context: Context): Promise<Report> {
   try {
     const { directory } = workspace;
     const hashIntervalMs = flags.ms("hash-interval");
-    const environment = { member, clock: NODE_CLOCK, disk, walDirectory, directory, hashIntervalMs, say };
+    const maxLearners = running?.maxLearners ?? defaultConfig().maxLearners;
+    const environment = {
+      member,
+      clock: NODE_CLOCK,
+      disk,
+      walDirectory,
+      directory,
+      hashIntervalMs,
+      maxLearners,
+      say,
+    };
     const trial = new Trial(environment, flags.ms("for"));
-    for (const description of obstacles ?? []) trial.addFinding({ isObstacle: true, description });
-    if (obstacles === undefined) trial.addFinding({ isObstacle: false, description: NOT_CHECKED });
+    for (const description of running?.obstacles ?? []) trial.addFinding({ isObstacle: true, description });
+    if (running === undefined) trial.addFinding({ isObstacle: false, description: NOT_CHECKED });
     return await supervise(context, trial, say);
   } finally {
     await workspace.close();

@@ -15,6 +15,7 @@ export interface Member {
   readonly rejected: readonly string[];
   /** Whether its flags ask for client certificates in a way that only etcd-ts enforces. */
   readonly ignoresClientCertAuth?: boolean;
+  readonly maxLearners?: number;
 }
 
 const UNKNOWN_VERSION =

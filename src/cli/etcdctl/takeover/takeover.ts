@@ -33,21 +33,25 @@ export async function printTakeover(context: Context): Promise<void> {
 }
 
 /**
- * Returns what must be fixed before etcd-ts can replace one running member, or undefined if its process was
- * not found. The data of other members is not read.
+ * Returns what must be fixed before etcd-ts can replace one running member, and its limit on learners, or
+ * undefined if its process was not found. The data of other members is not read.
  * @param isDatabase recognizes the member by an open file, if etcd-ts rejects the flags that name its directory
  */
-export async function obstaclesOfRunning(
+export async function inspectRunning(
   isDataDir: (path: string) => boolean,
   isDatabase: (path: string) => boolean,
-): Promise<string[] | undefined> {
+): Promise<{ obstacles: string[]; maxLearners: number | undefined } | undefined> {
   for (const etcd of findEtcd().filter(({ pid }) => pid !== undefined)) {
     let member = await memberOf(etcd, isDataDir);
     if (member.dataDir === "" && !(member.rejected.length > 0 && openFiles(etcd).some(isDatabase))) continue;
     // A read can collide with a write or a purge of the WAL.
     for (let i = 1; i < READ_ATTEMPTS && member.rejected.some((text) => text.startsWith(UNREADABLE)); i++)
       member = await memberOf(etcd, isDataDir);
-    return [...obstaclesOf(etcd, member), ...(member.ignoresClientCertAuth ? [IGNORED_CERT_AUTH] : [])];
+    const obstacles = [
+      ...obstaclesOf(etcd, member),
+      ...(member.ignoresClientCertAuth ? [IGNORED_CERT_AUTH] : []),
+    ];
+    return { obstacles, maxLearners: member.maxLearners };
   }
   return undefined;
 }
@@ -91,7 +95,7 @@ async function memberOf(etcd: Found, isWanted = (_dataDir: string): boolean => t
     }
     const { autoTls, certFile, clientCertAuth, trustedCaFile } = config.clientTls;
     const ignoresClientCertAuth = autoTls && certFile === "" && (clientCertAuth || trustedCaFile !== "");
-    return { dataDir, cluster, rejected, ignoresClientCertAuth };
+    return { dataDir, cluster, rejected, ignoresClientCertAuth, maxLearners: config.maxLearners };
   } catch (error) {
     return { dataDir, rejected: [...rejected, `${UNREADABLE}: ${errorText(error)}`] };
   } finally {
