@@ -3,6 +3,7 @@
 // file supplies what `boot` needs, and builds the server and its peer connections from the result. Nothing is
 // served yet; etcd.ts does that.
 
+import type { Server as HttpServer } from "node:http";
 import { resolve } from "node:path";
 import { DiskError, errorText, Failure, NODE_CLOCK, Panic, SeededRandom } from "#base";
 import { dialOptionsOf, type ServerCertificates } from "#certificates";
@@ -26,6 +27,8 @@ import { createPasswords, createTokens } from "./authentication.js";
 import { type AutoJoin, type AutoJoinOptions, logOutdated } from "./auto-join.js";
 import { localAddressOf } from "./config.js";
 import type { EmbedOptions } from "./embed-options.js";
+import { serveWhileForcing } from "./forcing.js";
+import type { Listeners } from "./listeners.js";
 import { checkMemoryOption } from "./memory-data.js";
 
 /** The size of an in-memory WAL segment. It is small because segments are preallocated. */
@@ -43,7 +46,7 @@ export interface MemberParts {
 export async function createMember(
   config: EtcdConfig,
   options: EmbedOptions,
-  certificates: ServerCertificates,
+  { certificates, listeners }: { readonly certificates: ServerCertificates; readonly listeners: Listeners },
   logger: ZapShapedLogger,
   autoJoin: AutoJoin | undefined,
   auditQueue: AuditQueue | undefined,
@@ -65,10 +68,12 @@ export async function createMember(
     auditQueue,
     bounds: options.memory === true ? { memory, walSegmentBytes: MEMORY_SEGMENT_BYTES } : { memory },
   };
+  const interim: HttpServer[] = [];
   const bootOptions: AutoJoinOptions = {
     ...environment,
     disk,
     ask,
+    onForcing: (members) => interim.push(serveWhileForcing(listeners, members)),
     discover: (described) => discoverCluster(described, logger, options.signal),
     openBackend: async (directory): Promise<StorageBackend> => {
       if (options.memory === true)
@@ -81,7 +86,9 @@ export async function createMember(
       });
     },
   };
-  const booted = await (autoJoin?.boot(bootOptions) ?? boot(bootOptions));
+  const booted = await (autoJoin?.boot(bootOptions) ?? boot(bootOptions)).finally(() => {
+    for (const server of interim) server.close();
+  });
   if (auditQueue !== undefined)
     await countAuditRun(auditQueue, disk, dataDirPaths(dataDirOf(environment.config)).member, logger);
   const { localId: id, clusterId } = booted;
@@ -113,7 +120,10 @@ function withAbsolutePaths(config: EtcdConfig): EtcdConfig {
 function logFatal(error: unknown, logger: ZapShapedLogger): void {
   if (!(error instanceof RemovedError)) return logger.fatal(errorText(error), fieldsOf(error));
   logger.warn("server error", { error });
-  logger.warn("data-dir used by this member must be removed");
+  logger.warn("data-dir used by this member must be removed", {
+    remedy:
+      "move it away, and keep it if another member has forced a new cluster: it may have writes which that one lacks",
+  });
 }
 
 /** Returns the log fields for a fatal error, such as the file and the remedy. */

@@ -129,7 +129,15 @@ export class Etcd {
       options.onBound?.(listeners.port("peers", 0), listeners.port("clients", 0));
       if (settings.advertiseClientUrls === undefined) config.advertiseClientUrls = listeners.urls("clients");
       if (config.autoJoin) autoJoin = new AutoJoin(listeners, options.signal, outdated);
-      parts = await createMember(config, options, certificates, logger, autoJoin, auditLog?.queue, plan);
+      parts = await createMember(
+        config,
+        options,
+        { certificates, listeners },
+        logger,
+        autoJoin,
+        auditLog?.queue,
+        plan,
+      );
       const etcd = new Etcd(config, logger, parts, listeners, auditLog);
       if (memoryLimit !== undefined && plan !== undefined) guard = etcd.guardMemory(memoryLimit, plan);
       await unlessAborted(etcd.startServing(autoJoin), options.signal);

@@ -218,3 +218,28 @@ test("a former member still learns that --force-new-cluster has removed it", asy
   expect(await historyOf([alone])).toMatchObject({ cause: "force-new-cluster", ancestors: [old.id] });
   await expect(start("d", 1)).rejects.toThrow(RemovedError);
 });
+
+test("of the members that start with --force-new-cluster together, at most one serves", async () => {
+  await stop(await startAll("d"));
+  const starts = await Promise.allSettled(ALL.map((i) => start("d", i, { forceNewCluster: true })));
+  const errors = starts.flatMap((one) => (one.status === "rejected" ? [String(one.reason)] : []));
+  expect(errors.length).toBeGreaterThanOrEqual(2);
+  for (const error of errors) expect(error).toContain("these still answer");
+});
+
+test("a leftover --force-new-cluster that was rejected does not remove the others when they are down", async () => {
+  const force = () => start("d", 0, { forceNewCluster: true });
+  initialCluster = `m0=${urls[0]}`;
+  await stop([await start("d", 0)]);
+  const forced = await force();
+  await forced.client().cluster.add([urls[1]], { learner: true });
+  initialCluster += `,m1=${urls[1]}`;
+  const added = await start("d", 1, { initialClusterState: "existing" });
+  await stop([forced]);
+  await expect(force()).rejects.toThrow("these still answer");
+  await stop([added]);
+  for (let starts = 0; starts < 2; starts++) await expect(force()).rejects.toThrow("is left over");
+
+  await stop([await start("d", 0)]);
+  expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
+});

@@ -19,13 +19,14 @@ import {
 import type { Joined } from "../auto-join/joined.js";
 import { HistoryFile } from "../history/history-file.js";
 import { KeptTokens } from "../kept-tokens.js";
-import { type BootQuestions, closeAll, type OpenFiles } from "./open-files.js";
+import { type BootContext, type BootQuestions, closeAll, type OpenFiles } from "./open-files.js";
 import { type ClusterSources, openOrCreateLog } from "./plan.js";
 
 const MEBIBYTE = 1024 * 1024;
 
 export interface BootOptions
   extends ClusterSources,
+    Pick<BootContext, "onForcing">,
     Pick<Environment, "config" | "clock" | "logger" | "failure" | "bounds"> {
   readonly disk: Disk;
   readonly openBackend: (snapDirectory: string) => Promise<StorageBackend>;
@@ -79,11 +80,11 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
     writeTimes: statistics.walWrite,
     onFailure: (panic: Panic) => failure.report(panic),
   };
-  const { ask } = options;
+  const { ask, onForcing } = options;
   const { memberDirectory, walDirectory, snapDirectory } = dataDir;
   const historyFile = new HistoryFile(disk, { member: memberDirectory, wal: walDirectory }, logger);
   const parts = { config, clock, disk, files, dataDir, snapshotter, backend, walOptions, logger, ask };
-  const log = await openOrCreateLog({ ...parts, historyFile }, options);
+  const log = await openOrCreateLog({ ...parts, historyFile, onForcing }, options);
   const { clusterId, localId, learned } = log;
   const { bbolt } = databasePaths(snapDirectory);
   const keptIndex = new KeptIndex(disk, `${memberDirectory}/keys.index`, bbolt, logger);

@@ -7,7 +7,7 @@
 // commits with a delay, so these entries may have been acknowledged to clients by a quorum that included it.
 
 import { WireWriter } from "#base";
-import { changeContext, hexId, type Member, Membership } from "#cluster";
+import { changeContext, hexId, type Member, Membership, memberJson } from "#cluster";
 import { ConfigError } from "#config";
 import {
   ConfChange,
@@ -21,22 +21,28 @@ import {
 } from "#proto";
 import { readApplied, readConfState } from "#replica";
 import type { StorageBackend } from "#storage";
+import { ForceMark } from "./force-mark.js";
 import type { BootContext, LocalMember } from "./open-files.js";
 import type { MemberLog } from "./restart.js";
 
-const RESPONSE_TIMEOUT_MS = 1000;
+/** A member that is starting accepts the connection, and responds once it has loaded its data. */
+const RESPONSE_TIMEOUT_MS = 3000;
 
 /**
- * Rejects the flag if another member responds, because two clusters would continue with the same data.
+ * Rejects the flag if another member responds, because two clusters would continue with the same data, or if
+ * it is known to be left over from an earlier recovery.
  * @throws ConfigError
  */
 async function rejectBesideOthers(
-  { ask, backend }: BootContext,
+  { ask, backend, onForcing }: BootContext,
   { clusterId, localId }: MemberLog,
+  mark: ForceMark,
 ): Promise<void> {
   const membership = new Membership(backend);
   membership.restore();
   const others = membership.list().filter(({ id }) => id !== localId);
+  // Each member responds before it asks. Of two that start with the flag, at least one therefore finds the other.
+  onForcing?.({ clusterId, json: `[${membership.list().map(memberJson).join(",")}]` });
   const responses = await Promise.all(
     others.map(({ peerUrls }) => ask.members(peerUrls, RESPONSE_TIMEOUT_MS)),
   );
@@ -44,7 +50,14 @@ async function rejectBesideOthers(
     const response = responses[i];
     return response.ok && response.value.clusterId === clusterId;
   });
-  if (alive.length === 0) return;
+  if (alive.length === 0) {
+    if (!(await mark.isLeftOver())) return;
+    throw new ConfigError(
+      "--force-new-cluster is left over from an earlier recovery: the other members have since run without this one, so it may lack " +
+        "their writes. Remedy: start without the flag. If they are permanently lost, do that once, and then use the flag again",
+    );
+  }
+  await mark.onRejected();
   const names = alive
     .map(({ id, name, peerUrls }) => `${name} (${hexId(id)}, ${peerUrls.join(",")})`)
     .join(", ");
@@ -57,9 +70,10 @@ export async function forceNewCluster(
   parts: BootContext,
   log: LocalMember & MemberLog,
 ): Promise<LocalMember> {
-  const { backend, config, dataDir, logger } = parts;
+  const { backend, config, dataDir, disk, logger } = parts;
   const { wal, contents, localId } = log;
-  if (!config.forceNewClusterBesideOthers) await rejectBesideOthers(parts, log);
+  const mark = new ForceMark(disk, dataDir.memberDirectory);
+  if (!config.forceNewClusterBesideOthers) await rejectBesideOthers(parts, log, mark);
   const applied = readApplied(backend);
   const { term, vote, commit } = contents.hardState;
   const committed = Math.max(commit, applied.index);
@@ -79,6 +93,7 @@ export async function forceNewCluster(
     return new Entry(term, last + 1 + i, EntryType.ConfChange, encoded(change));
   });
   const hardState = new HardState(term, vote, last + added.length);
+  await mark.onForced();
   await wal.save(hardState, added);
   logger.warn("forcing a new cluster of one member", {
     "local-member-id": localId.toString(16),

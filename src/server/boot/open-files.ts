@@ -5,6 +5,7 @@
 import type { Clock, Disk, Logger } from "#base";
 import type { Member } from "#cluster";
 import type { EtcdConfig } from "#config";
+import type { MembersResponse } from "#peer";
 import type { Origin } from "#replica";
 import type { DataDir, Snapshotter, StorageBackend, Wal } from "#storage";
 import type { HistoryFile } from "../history/history-file.js";
@@ -47,6 +48,8 @@ export interface BootContext {
   readonly logger: Logger;
   /** Queries other members, before a first start and before a new cluster is forced. */
   readonly ask: BootQuestions;
+  /** Called before a new cluster is forced. From then on, the peer port must give this response to `ask.members`. */
+  readonly onForcing?: ((members: MembersResponse) => void) | undefined;
 }
 
 /** This member's IDs and its open WAL. */

@@ -11,6 +11,7 @@ import type { EtcdConfig } from "#config";
 import { checkNoDataWithoutLog } from "./data-matches-log.js";
 import { findCluster } from "./find-cluster.js";
 import { createLog, type FirstCluster, firstStart, newCluster, resumeFirstStart } from "./first-start.js";
+import { ForceMark } from "./force-mark.js";
 import { forceNewCluster } from "./force-new.js";
 import { checkInitialCluster } from "./initial-cluster.js";
 import type { BootContext, LocalMember } from "./open-files.js";
@@ -27,7 +28,7 @@ export interface ClusterSources {
 }
 
 export async function openOrCreateLog(parts: BootContext, sources: ClusterSources): Promise<LocalMember> {
-  const { config, dataDir, backend } = parts;
+  const { config, dataDir, disk, backend } = parts;
   const log = dataDir.hasWal ? await openLog(parts) : undefined;
   if (log === undefined || isEmpty(log)) {
     checkNoDataWithoutLog(backend, dataDir, config.name);
@@ -36,7 +37,9 @@ export async function openOrCreateLog(parts: BootContext, sources: ClusterSource
     return sources.autoJoin === undefined ? firstStart(parts, cluster) : createLog(parts, cluster);
   }
   const restarted = await restart(parts, log);
-  return config.forceNewCluster ? forceNewCluster(parts, restarted) : restarted;
+  if (config.forceNewCluster) return forceNewCluster(parts, restarted);
+  await new ForceMark(disk, dataDir.memberDirectory).clear();
+  return restarted;
 }
 
 async function clusterOf(parts: BootContext, sources: ClusterSources): Promise<FirstCluster> {
