@@ -50,6 +50,17 @@ test.each([2, 3, 4, 5])("a move that fails at rename %i is completed by the next
   ]);
 });
 
+test("the files of a --wal-dir that is a mount point are moved aside within it", async () => {
+  const names = [SEGMENT, "history.json", "lost+found"];
+  const disk = await diskWith("/data/member/snap/db", ...names.map((name) => `/fast/wal/${name}`));
+  const rename = (from: string, to: string): Promise<void> =>
+    from === "/fast/wal" ? Promise.reject(new DiskError("EBUSY", "rename", from)) : disk.rename(from, to);
+  const file = new JoinFile(Object.assign(Object.create(disk) as Disk, { rename }), CONFIG, SILENT);
+  expect(await file.moveAside({ ...RECORD, movingTo: "outdated-1" })).toEqual(RECORD);
+  expect(await disk.list("/fast/wal")).toEqual(["lost+found", "outdated-1"]);
+  expect(await disk.list("/fast/wal/outdated-1")).toEqual([SEGMENT, "history.json"]);
+});
+
 test("a second move in the same second gets another name", async () => {
   const file = new JoinFile(await diskWith("/data/member/outdated-19700101T000000Z/db"), CONFIG, SILENT);
   expect(await file.asideName(0)).toBe("outdated-19700101T000001Z");

@@ -2,7 +2,7 @@
 // outdated data aside. Both survive a crash at any step: the file is replaced atomically, and a move is
 // recorded in it before it begins.
 
-import { type Disk, type Logger, utf8, utf8Text } from "#base";
+import { type Disk, DiskError, type Logger, utf8, utf8Text } from "#base";
 import { ConfigError, dataDirOf, type EtcdConfig } from "#config";
 import type { MemberId } from "#proto";
 import { type DataDirPaths, dataDirPaths, openDataDir, parentOf } from "#storage";
@@ -15,6 +15,8 @@ const NAME = "auto-join.json";
 const ASIDE_PREFIX = "outdated-";
 /** The files in `member` that are not data. */
 const BOOKKEEPING: ReadonlySet<string> = new Set([".lock", NAME, `${NAME}.tmp`]);
+/** The member's own files in a --wal-dir. */
+const WAL_FILE = /\.wal(\.broken)?$|^history\.json$/;
 
 export interface JoinRecord {
   /** The random ID that identifies this data directory while it is empty. */
@@ -108,7 +110,7 @@ export class JoinFile {
   /** Moves the WAL and the database to `record.movingTo`, or completes such a move. The files must be closed. */
   async moveAside(record: JoinRecord): Promise<JoinRecord> {
     const { disk, config } = this;
-    const { member, wal } = this.paths;
+    const { member } = this.paths;
     const aside = `${member}/${record.movingTo}`;
     const dataDir = await openDataDir(disk, { dataDir: dataDirOf(config), walDir: config.walDir });
     try {
@@ -116,8 +118,7 @@ export class JoinFile {
       await disk.makeDirectory(aside, 0o700);
       await disk.syncDirectory(member);
       for (const name of await this.dataNames()) await this.move(`${member}/${name}`, `${aside}/${name}`);
-      // A --wal-dir may be on another file system.
-      await this.move(wal, `${wal}.${record.movingTo}`);
+      await this.moveWal(record.movingTo);
       const moved = { ...record, movingTo: "" };
       await this.write(moved);
       this.logger.warn("auto-join: moved the outdated data aside; delete it when you no longer need it", {
@@ -138,6 +139,21 @@ export class JoinFile {
     const { member, snap } = this.paths;
     const names = (await disk.list(member)).filter((name) => !BOOKKEEPING.has(name));
     if (names.join() === "snap" && (await disk.list(snap)).join() === "db") await disk.removeTree(member);
+  }
+
+  /** A --wal-dir may be on another file system. It may even be a mount point, which cannot be renamed. */
+  private async moveWal(asideName: string): Promise<void> {
+    const { disk } = this;
+    const { wal } = this.paths;
+    try {
+      await this.move(wal, `${wal}.${asideName}`);
+    } catch (error) {
+      if (!(error instanceof DiskError) || error.code !== "EBUSY") throw error;
+      await disk.makeDirectory(`${wal}/${asideName}`, 0o700);
+      await disk.syncDirectory(wal);
+      for (const name of (await disk.list(wal)).filter((one) => WAL_FILE.test(one)))
+        await this.move(`${wal}/${name}`, `${wal}/${asideName}/${name}`);
+    }
   }
 
   private async dataNames(): Promise<string[]> {
