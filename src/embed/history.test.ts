@@ -1,7 +1,7 @@
 // Tests the history ID with members in one process, on real disks and sockets: how a cluster gets one, and
 // that the data of two histories never mixes.
 
-import { createWriteStream, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createWriteStream, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -188,6 +188,23 @@ test("a --wal-dir from another bootstrap, or from before a restore, is not appli
     await stop([member]);
   }
   await expect(on("restored", "old")).rejects.toThrow("but the database");
+  await expect(on("old", "restored")).rejects.toThrow(
+    /has history \w+ \(restore .* has history \w+ \(bootstrap /,
+  );
+});
+
+test("a WAL may move between its data directory and a --wal-dir around a --force-new-cluster", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const [walDir, inside] = [join(root, "wal"), join(root, "d0/member/wal")];
+  const first = await start("d", 0, { walDir });
+  await historyOf([first]);
+  await stop([first]);
+  renameSync(walDir, inside);
+  const forced = await start("d", 0, { forceNewCluster: true });
+  const history = await historyOf([forced]);
+  await stop([forced]);
+  renameSync(inside, walDir);
+  expect(await historyOf([await start("d", 0, { walDir })])).toEqual(history);
 });
 
 test("a member that has lost its data volume keeps the history of its --wal-dir", async () => {

@@ -14,8 +14,9 @@ import { Membership } from "#cluster";
 import type { MemberId, Snapshot } from "#proto";
 import { membersChanged, readApplied } from "#replica";
 import { type DataDir, type StorageBackend, verifyWal, type WalContents, WalSnapshot } from "#storage";
+import { isOtherLog } from "../history/decide.js";
 import { historyOfDatabase } from "../history/record.js";
-import { describeHistory } from "../history/texts.js";
+import { describeHistory, describeRecord } from "../history/texts.js";
 import { type Named, replacementOf } from "../lost-data.js";
 import { mayBeOf34, termAt } from "./complete-database.js";
 import type { BootContext } from "./open-files.js";
@@ -79,22 +80,25 @@ export async function checkRestoredLog(
 
 /**
  * Two histories of one cluster ID have the same members, and often the same terms, so the other checks accept
- * a WAL volume from another time. A WAL or a database without a history ID is never rejected here.
+ * a WAL volume from another time. A WAL without a record is never rejected here.
  */
 export async function checkHistoryOfLog({ dataDir, backend, historyFile }: BootContext): Promise<void> {
-  const ofLog = (await historyFile.readCopy())?.history;
-  if (ofLog === undefined || ofLog === null) return;
-  const ofDatabase = historyOfDatabase(backend);
+  const copy = await historyFile.readCopy();
+  if (copy === undefined) return;
+  const stored = await historyFile.read();
   const refuse = (origin: string): never => {
     throw new MismatchedFilesError(
-      `database and log do not belong together: the log in ${dataDir.walDirectory} has ${describeHistory(ofLog)}, but the database in ` +
+      `database and log do not belong together: the log in ${dataDir.walDirectory} has ${describeRecord(copy)}, but the database in ` +
         `${dataDir.snapDirectory} ${origin}. Remedy: check that both volumes are mounted, and that they are from the same time. ` +
         "To restore a backup, move both away first",
     );
   };
+  // The database from before a restore has an ancestor of the WAL's history, so its ID does not tell.
+  if (typeof stored === "object" && isOtherLog(stored, copy)) refuse(`has ${describeRecord(stored)}`);
+  const [ofLog, ofDatabase] = [copy.history, historyOfDatabase(backend)];
+  if (ofLog === null) return;
   // A restored database has the ID of its backup, and no member has written the file beside it yet.
-  if (readApplied(backend).term === RESTORED_TERM && (await historyFile.read()) === "missing")
-    refuse("has just been restored");
+  if (readApplied(backend).term === RESTORED_TERM && stored === "missing") refuse("has just been restored");
   // The database gets a new ID with its next commit, so after a crash it may still have an ancestor's.
   if (ofDatabase !== null && ![ofLog.id, ...ofLog.ancestors].includes(ofDatabase.id))
     refuse(`has ${describeHistory(ofDatabase)}`);

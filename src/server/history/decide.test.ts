@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { ANCESTORS_MAX, type History } from "#cluster";
-import { conflictOf, decideAtStart, decideHistory } from "./decide.js";
+import { conflictOf, decideAtStart, decideHistory, isOtherLog } from "./decide.js";
 import { EMPTY_BASE, type HistoryRecord, parseRecord, recordJson, UPGRADED } from "./record.js";
 
 type Response = { record: HistoryRecord; term: number } | undefined;
@@ -31,6 +31,19 @@ function freshIds() {
   let next = 0x100;
   return { randomId: () => idOf(next++), nowMs: 5 };
 }
+
+test("a --wal-dir is of another log after a restore, but not after a force or the loss of the file", () => {
+  const directories = [{ memberId: 1n, directory: "d1" }];
+  const old = recordOf(1n, { base: BACKUP, history: historyOf(1), directories });
+  const others = {
+    restored: { directory: "new", history: null, directories: [] },
+    forced: { directory: "new", history: historyOf(2, [idOf(1)]) },
+    lost: { directory: "", base: "" },
+    beforeItsId: { history: null, directories: [] },
+  };
+  const rejected = Object.entries(others).filter(([, more]) => isOtherLog(old, { ...old, ...more }));
+  expect(rejected.map(([name]) => name)).toEqual(["restored"]);
+});
 
 describe("at startup", () => {
   const stored = recordOf(1n, { base: EMPTY_BASE, history: historyOf(1, [idOf(9)]) });

@@ -73,6 +73,17 @@ function isOtherDirectory({ directories }: HistoryRecord, { memberId, directory 
   return expected !== "" && directory !== "" && expected !== directory;
 }
 
+/**
+ * Returns true if the records of a data directory and of a --wal-dir prove that they are of different logs.
+ * `--force-new-cluster` renews `directory` and `history`, but the log continues.
+ */
+export function isOtherLog(a: HistoryRecord, b: HistoryRecord): boolean {
+  if (a.directory === "" || b.directory === "" || a.directory === b.directory) return false;
+  const beginningOf = ({ base, directories }: HistoryRecord): string =>
+    [base, ...directories.map(({ directory }) => directory)].join();
+  return beginningOf(a) !== beginningOf(b);
+}
+
 /** One round of polling, during which neither this member's term, its leader nor the membership changed. */
 export interface Round {
   readonly own: HistoryRecord;

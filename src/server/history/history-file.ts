@@ -10,7 +10,8 @@ const NAME = "history.json";
 
 export class HistoryFile {
   private readonly path: string;
-  private readonly copyPath: string | undefined;
+  private readonly copyPath: string;
+  private readonly hasCopy: boolean;
 
   constructor(
     private readonly disk: Disk,
@@ -18,7 +19,8 @@ export class HistoryFile {
     private readonly logger: Logger,
   ) {
     this.path = `${member}/${NAME}`;
-    this.copyPath = wal === `${member}/wal` ? undefined : `${wal}/${NAME}`;
+    this.copyPath = `${wal}/${NAME}`;
+    this.hasCopy = wal !== `${member}/wal`;
   }
 
   /** A member can run without the file, so one that cannot be read is only logged. */
@@ -41,12 +43,15 @@ export class HistoryFile {
 
   async write(record: HistoryRecord): Promise<void> {
     await replaceFile(this.disk, this.path, bytesOf(record));
-    if (this.copyPath !== undefined) await replaceFile(this.disk, this.copyPath, bytesOf(record));
+    // A WAL that was moved back from a --wal-dir has brought a copy, which is outdated now.
+    await (this.hasCopy
+      ? replaceFile(this.disk, this.copyPath, bytesOf(record))
+      : this.disk.remove(this.copyPath));
   }
 
   /** Returns the copy in a --wal-dir, or undefined if there is none that can be read. */
   async readCopy(): Promise<HistoryRecord | undefined> {
-    if (this.copyPath === undefined) return undefined;
+    if (!this.hasCopy) return undefined;
     try {
       return parseRecord((await readText(this.disk, this.copyPath)) ?? "");
     } catch (error) {
@@ -59,7 +64,7 @@ export class HistoryFile {
   /** Brings the copy up to date, as after a move of the WAL. A full disk does not prevent the start. */
   async refreshCopy(record: HistoryRecord): Promise<void> {
     const copy = await this.readCopy();
-    if (this.copyPath === undefined || (copy && recordJson(copy)) === recordJson(record)) return;
+    if (!this.hasCopy || (copy && recordJson(copy)) === recordJson(record)) return;
     await replaceFile(this.disk, this.copyPath, bytesOf(record)).catch((error: unknown) => {
       if (!(error instanceof DiskError)) throw error;
       this.logger.warn("failed to save the history ID of the WAL; the next start retries", { error });
