@@ -198,7 +198,7 @@ test("after a power loss in the first WAL write, the next start bootstraps again
 test("a member that fails before it is ready reports the failure", async () => {
   const disk = new FaultyDisk();
   disk.plan = (operation) =>
-    operation.kind === "datasync" && operation.path.startsWith("/d/member/wal/") ? { fail: "EIO" } : {};
+    operation.kind === "datasync" && operation.path.endsWith(".wal") ? { fail: "EIO" } : {};
   await expect(Life.begin(disk)).rejects.toThrow("etcdserver: server stopped");
 });
 
