@@ -80,9 +80,11 @@ export class ClusterHistory {
   /** Yields the changes of the range after one revision and up to another, and a gap for compacted ones. */
   async *changes(after: number, upTo: number): AsyncGenerator<Change | Gap, void> {
     const marks = await this.marks();
+    // The Go etcd, which has no marks, takes quadratic time to split a response, so that is a last resort.
+    let fragment = marks.length > 0;
     while (after < upTo) {
       try {
-        for await (const { type, kv } of this.events(after + 1, upTo)) {
+        for await (const { type, kv } of this.events(after + 1, upTo, fragment)) {
           after = kv.modRevision;
           const timeMs = timeOfChange(marks, after);
           yield {
@@ -95,6 +97,10 @@ export class ClusterHistory {
         }
         return;
       } catch (error) {
+        if (!fragment && error instanceof EtcdError && error.code === StatusCode.ResourceExhausted) {
+          fragment = true;
+          continue;
+        }
         if (!(error instanceof WatchCanceledError) || !isCompacted(error)) throw error;
         yield { after, upTo: Math.min(error.compactRevision, upTo) };
         after = error.compactRevision;
@@ -138,11 +144,11 @@ export class ClusterHistory {
     }
   }
 
-  private async *events(startRevision: number, upTo: number) {
+  private async *events(startRevision: number, upTo: number, fragment: boolean) {
     const { key, rangeEnd } = this.selection;
     // A compaction removes the deletions at its own revision, so the revision before the first must exist.
     const from = startRevision - 1;
-    const watcher = this.client.watch.create(key, { rangeEnd, startRevision: from, fragment: true });
+    const watcher = this.client.watch.create(key, { rangeEnd, startRevision: from, fragment });
     const silenceMs = Math.max(SILENCE_MS_MIN, this.options.timeoutMs ?? 0);
     /** Undefined while the caller is busy with an event. */
     let waitsSinceMs: number | undefined = performance.now();
