@@ -11,17 +11,15 @@ function hungSink() {
   const output = {
     write: (text: string) => void events.push(`blocking ${text}`),
     writeAsync: (text: string) => thawed.then(() => void events.push(text)),
-    reopen: () => void events.push("reopen"),
     close: () => void events.push("close"),
   };
   return { sink: new BackgroundSink(output, (lines) => dropped.push(lines)), events, dropped, thaw };
 }
 
-test("lines wait in order for a hung output, and so do reopening and closing", async () => {
+test("lines wait in order for a hung output, and so does closing", async () => {
   const { sink, events, thaw } = hungSink();
   sink.write("a");
   await turns();
-  sink.reopen();
   sink.write("b");
   sink.write("c");
   sink.close();
@@ -29,7 +27,7 @@ test("lines wait in order for a hung output, and so do reopening and closing", a
   expect(events).toEqual([]);
   thaw();
   await turns();
-  expect(events).toEqual(["a", "reopen", "bc", "close"]);
+  expect(events).toEqual(["a", "bc", "close"]);
 });
 
 test("lines beyond the bound are dropped and counted", async () => {

@@ -24,8 +24,8 @@ export class BackgroundSink implements LogSink {
   private queuedChars = 0;
   private dropped = 0;
   private isWriting = false;
-  /** Calls that must not overlap with a write in flight, because they close its file descriptor. */
-  private readonly deferred = new Set<"reopen" | "close">();
+  /** Closing waits for the write in flight, which uses the file descriptor. */
+  private mustClose = false;
 
   /** @param onDropped receives the number of dropped lines, once the queue has drained */
   constructor(
@@ -52,26 +52,20 @@ export class BackgroundSink implements LogSink {
   }
 
   reopen(): void {
-    this.whenIdle("reopen");
+    this.output.reopen?.();
+    // An idle member must release the old file too.
+    this.write("");
   }
 
   close(): void {
-    this.whenIdle("close");
-  }
-
-  private whenIdle(call: "reopen" | "close"): void {
-    if (this.isWriting) this.deferred.add(call);
-    else this.output[call]?.();
+    if (this.isWriting) this.mustClose = true;
+    else this.output.close?.();
   }
 
   private async drain(): Promise<void> {
-    while (this.queue.length > 0) {
-      await this.output.writeAsync(this.nextChunk());
-      if (this.deferred.delete("reopen")) this.output.reopen?.();
-    }
+    while (this.queue.length > 0) await this.output.writeAsync(this.nextChunk());
     this.isWriting = false;
-    for (const call of this.deferred) this.output[call]?.();
-    this.deferred.clear();
+    if (this.mustClose) this.output.close?.();
     const { dropped } = this;
     this.dropped = 0;
     if (dropped > 0) this.onDropped(dropped);

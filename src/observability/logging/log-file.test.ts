@@ -20,6 +20,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { defaultConfig } from "#config";
 import { checkConfig, Etcd } from "#embed";
 import { until } from "#testing";
+import { BackgroundSink } from "./background-sink.js";
 import { LogFile, logFiles, parseRotation } from "./log-file.js";
 
 let folder: string;
@@ -120,6 +121,15 @@ test("continues in a new file after the old one was renamed", () => {
   file.reopen();
   file.write("three\n");
   expect([readFileSync(`${path}.1`, "utf8"), readFileSync(path, "utf8")]).toEqual(["one\ntwo\n", "three\n"]);
+});
+
+test("a running member reopens its idle log without a system call on the event loop", async () => {
+  const sink = new BackgroundSink(new LogFile(path), () => {});
+  renameSync(path, `${path}.1`);
+  sink.reopen();
+  expect(existsSync(path)).toBe(false);
+  await until(() => existsSync(path));
+  sink.close();
 });
 
 test.runIf(existsSync("/proc/self"))("a rotating log fails if its directory cannot be created", () => {

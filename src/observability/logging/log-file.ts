@@ -11,7 +11,7 @@ import type { Rotation } from "./rotated-files.js";
 /** A destination for log lines. Each call of `write` receives complete lines, including their newlines. */
 export interface LogSink {
   write(line: string): void;
-  /** Reopens the files after an external tool has renamed them. */
+  /** Makes the next write reopen the files, after an external tool has renamed them. It never blocks. */
   reopen?(): void;
   /** Closes the files. */
   close?(): void;
@@ -46,10 +46,8 @@ export class LogFile implements LogSink {
     runSync(this.file.close());
   }
 
-  /** Reopens the path, which starts a new file if the old one was renamed. */
   reopen(): void {
     this.file.mustReopen = true;
-    this.write("");
   }
 
   /** Resolves when the rotated files have been compressed and the old ones deleted. */
