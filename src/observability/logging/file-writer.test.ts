@@ -62,7 +62,7 @@ describe.each([
       }
       await file.rotated?.tidying;
     };
-    return { write, close: () => run(file.close()) };
+    return { file, write, close: () => run(file.close()) };
   }
 
   test("gives new and compressed files the mode, owner and group of the old one", async () => {
@@ -97,6 +97,36 @@ describe.each([
     await close();
     expect(contents()).toEqual(["a\nb\nc\n", "d\n"]);
     expect(warnings).toEqual([expect.stringContaining("keeps appending to it: EBUSY")]);
+  });
+
+  test.each([
+    ["ESTALE", false],
+    ["ENOENT", false],
+    ["ENOTCONN", true],
+  ])("replaces a file whose descriptor fails with %s (needs SIGHUP: %s)", async (code, needsSignal) => {
+    fs.writeFileSync(path, "");
+    fs.chmodSync(path, 0o640);
+    const { file, write, close } = await open();
+    fs.rmSync(path);
+    const error = Object.assign(new Error(code), { code });
+    const failOnce = (): void => {
+      vi.spyOn(fs, "fstatSync").mockImplementationOnce(() => {
+        throw error;
+      });
+      vi.spyOn(fs, "fstat").mockImplementationOnce((...args: unknown[]) =>
+        (args.at(-1) as (e: Error) => void)(error),
+      );
+    };
+    if (needsSignal) {
+      failOnce();
+      await expect(write("a\n")).rejects.toThrow(code);
+      file.mustReopen = true;
+    }
+    failOnce();
+    await write("b\n");
+    await close();
+    expect([contents(), fs.statSync(path).mode & 0o777]).toEqual([["b\n"], 0o640]);
+    expect(warnings).toEqual(needsSignal ? [] : [expect.stringContaining("was deleted")]);
   });
 
   test("does not rotate a file that another tool has truncated", async () => {

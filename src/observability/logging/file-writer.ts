@@ -12,6 +12,8 @@ import { RotatedFiles, type Rotation } from "./rotated-files.js";
 const { O_APPEND, O_CREAT, O_EXCL, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 const NEWLINE = 0x0a;
 const OTHERS = 0o007;
+/** The errors of NFS and FUSE for an open file that another machine has deleted. */
+const GONE = ["ESTALE", "ENOENT"];
 
 export interface FileOptions {
   /** Undefined if the member does not rotate the file. */
@@ -36,6 +38,8 @@ export class FileWriter {
   /** Makes `prepare` open the path again. */
   mustReopen = false;
   private fd = -1;
+  /** The last known status of the open file. */
+  private status: Stats | undefined;
   /** The file ends inside a line, after a crash or a failed write. */
   private isTorn = false;
   /** False for a file system that does not count links, and for a file whose deletion was reported. */
@@ -50,9 +54,9 @@ export class FileWriter {
     this.rotated = options.rotation && new RotatedFiles(path, options.rotation, options.warn);
   }
 
-  /** @param old the file that was open so far, whose permissions a new file gets */
-  *open(old?: Stats): Steps {
-    const like = old?.isFile() === true ? old : undefined;
+  /** A new file gets the permissions of the one that was open so far. */
+  *open(): Steps {
+    const like = this.status?.isFile() === true ? this.status : undefined;
     const fd =
       (yield* unless(["ENOENT"], this.openOrCreate(like))) ?? (yield* this.createWithDirectory(like));
     const previous = this.fd;
@@ -61,35 +65,40 @@ export class FileWriter {
       if (this.options.isAudit && found.isFile()) yield* this.makePrivate(fd, found);
       this.isTorn = found.isFile() && found.size > 0 && (yield* endsInsideLine(this.path, found.size));
       this.wasLinked = found.isFile() && found.nlink > 0;
+      this.status = found;
     } catch (error) {
       yield* call("close", fd);
       throw error;
     }
     this.fd = fd;
-    if (previous >= 0) yield* call("close", previous);
+    if (previous >= 0) yield* unless(GONE, call("close", previous));
     this.rotated?.tidy();
   }
 
   /**
    * Switches to the file to which the next `bytes` belong.
-   * @throws the system's error if the file was deleted and cannot be replaced
+   * @throws the system's error if the file is unusable and cannot be replaced
    */
   *prepare(bytes: number): Steps {
-    // The size is not cached, because logrotate's copytruncate changes it.
-    const found = yield* call("fstat", this.fd);
-    const isDeleted = this.wasLinked && found.nlink === 0;
-    if (isDeleted && !this.mustReopen) {
-      this.mustReopen = true;
-      this.options.warn("the file was deleted while it was in use, so its lines are lost");
-      this.options.onDeleted?.();
+    try {
+      // The size is not cached, because logrotate's copytruncate changes it.
+      this.status = yield* call("fstat", this.fd);
+    } catch (error) {
+      if (GONE.includes(errorCode(error) ?? "")) this.noteDeleted();
+      // After other errors the volume may be unmounted, and a new file would be hidden once it is back.
+      if (!this.mustReopen) throw error;
+      return yield* this.reopen();
     }
+    const found = this.status;
+    const isDeleted = this.wasLinked && found.nlink === 0;
+    if (isDeleted) this.noteDeleted();
     // Never rotate a pipe or a device such as /dev/stdout, because a regular file would replace it.
     const { maxBytes = Number.POSITIVE_INFINITY } = this.options.rotation ?? {};
     const isFull = found.isFile() && found.size > 0 && bytes > 0 && found.size + bytes > maxBytes;
     if (isFull && !this.mustReopen) yield* this.attempt("rotate", this.rotate());
     if (!this.mustReopen) return;
-    if (isDeleted) yield* this.reopen(found);
-    else yield* this.attempt("reopen", this.reopen(found));
+    if (isDeleted) yield* this.reopen();
+    else yield* this.attempt("reopen", this.reopen());
   }
 
   /** Appends whole lines, and never throws. */
@@ -150,11 +159,18 @@ export class FileWriter {
     this.mustReopen = true;
   }
 
-  private *reopen(old: Stats): Steps {
+  private noteDeleted(): void {
+    if (this.mustReopen) return;
+    this.mustReopen = true;
+    this.options.warn("the file was deleted while it was in use, so its lines are lost");
+    this.options.onDeleted?.();
+  }
+
+  private *reopen(): Steps {
     // It is cleared first, so that a SIGHUP during the call is not lost.
     this.mustReopen = false;
     try {
-      yield* this.open(old);
+      yield* this.open();
     } catch (error) {
       this.mustReopen = true;
       throw error;
