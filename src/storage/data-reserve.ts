@@ -2,7 +2,6 @@
 // would stop the cluster's writes. They fail instead, while the free space is below a reserve.
 
 import { stat, statfs } from "node:fs/promises";
-import { dirname } from "node:path";
 import { errorCode } from "#base";
 
 const MIB = 1024 ** 2;
@@ -22,6 +21,8 @@ export interface ReserveOptions {
 export class DataReserve {
   /** Whether `path` shares a file system with the data, once it is known not to be a directory. */
   private isSharedFile: boolean | undefined;
+  /** The data directory on the file system of that file. */
+  private sharedDirectory: string | undefined;
 
   /** @param path the directory or the file that is written */
   constructor(
@@ -33,13 +34,17 @@ export class DataReserve {
   async check(bytes: number): Promise<void> {
     const { remedy, bytesMin = 0, spaceOf = statfs } = this.options;
     if (!(this.isSharedFile ?? (await this.isShared()))) return;
-    const directory = this.isSharedFile ? dirname(this.path) : this.path;
-    const { bavail, blocks, bsize } = await spaceOf(directory);
+    // The directory of a file that is a symlink or is mounted by itself may be on another file system.
+    const { bavail, blocks, bsize } = await spaceOf(this.path).catch((error: unknown) => {
+      // A file that was renamed still receives lines.
+      if (errorCode(error) !== "ENOENT") throw error;
+      return spaceOf(this.sharedDirectory ?? this.path);
+    });
     const reserve = Math.min(RESERVE_BYTES_MAX, Math.max(bytesMin, (blocks * bsize) / 10));
     // Some FUSE file systems report no size at all.
     if (blocks === 0 || bavail * bsize - bytes >= reserve) return;
     throw new Error(
-      `${directory} is on the same file system as the member's data, for which its last ` +
+      `${this.path} is on the same file system as the member's data, for which its last ` +
         `${Math.ceil(reserve / MIB)} MiB are reserved; free up space, ${remedy}`,
     );
   }
@@ -52,6 +57,7 @@ export class DataReserve {
     ]);
     if (own.isDirectory()) return devices.includes(own.dev);
     this.isSharedFile = own.isFile() && devices.includes(own.dev);
+    this.sharedDirectory = this.options.dataDirectories[devices.indexOf(own.dev)];
     return this.isSharedFile;
   }
 }

@@ -90,6 +90,25 @@ test("leaves the last tenth of a shared file system to the member's data", async
   expect(readFileSync(path, "utf8")).toBe("b\n");
 });
 
+test("measures the file system of the file itself, and that of the data once the file is renamed", async () => {
+  const measured: string[] = [];
+  const spaceOf = async (where: string) => {
+    statSync(where);
+    measured.push(where);
+    return { blocks: 1000, bavail: 1000, bsize: 1 };
+  };
+  const file = join(directory, "logs/audit.log");
+  const output = await openAuditOutput(file, SILENT, {
+    reserve: new DataReserve(file, { dataDirectories: [directory], remedy: "", spaceOf }),
+  });
+  await output.write(utf8("a\n"));
+  renameSync(join(directory, "logs"), join(directory, "old"));
+  await output.write(utf8("b\n"));
+  await output.close();
+  expect(measured).toEqual([file, directory]);
+  expect(readFileSync(join(directory, "old/audit.log"), "utf8")).toBe("a\nb\n");
+});
+
 test.runIf(existsSync("/dev/full"))("reports a full disk", async () => {
   const output = await openAuditOutput("/dev/full", SILENT);
   expect(await output.write(utf8("a\n"))).toMatchObject({ bytes: 0, error: { code: "ENOSPC" } });
