@@ -10,7 +10,7 @@ import { type Clock, type Disk, errorCode, errorText, NODE_CLOCK, systemReason }
 import { type DataReserve, NodeDisk } from "#storage";
 import { Deadlines } from "./deadlines.js";
 import { DirectoryCalls } from "./directory-calls.js";
-import { Draft } from "./draft.js";
+import { Draft, syncParent } from "./draft.js";
 import { shareWithGroup } from "./group-access.js";
 import {
   BackupFileError,
@@ -157,7 +157,7 @@ export class DirectoryStore implements BackupStore {
     return this.calls.run(async () => {
       await unless(["EEXIST"], mkdir(path, DIRECTORY_PERMISSIONS));
       await shareWithGroup(this.location, path);
-      await this.disk.syncDirectory(dirname(path));
+      await syncParent(this.disk, path);
     });
   }
 

@@ -3,7 +3,7 @@
 
 import { rename } from "node:fs/promises";
 import { dirname } from "node:path";
-import { crc32c, type Disk, type DiskFile, UNSYNCED_BYTES_MAX } from "#base";
+import { crc32c, type Disk, type DiskFile, errorCode, UNSYNCED_BYTES_MAX } from "#base";
 import { openUncached, writeInChunks } from "#storage";
 import type { DirectoryCalls } from "./directory-calls.js";
 import type { Chunks } from "./store.js";
@@ -83,7 +83,7 @@ export class Draft {
       await this.close();
       await rename(this.path, path);
       this.needsCleanup = false;
-      await this.disk.syncDirectory(dirname(path));
+      await syncParent(this.disk, path);
     });
   }
 
@@ -108,4 +108,11 @@ export class Draft {
       await file.close();
     }
   }
+}
+
+/** Makes a name durable. Some network file systems cannot fsync a directory, and leave that to their server. */
+export async function syncParent(disk: Disk, path: string): Promise<void> {
+  await disk.syncDirectory(dirname(path)).catch((error: unknown) => {
+    if (!["EINVAL", "ENOTSUP"].includes(errorCode(error) ?? "")) throw error;
+  });
 }

@@ -89,6 +89,16 @@ test("the draft of a crashed member is not listed, and is removed with its direc
   expect(readdirSync(root)).toEqual([]);
 });
 
+test("a file system that cannot fsync directories takes backups, but one whose fsync fails does not", async () => {
+  const disk = new NodeDisk();
+  const write = (code: string): Promise<number> => {
+    disk.syncDirectory = () => Promise.reject(Object.assign(new Error(code), { code }));
+    return new DirectoryStore(root, undefined, disk).write("a/file", [Buffer.from("x")]);
+  };
+  expect(await write("EINVAL")).toBe(1);
+  await expect(write("EIO")).rejects.toThrow("EIO");
+});
+
 /** A disk whose fsyncs hang until `recover` is called, and that can corrupt what is written. */
 class FaultyDisk extends NodeDisk {
   hungCalls = 0;
