@@ -5,9 +5,8 @@
 import { readFileSync } from "node:fs";
 import { Cluster as ClusterService, Maintenance } from "../../src/proto/gen/etcdserverpb/rpc_pb.js";
 import { type Outcome, TestClient } from "./client.js";
-import type { Place, ProcessMember, TargetName, TlsFiles } from "./member.js";
-import { freePort } from "./ports.js";
-import { newMember } from "./targets.js";
+import { newMember, type ProcessKind, type ProcessMember } from "./member.js";
+import { initialClusterOf, newPlaces, type TlsFiles, urlOf } from "./place.js";
 
 const CHANGE_TIMEOUT_MS = 100_000;
 
@@ -17,8 +16,6 @@ export class TestCluster {
   readonly tls: TlsFiles | undefined;
   readonly #flags: readonly string[];
   readonly #tlsFiles: TlsFiles | undefined;
-  /** `name=peer URL` of every member, as for --initial-cluster. */
-  readonly #urls: string[] = [];
   /** Members that `exchange` has replaced. Their successors still use their directories. */
   readonly #retired: ProcessMember[] = [];
   #named = 0;
@@ -34,18 +31,17 @@ export class TestCluster {
    * @param flags are passed to every member
    */
   static async start(
-    kinds: readonly TargetName[],
+    kinds: readonly ProcessKind[],
     flags: readonly string[] = [],
     tls?: TlsFiles,
   ): Promise<TestCluster> {
     const cluster = new TestCluster(flags, tls);
-    const places = [];
-    for (const _ of kinds) places.push(await cluster.#newPlace());
-    const initialCluster = cluster.#urls.join(",");
-    for (const [i, place] of places.entries()) {
-      const member = newMember(kinds[i], flags, undefined, { ...place, initialCluster, state: "new", tls });
-      cluster.members.push(member);
-    }
+    const places = await newPlaces(
+      kinds.map(() => cluster.#newName()),
+      tls,
+    );
+    for (const [i, place] of places.entries())
+      cluster.members.push(newMember(kinds[i], flags, undefined, place));
     try {
       await Promise.all(cluster.members.map((member) => member.start()));
     } catch (error) {
@@ -55,48 +51,37 @@ export class TestCluster {
     return cluster;
   }
 
-  get #scheme(): string {
-    return this.tls === undefined ? "http" : "https";
-  }
-
   get endpoints(): string[] {
     return this.members.map((member) => member.endpoint);
   }
 
   /** Adds a voter to the running cluster and starts it. @param via the member that gets the request */
-  async add(kind: TargetName, via: ProcessMember = this.members[0]): Promise<ProcessMember> {
-    const place = await this.#newPlace();
+  async add(kind: ProcessKind, via: ProcessMember = this.members[0]): Promise<ProcessMember> {
+    const [place] = await newPlaces([this.#newName()], this.#tlsFiles);
     const client = new TestClient(via.endpoint, this.tls);
     try {
-      const peerURLs = [`${this.#scheme}://127.0.0.1:${place.peerPort}`];
+      const peerURLs = [urlOf(place, place.peerPort)];
       await change(() => client.unary(ClusterService.method.memberAdd, { peerURLs }));
     } finally {
       client.close();
     }
-    const initialCluster = this.#urls.join(",");
-    const tls = this.#tlsFiles;
-    const member = newMember(kind, this.#flags, undefined, {
-      ...place,
-      initialCluster,
-      state: "existing",
-      tls,
-    });
+    const initialCluster = initialClusterOf([...this.members.map((member) => member.place), place]);
+    const member = newMember(kind, this.#flags, undefined, { ...place, initialCluster, state: "existing" });
     this.members.push(member);
-    await member.start();
-    return member;
+    return member.start();
   }
 
   /**
-   * Stops a member and starts one of another kind in its place, on its data. @param end SIGTERM or SIGKILL
+   * Stops a member and starts one of another kind in its place, on its data and with a new client port.
+   * @param end SIGTERM or SIGKILL
    */
-  async exchange(index: number, kind: TargetName, end: "stop" | "kill" = "stop"): Promise<ProcessMember> {
+  async exchange(index: number, kind: ProcessKind, end: "stop" | "kill" = "stop"): Promise<ProcessMember> {
     const old = this.members[index];
     await old[end]();
-    const member = newMember(kind, this.#flags, old.dataDir, old.place);
+    const member = newMember(kind, this.#flags, old.dataDir, { ...old.place, clientPort: undefined });
     this.#retired.push(old);
     this.members[index] = member;
-    await member.start();
-    return member;
+    return member.start();
   }
 
   /**
@@ -110,7 +95,7 @@ export class TestCluster {
     try {
       const { members } = await client.must(ClusterService.method.memberList, {});
       const idOf = (member: ProcessMember): bigint =>
-        members.find(({ name }) => name === member.place!.name)!.ID;
+        members.find(({ name }) => name === member.place.name)!.ID;
       const ID = idOf(old);
       const { leader } = await client.must(Maintenance.method.status, {});
       if (leader === ID && old.pid !== 0) await moveLeader(new TestClient(old.endpoint, this.tls), idOf(via));
@@ -118,17 +103,11 @@ export class TestCluster {
     } finally {
       client.close();
     }
-    this.#urls.splice(
-      this.#urls.findIndex((url) => url.startsWith(`${old.place!.name}=`)),
-      1,
-    );
     await old.destroy();
   }
 
-  async #newPlace(): Promise<Pick<Place, "name" | "peerPort">> {
-    const place = { name: `m${++this.#named}`, peerPort: await freePort() };
-    this.#urls.push(`${place.name}=${this.#scheme}://127.0.0.1:${place.peerPort}`);
-    return place;
+  #newName(): string {
+    return `m${++this.#named}`;
   }
 
   async destroy(): Promise<void> {

@@ -2,8 +2,10 @@
 
 export * from "./client.js";
 export * from "./cluster.js";
+export * from "./etcd-process.js";
 export * from "./member.js";
 export * from "./needs.js";
+export * from "./place.js";
 export * from "./ports.js";
 export * from "./programs.js";
 export * from "./services.js";

@@ -20,7 +20,7 @@ import {
   methodPath,
   newMember,
   type Outcome,
-  type Target,
+  type ProcessMember,
   type TargetName,
   TestClient,
 } from "../../support/index.js";
@@ -141,11 +141,11 @@ const OTHER_FAULT_FIRST: readonly { reason: string; method: RegExp; ours: RegExp
 
 class Side {
   readonly name: TargetName;
-  readonly #member: Target;
+  readonly #member: ProcessMember;
   readonly names = new Names();
 
   private constructor(
-    member: Target,
+    member: ProcessMember,
     readonly client: TestClient,
   ) {
     this.name = member.name;

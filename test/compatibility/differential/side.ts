@@ -7,7 +7,7 @@ import {
   findMethod,
   methodPath,
   newMember,
-  type Target,
+  type ProcessMember,
   type TargetName,
   TestClient,
 } from "../../support/index.js";
@@ -26,11 +26,11 @@ export interface Answer {
 export class Side {
   readonly name: TargetName;
   readonly watches: WatchLog;
-  readonly #member: Target;
+  readonly #member: ProcessMember;
   readonly #client: TestClient;
   readonly #names: Names;
 
-  private constructor(member: Target, client: TestClient, names: Names) {
+  private constructor(member: ProcessMember, client: TestClient, names: Names) {
     this.name = member.name;
     this.#member = member;
     this.#client = client;

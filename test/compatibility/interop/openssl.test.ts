@@ -7,8 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Authority, type Identity } from "../../e2e/client/certificates.js";
-import { EtcdProcess } from "../../e2e/server/etcd-process.js";
-import { freePort, have } from "../../support/index.js";
+import { have, newMember, type ProcessMember } from "../../support/index.js";
 
 const REQUEST = "GET /version HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n";
 
@@ -16,7 +15,7 @@ describe.runIf(have("openssl"))("openssl s_client", () => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-openssl-"));
   const file = (name: string): string => join(folder, name);
   let authority: Authority;
-  let etcd: EtcdProcess;
+  let member: ProcessMember;
   let port: number;
 
   function save(name: string, { cert, key }: Identity): void {
@@ -47,11 +46,11 @@ describe.runIf(have("openssl"))("openssl s_client", () => {
     const revoked = await authority.issue({ commonName: "mallory" });
     save("revoked", revoked);
     writeFileSync(file("clients.crl"), await authority.revocationList([revoked]));
-    port = await freePort();
-    const url = `https://127.0.0.1:${port}`;
-    etcd = new EtcdProcess([
-      ...["--data-dir", file("data"), "--listen-client-urls", url, "--advertise-client-urls", url],
-      ...["--listen-peer-urls", `http://127.0.0.1:${await freePort()}`],
+    member = await newMember("process").reservePorts();
+    port = member.place.clientPort!;
+    const url = `https://${member.endpoint}`;
+    await member.start([
+      ...["--listen-client-urls", url, "--advertise-client-urls", url],
       ...[
         "--cert-file",
         file("server.crt"),
@@ -63,10 +62,9 @@ describe.runIf(have("openssl"))("openssl s_client", () => {
       ...["--client-cert-auth", "--client-crl-file", file("clients.crl")],
       ...["--cipher-suites", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_AES_128_GCM_SHA256"],
     ]);
-    await etcd.ready();
   });
   afterAll(async () => {
-    await etcd?.stop("SIGKILL");
+    await member?.destroy();
     rmSync(folder, { recursive: true });
   });
 

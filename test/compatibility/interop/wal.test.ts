@@ -21,7 +21,7 @@ import {
   type WalSnapshot,
   walkWal,
 } from "#storage";
-import { have, newMember, referenceBin, referenceRelease, type Target } from "../../support/index.js";
+import { have, newMember, type ProcessMember, referenceBin, referenceRelease } from "../../support/index.js";
 
 const hasReference = have("reference");
 const disk = new NodeDisk();
@@ -31,7 +31,7 @@ const KEYS = 50;
 let root = "";
 /** A data directory that a Go member wrote: 50 keys, two snapshots and more; never changed. */
 let original = "";
-const members: Target[] = [];
+const members: ProcessMember[] = [];
 
 beforeAll(async () => {
   if (!hasReference) return;
@@ -46,20 +46,20 @@ afterEach(async () => {
   for (const member of members.splice(0)) await member.destroy();
 });
 
-async function startMember(dataDir: string): Promise<Target> {
+async function startMember(dataDir: string): Promise<ProcessMember> {
   const member = newMember("reference", SNAPSHOTS, dataDir);
   members.push(member);
   await member.start();
   return member;
 }
 
-function etcdctl(member: Target, ...args: string[]): string {
+function etcdctl(member: ProcessMember, ...args: string[]): string {
   return execFileSync(join(referenceBin(), "etcdctl"), ["--endpoints", member.endpoint, ...args], {
     encoding: "utf8",
   });
 }
 
-function revisionOf(member: Target): number {
+function revisionOf(member: ProcessMember): number {
   const answer = JSON.parse(etcdctl(member, "get", "k1", "-w", "json")) as { header: { revision: number } };
   return answer.header.revision;
 }

@@ -5,13 +5,13 @@ import { watch } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { EtcdProcess, ownFlags } from "../server/etcd-process.js";
+import { newMember, type ProcessMember } from "../../support/index.js";
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-notify-"));
-let etcd: EtcdProcess;
+let member: ProcessMember;
 
 afterEach(async () => {
-  await etcd.stop("SIGKILL");
+  await member.destroy();
   rmSync(folder, { recursive: true });
 });
 
@@ -21,8 +21,9 @@ test("a member notifies systemd that it is ready", async () => {
   writeFileSync(tool, `#!/bin/sh\necho "$NOTIFY_SOCKET $*" > "${told}.part"; mv "${told}.part" "${told}"\n`);
   chmodSync(tool, 0o755);
   const changes = watch(folder);
-  const { flags } = await ownFlags(join(folder, "data"));
-  etcd = new EtcdProcess(flags, { NOTIFY_SOCKET: "/run/x", PATH: `${folder}:${process.env["PATH"]}` });
+  const env = { NOTIFY_SOCKET: "/run/x", PATH: `${folder}:${process.env["PATH"]}` };
+  member = await newMember({ env }).reservePorts();
+  const etcd = member.launch();
   for await (const { filename } of changes) if (filename === "told") break;
   expect(readFileSync(told, "utf8")).toBe("/run/x --ready\n");
   expect(etcd.messages).toContain("ready to serve client requests");

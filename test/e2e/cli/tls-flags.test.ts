@@ -8,9 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Client } from "#client";
-import { freePort, ownBin } from "../../support/index.js";
+import { freePort, newMember, ownBin, type ProcessMember } from "../../support/index.js";
 import { Authority } from "../client/certificates.js";
-import { EtcdProcess, ownFlags } from "../server/etcd-process.js";
 
 /** One of each group that ends by itself. */
 const SHORT = [
@@ -25,7 +24,7 @@ const folder = mkdtempSync(join(tmpdir(), "etcd-tls-flags-"));
 const children: ChildProcess[] = [];
 let authority: Authority;
 let endpoint: string;
-let member: EtcdProcess;
+let member: ProcessMember;
 
 beforeAll(async () => {
   authority = await Authority.create("authority", 90);
@@ -35,16 +34,15 @@ beforeAll(async () => {
     writeFileSync(join(folder, `${name}.crt`), cert);
     writeFileSync(join(folder, `${name}.key`), key);
   }
-  const { endpoint: address, flags } = await ownFlags(join(folder, "data"));
-  endpoint = `https://${address}`;
+  member = await newMember("process").reservePorts();
+  endpoint = `https://${member.endpoint}`;
   const files = "--cert-file server.crt --key-file server.key --trusted-ca-file ca.crt";
   const urls = ["--listen-client-urls", endpoint, "--advertise-client-urls", endpoint];
-  member = new EtcdProcess([...flags, ...urls, ...wordsOf(files)]);
-  await member.ready();
+  await member.start([...urls, ...wordsOf(files)]);
 });
 afterAll(async () => {
   for (const child of children) child.kill("SIGKILL");
-  await member?.stop("SIGKILL");
+  await member?.destroy();
   rmSync(folder, { recursive: true });
 });
 

@@ -6,8 +6,7 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, test } from "vitest";
 import { THIS_MACHINE } from "../../../src/cli/etcdctl/takeover/machine.js";
-import { have, ownBin } from "../../support/index.js";
-import { EtcdProcess, ownFlags } from "./etcd-process.js";
+import { have, newMember, ownBin } from "../../support/index.js";
 import { useScratch } from "./scratch.js";
 
 const USER = "4711";
@@ -92,7 +91,7 @@ describe.runIf(have("mount"))("as root", () => {
     // The owner cannot reach it by its path, as with the volume of a container.
     fs.mkdirSync(at("volumes"), 0o700);
     const data = at("volumes/data");
-    await (await new EtcdProcess((await ownFlags(data)).flags).ready()).stop();
+    await (await newMember("process", [], data).start()).stop();
     fs.symlinkSync(at("secret"), join(data, "member/.touch"));
     giveAway(data);
     const etcdutl = (...args: string[]) =>
@@ -110,10 +109,9 @@ describe.runIf(have("mount"))("as root", () => {
   });
 
   test("a snapshot or a backup is not written through a link that has its temporary name", async () => {
-    const { endpoint, flags } = await ownFlags(at("data"));
-    const etcd = new EtcdProcess(flags);
-    scratch.closers.push(() => etcd.stop());
-    await etcd.ready();
+    const member = newMember("process", [], at("data"));
+    scratch.closers.push(() => member.stop());
+    const { endpoint } = await member.start();
     const etcdctl = (cwd: string, ...args: string[]): unknown =>
       execFileSync(process.execPath, [join(ownBin(), "etcdctl"), "--endpoints", endpoint, ...args], { cwd });
     const name = "etcd-c-20010909T014640Z.db";

@@ -9,9 +9,16 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { Client } from "#client";
-import { freePort, ownBin } from "../../support/index.js";
+import {
+  type EtcdProcess,
+  freePort,
+  initialClusterOf,
+  newMember,
+  newPlaces,
+  ownBin,
+  type Place,
+} from "../../support/index.js";
 import { Authority, type Identity } from "../client/certificates.js";
-import { EtcdProcess } from "./etcd-process.js";
 import { useScratch } from "./scratch.js";
 
 const THREE = [0, 1, 2];
@@ -23,7 +30,8 @@ class Machines {
   readonly processes: EtcdProcess[] = [];
 
   private constructor(
-    private readonly urls: readonly Record<"peer" | "client" | "metrics", string>[],
+    private readonly places: readonly Place[],
+    private readonly metricsUrls: readonly string[],
     private readonly tls: Identity & { readonly ca: string },
   ) {}
 
@@ -31,11 +39,13 @@ class Machines {
     const authority = await Authority.create();
     const tls = { ...(await authority.issue({ ips: ["127.0.0.1"] })), ca: authority.cert };
     for (const [name, pem] of Object.entries(tls)) writeFileSync(join(scratch.root, name), pem);
-    const url = async (scheme: string): Promise<string> => `${scheme}://127.0.0.1:${await freePort()}`;
-    const urls = [];
-    for (const _ of FIVE)
-      urls.push({ peer: await url("https"), client: await url("https"), metrics: await url("http") });
-    return new Machines(urls, tls);
+    const files = { ca: `${scratch.root}/ca`, cert: `${scratch.root}/cert`, key: `${scratch.root}/key` };
+    const places = await newPlaces(
+      FIVE.map((n) => `m${n}`),
+      files,
+    );
+    const metricsUrls = await Promise.all(FIVE.map(async () => `http://127.0.0.1:${await freePort()}`));
+    return new Machines(places, metricsUrls, tls);
   }
 
   dataDir(n: number): string {
@@ -43,30 +53,12 @@ class Machines {
   }
 
   start(n: number, list: readonly number[], ...more: string[]): EtcdProcess {
-    const { peer, client, metrics } = this.urls[n];
-    const tlsFlags = ["--", "--peer-"].flatMap((prefix) => [
-      `${prefix}cert-file=${scratch.root}/cert`,
-      `${prefix}key-file=${scratch.root}/key`,
-      `${prefix}trusted-ca-file=${scratch.root}/ca`,
-      `${prefix}client-cert-auth`,
-    ]);
-    const member = new EtcdProcess([
-      "--auto-join",
-      `--name=m${n}`,
-      `--data-dir=${this.dataDir(n)}`,
-      `--initial-cluster=${list.map((each) => `m${each}=${this.urls[each].peer}`).join(",")}`,
-      `--initial-advertise-peer-urls=${peer}`,
-      `--listen-peer-urls=${peer}`,
-      `--advertise-client-urls=${client}`,
-      `--listen-client-urls=${client}`,
-      `--listen-metrics-urls=${metrics}`,
-      "--bcrypt-cost=4",
-      ...tlsFlags,
-      ...more,
-    ]);
-    scratch.closers.push(() => member.stop("SIGKILL"));
-    this.processes[n] = member;
-    return member;
+    const initialCluster = initialClusterOf(list.map((each) => this.places[each]));
+    const flags = ["--auto-join", `--listen-metrics-urls=${this.metricsUrls[n]}`, "--bcrypt-cost=4"];
+    const member = newMember("process", flags, this.dataDir(n), { ...this.places[n], initialCluster });
+    scratch.closers.push(() => member.destroy());
+    this.processes[n] = member.launch(more);
+    return this.processes[n];
   }
 
   async restart(n: number, list: readonly number[]): Promise<void> {
@@ -80,27 +72,28 @@ class Machines {
   }
 
   client(members: readonly number[], user: { username?: string; password?: string } = {}): Client {
-    const client = new Client({ endpoints: members.map((n) => this.urls[n].client), tls: this.tls, ...user });
+    const endpoints = members.map((n) => `https://127.0.0.1:${this.places[n].clientPort}`);
+    const client = new Client({ endpoints, tls: this.tls, ...user });
     scratch.closers.push(() => client.close());
     return client;
   }
 
   /** Returns the status and the body of a response of the metrics port, or the error. */
   probe(n: number, path: string): Promise<string> {
-    const probing = fetch(this.urls[n].metrics + path, { signal: AbortSignal.timeout(5000) });
+    const probing = fetch(this.metricsUrls[n] + path, { signal: AbortSignal.timeout(5000) });
     return probing.then(async (response) => `${response.status} ${await response.text()}`, String);
   }
 
   /** Resolves once the member has closed a new connection to its client port. */
   async closesClientConnection(n: number): Promise<void> {
-    await once(connect(Number(new URL(this.urls[n].client).port), "127.0.0.1").resume(), "close");
+    await once(connect(this.places[n].clientPort!, "127.0.0.1").resume(), "close");
   }
 
   /** Returns the status with which the peer port responds to a request for the report, or "rejected". */
   reportStatus(n: number, hasCertificate: boolean): Promise<number | string | undefined> {
     const options = { ...(hasCertificate ? this.tls : { ca: this.tls.ca }), agent: false };
     return new Promise((resolve) => {
-      const url = `${this.urls[n].peer}/members/auto-join`;
+      const url = `https://127.0.0.1:${this.places[n].peerPort}/members/auto-join`;
       const request = get(url, options, (response) => resolve(response.resume().statusCode));
       request.on("error", () => resolve("rejected"));
     });

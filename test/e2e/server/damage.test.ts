@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Client } from "#client";
-import { EtcdProcess, ownFlags } from "./etcd-process.js";
+import { newMember } from "../../support/index.js";
 
 const KEYS = 40;
 let root: string;
@@ -18,12 +18,11 @@ let settled: string;
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), "etcd-damage-"));
   settled = join(root, "settled");
-  const { endpoint, flags } = await ownFlags(settled);
-  const etcd = await new EtcdProcess([...flags, "--snapshot-count", "15"]).ready();
-  const client = new Client({ endpoints: [endpoint] });
+  const member = await newMember("process", ["--snapshot-count", "15"], settled).start();
+  const client = new Client({ endpoints: [member.endpoint] });
   for (let i = 0; i < KEYS; i++) await client.kv.put(`k${i}`, `value ${i} ${"x".repeat(200)}`);
   client.close();
-  await etcd.stop();
+  await member.stop();
 });
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -54,8 +53,8 @@ async function outcomeOf(damage: (directory: string) => string): Promise<{ outco
   const directory = mkdtempSync(join(root, "copy-"));
   cpSync(settled, directory, { recursive: true });
   const path = damage(directory);
-  const { endpoint, flags } = await ownFlags(directory);
-  const etcd = new EtcdProcess(flags);
+  const member = await newMember("process", [], directory).reservePorts();
+  const etcd = member.launch();
   try {
     const ready = etcd.ready().then(
       () => true,
@@ -69,7 +68,7 @@ async function outcomeOf(damage: (directory: string) => string): Promise<{ outco
       expect(why).toMatch(/remedy|restore|remove/i);
       return { outcome: "refused", why };
     }
-    const client = new Client({ endpoints: [endpoint] });
+    const client = new Client({ endpoints: [member.endpoint] });
     const { count } = await client.kv.get("k", { prefix: true });
     await client.kv.put("goes", "on");
     client.close();

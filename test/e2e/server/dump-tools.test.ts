@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Client } from "#client";
-import { EtcdProcess, ownFlags } from "./etcd-process.js";
+import { newMember } from "../../support/index.js";
 
 /** Enough to fill a pipe. */
 const KEYS = 500;
@@ -15,13 +15,12 @@ let directory: string;
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), "etcd-dump-"));
-  const { endpoint, flags } = await ownFlags(directory);
-  const etcd = await new EtcdProcess(flags).ready();
-  const client = new Client({ endpoints: [endpoint] });
+  const member = await newMember("process", [], directory).start();
+  const client = new Client({ endpoints: [member.endpoint] });
   const keys = Array.from({ length: KEYS }, (_, i) => `k${i}`);
   await Promise.all(keys.map((key) => client.kv.put(key, "x".repeat(300))));
   client.close();
-  await etcd.stop();
+  await member.stop();
 });
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

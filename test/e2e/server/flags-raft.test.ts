@@ -1,12 +1,9 @@
 // Tests the flags that only other members can observe: intervals and votes.
 
-import { mkdtempSync } from "node:fs";
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "#client";
 import { until } from "#testing";
-import { freePort } from "../../support/index.js";
-import { EtcdProcess } from "./etcd-process.js";
+import { type EtcdProcess, newMember, newPlaces } from "../../support/index.js";
 import { useScratch } from "./scratch.js";
 
 const scratch = useScratch();
@@ -17,28 +14,12 @@ const BYTES = 500;
  * Starts the first members of a cluster of two. @param flags of each @returns their endpoints and processes
  */
 async function startOf(...flags: readonly string[][]): Promise<{ endpoint: string; etcd: EtcdProcess }[]> {
-  const peers = [await freePort(), await freePort()].map((port) => `http://127.0.0.1:${port}`);
-  const initialCluster = peers.map((url, i) => `m${i}=${url}`).join(",");
-  const members = [];
-  for (const [i, own] of flags.entries()) {
-    const endpoint = `127.0.0.1:${await freePort()}`;
-    const client = `http://${endpoint}`;
-    const etcd = new EtcdProcess([
-      ...[
-        "--name",
-        `m${i}`,
-        "--data-dir",
-        mkdtempSync(join(scratch.root, "data-")),
-        "--initial-cluster",
-        initialCluster,
-      ],
-      ...["--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i]],
-      ...["--listen-client-urls", client, "--advertise-client-urls", client, ...own],
-    ]);
-    scratch.closers.push(() => etcd.stop("SIGKILL"));
-    members.push({ endpoint, etcd });
-  }
-  return members;
+  const places = await newPlaces(["m0", "m1"]);
+  return flags.map((own, i) => {
+    const member = newMember("process", own, undefined, places[i]);
+    scratch.closers.push(() => member.destroy());
+    return { endpoint: member.endpoint, etcd: member.launch() };
+  });
 }
 
 test("--heartbeat-interval takes effect", async () => {

@@ -7,16 +7,14 @@ import { join } from "node:path";
 import { type ConnectionOptions, connect } from "node:tls";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { Client } from "#client";
-import { freePort } from "../../support/index.js";
+import { newMember, newPlaces, type Place, type ProcessMember } from "../../support/index.js";
 import { Authority, type Identity } from "../client/certificates.js";
-import { EtcdProcess } from "./etcd-process.js";
 
 const YEAR_MS = 365 * 86_400_000;
 
 const folder = mkdtempSync(join(tmpdir(), "etcd-flags-tls-"));
 let authority: Authority;
-const running: EtcdProcess[] = [];
-let dataDirs = 0;
+const running: ProcessMember[] = [];
 
 const file = (name: string): string => join(folder, name);
 
@@ -32,27 +30,21 @@ beforeAll(async () => {
   save("server", await authority.issue({ ips: ["127.0.0.1"] }));
 });
 afterEach(async () => {
-  for (const etcd of running.splice(0)) await etcd.stop("SIGKILL");
+  for (const member of running.splice(0)) await member.destroy();
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-interface Ports {
+interface Started {
   readonly client: number;
   readonly peer: number;
+  readonly dataDir: string;
 }
 
-const newPorts = async (): Promise<Ports> => ({ client: await freePort(), peer: await freePort() });
-
 /** Starts a member with TLS on both ports. File names in `flags` are those of this test's directory. */
-async function start(flags: string, ports?: Ports): Promise<Ports & { readonly dataDir: string }> {
-  const { client, peer } = ports ?? (await newPorts());
-  const [clientUrl, peerUrl] = [client, peer].map((port) => `https://127.0.0.1:${port}`);
-  const dataDir = file(`data${++dataDirs}`);
+async function start(flags: string, inCluster?: Place): Promise<Started> {
+  const place = inCluster ?? (await newPlaces(["default"], true))[0];
   const given = flags.split(" ").map((word) => (/\.(crt|key|crl)$/.test(word) ? file(word) : word));
-  const etcd = new EtcdProcess([
-    ...["--data-dir", dataDir, "--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
-    ...["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
-    ...(flags.includes("--initial-cluster ") ? [] : ["--initial-cluster", `default=${peerUrl}`]),
+  const all = [
     ...(flags.includes("--auto-tls")
       ? []
       : ["--cert-file", file("server.crt"), "--key-file", file("server.key")]),
@@ -60,10 +52,11 @@ async function start(flags: string, ports?: Ports): Promise<Ports & { readonly d
       ? []
       : ["--peer-cert-file", file("server.crt"), "--peer-key-file", file("server.key")]),
     ...given,
-  ]);
-  running.push(etcd);
-  await etcd.ready();
-  return { client, peer, dataDir };
+  ];
+  const member = newMember("process", all, undefined, place);
+  running.push(member);
+  await member.start();
+  return { client: place.clientPort!, peer: place.peerPort, dataDir: member.dataDir };
 }
 
 /** The TLS version and the cipher that a port agrees on and answers with, or `refused`. */
@@ -158,13 +151,10 @@ test("--peer-skip-client-san-verification skips the check of a peer's SANs", asy
 
 /** Two members that need each other, started with the same flags. */
 async function startPair(flags: string): Promise<void> {
-  const places = [await newPorts(), await newPorts()];
-  const cluster = places.map(({ peer }, i) => `m${i}=https://127.0.0.1:${peer}`).join();
-  await Promise.all(
-    places.map((ports, i) => start(`--name m${i} --initial-cluster ${cluster} ${flags}`, ports)),
-  );
+  const places = await newPlaces(["m0", "m1"], true);
+  const members = await Promise.all(places.map((place) => start(flags, place)));
   const client = new Client({
-    endpoints: places.map(({ client }) => `https://127.0.0.1:${client}`),
+    endpoints: members.map(({ client }) => `https://127.0.0.1:${client}`),
     tls: { ca: authority.cert },
   });
   expect((await client.cluster.list()).members).toHaveLength(2);

@@ -10,17 +10,22 @@ import { expect, test } from "vitest";
 import { Client, op } from "#client";
 import { until } from "#testing";
 import { Collector } from "../../../src/observability/tracing/testkit.js";
-import { freePort, have } from "../../support/index.js";
-import { EtcdProcess, ownFlags } from "./etcd-process.js";
+import { EtcdProcess, freePort, have, newMember, type ProcessMember } from "../../support/index.js";
 import { useScratch } from "./scratch.js";
 
 const scratch = useScratch();
 
+/** A member that does not run yet. Those of one test share a data directory. */
+function idleMember(): Promise<ProcessMember> {
+  const idle = newMember("process", [], join(scratch.root, "d"));
+  scratch.closers.push(() => idle.destroy());
+  return idle.reservePorts();
+}
+
 async function member(...more: string[]): Promise<{ etcd: EtcdProcess; endpoint: string; client: Client }> {
-  const { endpoint, flags } = await ownFlags(join(scratch.root, "d"));
-  const etcd = new EtcdProcess([...flags, ...more]);
-  scratch.closers.push(() => etcd.stop("SIGKILL"));
-  await etcd.ready();
+  const idle = await idleMember();
+  const etcd = await idle.launch(more).ready();
+  const { endpoint } = idle;
   const client = new Client({ endpoints: [endpoint], maxUnaryRetries: 1 });
   scratch.closers.push(() => client.close());
   return { etcd, endpoint, client };
@@ -139,15 +144,15 @@ test("--enable-distributed-tracing sends spans to the collector", async () => {
 
 test("--log-level, --log-format and --log-outputs control the log", async () => {
   const file = join(scratch.root, "etcd.log");
-  const { endpoint, flags } = await ownFlags(join(scratch.root, "d"));
+  const idle = await idleMember();
   const more = ["--log-outputs", `stderr,${file}`, "--log-format", "console", "--log-level", "debug"];
-  const etcd = await new EtcdProcess([...flags, ...more]).ready();
+  const etcd = await idle.launch(more).ready();
   await etcd.stop();
   expect(readFileSync(file, "utf8")).toBe(etcd.stderr);
   expect(etcd.stderr).toMatch(/^\S+Z\tinfo\t\S+\tready to serve client requests/m);
-  const quiet = new EtcdProcess([...flags, "--log-level", "error"]);
+  const quiet = idle.launch(["--log-level", "error"]);
   const health = (): Promise<number> =>
-    get(at(endpoint), "/health").then(
+    get(at(idle.endpoint), "/health").then(
       ({ status }) => status,
       () => 0,
     );
@@ -224,31 +229,26 @@ test("--max-request-bytes and --max-txn-ops limit requests", async () => {
 });
 
 test("--socket-reuse-port lets a port be shared", async () => {
-  const { endpoint, flags } = await ownFlags(join(scratch.root, "d"));
-  const first = new EtcdProcess([...flags, "--socket-reuse-port"]);
-  scratch.closers.push(() => first.stop("SIGKILL"));
-  await first.ready();
+  const { endpoint, etcd: first } = await member("--socket-reuse-port");
   const warning = first.messages.find((message) => message.includes("--socket-reuse-port"));
   if (!(await canSharePort())) return expect(warning).toContain("needs Linux and Node 22.12");
   expect(warning).toBe(undefined);
-  const second = new EtcdProcess([...flags, "--data-dir", join(scratch.root, "d2"), "--socket-reuse-port"]);
-  scratch.closers.push(() => second.stop("SIGKILL"));
-  await second.ready();
+  await member(
+    `--data-dir=${scratch.root}/d2`,
+    `--listen-client-urls=http://${endpoint}`,
+    "--socket-reuse-port",
+  );
   await first.stop();
   expect((await get(at(endpoint), "/version")).status).toBe(200);
 });
 
 test.runIf(have("memlock"))("--memory-mlock locks the database file in memory", async () => {
-  const { endpoint, flags } = await ownFlags(join(scratch.root, "d"));
-  const filled = await new EtcdProcess(flags).ready();
-  const client = new Client({ endpoints: [endpoint] });
+  const { client, etcd: filled } = await member();
   for (let i = 0; i < 50; i++) await client.kv.put(`k${i}`, "x".repeat(10_000));
   client.close();
   await filled.stop();
   const file = join(scratch.root, "d", "member", "snap", "db");
-  const locked = new EtcdProcess([...flags, "--memory-mlock"]);
-  scratch.closers.push(() => locked.stop("SIGKILL"));
-  await locked.ready();
+  const { etcd: locked } = await member("--memory-mlock");
   const maps = readFileSync(`/proc/${locked.child.pid}/smaps`, "utf8").split(/\n(?=[0-9a-f]+-)/);
   const map = maps.find((one) => one.split("\n")[0].endsWith(file)) ?? "";
   const lockedBytes = 1024 * Number(/^Locked:\s+(\d+) kB$/m.exec(map)?.[1]);
@@ -277,12 +277,10 @@ async function canSharePort(): Promise<boolean> {
 
 test("a member listens on a unix socket, even if a killed member left one behind", async () => {
   const socket = join(scratch.root, "etcd.sock");
-  const flags = ["--data-dir", join(scratch.root, "d"), "--listen-client-urls", `unix://${socket}`];
-  flags.push("--advertise-client-urls", `unix://${socket}`);
+  const flags = ["--listen-client-urls", `unix://${socket}`, "--advertise-client-urls", `unix://${socket}`];
+  const idle = await idleMember();
   for (let life = 0; life < 2; life++) {
-    const etcd = new EtcdProcess(flags);
-    scratch.closers.push(() => etcd.stop("SIGKILL"));
-    await etcd.ready();
+    const etcd = await idle.launch(flags).ready();
     expect((await get({ socketPath: socket }, "/version")).status).toBe(200);
     await etcd.stop("SIGKILL");
     expect(existsSync(socket)).toBe(true);
@@ -290,8 +288,10 @@ test("a member listens on a unix socket, even if a killed member left one behind
 });
 
 test("environment variables configure a member", async () => {
-  const { endpoint, flags } = await ownFlags(join(scratch.root, "d"));
-  const etcd = new EtcdProcess(flags, { ETCD_NAME: "from-the-environment", ETCD_SNAPSHOT_COUNT: "7" });
+  const { endpoint, flags, peerUrl } = await idleMember();
+  const unnamed = flags.filter((flag) => !flag.startsWith("--name="));
+  const env = { ETCD_NAME: "from-the-environment", ETCD_SNAPSHOT_COUNT: "7" };
+  const etcd = new EtcdProcess([...unnamed, `--initial-cluster=${env.ETCD_NAME}=${peerUrl}`], { env });
   scratch.closers.push(() => etcd.stop("SIGKILL"));
   await etcd.ready();
   const client = new Client({ endpoints: [endpoint] });

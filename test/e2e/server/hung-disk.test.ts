@@ -6,8 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "#client";
 import { until } from "#testing";
-import { freePort, have } from "../../support/index.js";
-import { EtcdProcess, ownFlags } from "./etcd-process.js";
+import { have, newMember, newPlaces } from "../../support/index.js";
 import { useScratch } from "./scratch.js";
 
 const scratch = useScratch();
@@ -15,27 +14,13 @@ const MOUNT = 'truncate -s 1G "$0.img" && mkfs.ext4 -qF "$0.img" && mount -o loo
 
 /** Starts three members. The first has the highest priority, and keeps its files in `directory`. */
 async function startCluster(directory: string) {
-  const peers = [await freePort(), await freePort(), await freePort()].map(
-    (port) => `http://127.0.0.1:${port}`,
-  );
-  const members = [];
-  for (const [i, peer] of peers.entries()) {
-    const url = `http://127.0.0.1:${await freePort()}`;
+  return (await newPlaces(["m0", "m1", "m2"])).map((place, i) => {
     const own = i === 0 ? directory : mkdtempSync(join(scratch.root, "member-"));
-    const etcd = new EtcdProcess([
-      `--name=m${i}`,
-      `--data-dir=${own}/data`,
-      `--log-outputs=${own}/log`,
-      `--initial-cluster=${peers.map((each, place) => `m${place}=${each}`).join(",")}`,
-      `--listen-peer-urls=${peer}`,
-      `--initial-advertise-peer-urls=${peer}`,
-      `--listen-client-urls=${url}`,
-      `--advertise-client-urls=${url}`,
-      `--leader-priority=${i === 0 ? 1 : 0}`,
-    ]);
-    members.push({ url, etcd, client: new Client({ endpoints: [url] }) });
-  }
-  return members;
+    const flags = [`--log-outputs=${own}/log`, `--leader-priority=${i === 0 ? 1 : 0}`];
+    const member = newMember("process", flags, `${own}/data`, place);
+    const url = member.clientUrl;
+    return { url, etcd: member.launch(), client: new Client({ endpoints: [url] }) };
+  });
 }
 
 test.skipIf(!have("mount"))(
@@ -99,12 +84,12 @@ test.skipIf(!have("mount"))(
 test.skipIf(!have("mount"))("health checks fail while the disks of a quorum hang", async () => {
   const directory = mkdtempSync(join(scratch.root, "disk-"));
   execFileSync("sh", ["-c", MOUNT, directory]);
-  const { endpoint, flags } = await ownFlags(`${directory}/data`);
-  const etcd = new EtcdProcess(flags);
-  const client = new Client({ endpoints: [endpoint] });
+  const member = await newMember("process", [], `${directory}/data`).reservePorts();
+  const etcd = member.launch();
+  const client = new Client({ endpoints: [member.endpoint] });
   const paths = ["/health", "/readyz", "/livez", "/health?exclude=STUCK"];
   const statuses = () =>
-    Promise.all(paths.map(async (path) => (await fetch(`http://${endpoint}${path}`)).status));
+    Promise.all(paths.map(async (path) => (await fetch(member.clientUrl + path)).status));
   try {
     await etcd.ready();
     execFileSync("fsfreeze", ["--freeze", directory]);

@@ -8,35 +8,34 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { Client } from "#client";
 import { until } from "#testing";
-import { have, ownBin, ProcessMember } from "../../support/index.js";
-import { EtcdProcess, ownFlags } from "./etcd-process.js";
+import { etcdCommand, have, newMember, type ProcessMember } from "../../support/index.js";
 
 let root: string;
-let processes: EtcdProcess[];
+let members: ProcessMember[];
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "etcd-life-"));
-  processes = [];
+  members = [];
 });
 
 afterEach(async () => {
-  for (const one of processes) await one.stop("SIGKILL");
+  for (const member of members) await member.destroy();
   rmSync(root, { recursive: true, force: true });
 });
 
-function run(args: readonly string[]): EtcdProcess {
-  const started = new EtcdProcess(args);
-  processes.push(started);
-  return started;
+async function memberIn(dataDir: string): Promise<ProcessMember> {
+  const member = await newMember("process", [], dataDir).reservePorts();
+  members.push(member);
+  return member;
 }
 
 describe("shutdown on a signal", () => {
   test.each(["SIGTERM", "SIGINT"] as const)(
     "%s: requests in flight complete, and then the process exits by that signal",
     async (signal) => {
-      const { endpoint, flags } = await ownFlags(join(root, "d"));
-      const etcd = await run(flags).ready();
-      const client = new Client({ endpoints: [endpoint], maxUnaryRetries: 1 });
+      const member = await memberIn(join(root, "d"));
+      const etcd = await member.launch().ready();
+      const client = new Client({ endpoints: [member.endpoint], maxUnaryRetries: 1 });
       const watcher = client.watch.create("k", { prefix: true });
       const watched = (async () => {
         for await (const _ of watcher);
@@ -62,8 +61,8 @@ describe("shutdown on a signal", () => {
       expect(etcd.messages).toContain("closed etcd server");
       expect(etcd.lines.filter((line) => line.level === "error" || line.level === "fatal")).toEqual([]);
 
-      const again = await run(flags).ready();
-      const reader = new Client({ endpoints: [endpoint] });
+      const again = await member.launch().ready();
+      const reader = new Client({ endpoints: [member.endpoint] });
       const { kvs } = await reader.kv.get("k", { prefix: true });
       reader.close();
       const there = new Set(kvs.map((kv) => new TextDecoder().decode(kv.key)));
@@ -75,27 +74,23 @@ describe("shutdown on a signal", () => {
 
 describe("a member refuses to start", () => {
   test("on a data directory or an address that another process uses", async () => {
-    const { endpoint, flags } = await ownFlags(join(root, "d"));
-    await run(flags).ready();
-    const other = await ownFlags(join(root, "d"));
-    const second = run(other.flags);
+    const member = await memberIn(join(root, "d"));
+    await member.launch().ready();
+    const second = (await memberIn(join(root, "d"))).launch();
     expect(await second.ended).toEqual({ code: 1, signal: null });
     expect(second.fatalLine.msg).toBe("failed to start etcd");
     expect(second.fatalLine["error"]).toMatch(/^cannot access data directory: .*file already locked/);
-    const third = run([
-      ...["--data-dir", join(root, "e"), "--listen-client-urls", `http://${endpoint}`],
-      ...["--advertise-client-urls", `http://${endpoint}`, "--listen-peer-urls", "http://127.0.0.1:0"],
-    ]);
+    const third = (await memberIn(join(root, "e"))).launch([`--listen-client-urls=${member.clientUrl}`]);
     expect(await third.ended).toEqual({ code: 1, signal: null });
-    expect(third.fatalLine["error"]).toBe(`listen tcp ${endpoint}: bind: address already in use`);
+    expect(third.fatalLine["error"]).toBe(`listen tcp ${member.endpoint}: bind: address already in use`);
   });
 
   test.each([
     ["joining a cluster that does not respond", ["--initial-cluster-state", "existing"]],
     ["TLS without a key", ["--listen-client-urls", "https://127.0.0.1:0", "--cert-file", "/nowhere.pem"]],
   ])("%s", async (_, more) => {
-    const { flags } = await ownFlags(join(root, "d"));
-    const etcd = run([...flags, ...more]);
+    const member = await memberIn(join(root, "d"));
+    const etcd = member.launch(more);
     expect((await etcd.ended).code).toBe(1);
     expect(etcd.stderr).toMatch(
       /cannot fetch cluster info|TLS key\/cert \(--cert-file, --key-file\) must be provided/,
@@ -112,7 +107,7 @@ describe.skipIf(!have("mount"))("a full disk", () => {
   });
 
   afterEach(async () => {
-    for (const one of processes) await one.stop("SIGKILL");
+    for (const member of members) await member.destroy();
     spawnSync("umount", [disk]);
   });
 
@@ -132,9 +127,9 @@ describe.skipIf(!have("mount"))("a full disk", () => {
 
   test("without space for another WAL segment, writes are rejected and reads continue", async () => {
     mount("size=100m");
-    const { endpoint, flags } = await ownFlags(join(disk, "d"));
-    const etcd = await run(flags).ready();
-    const client = new Client({ endpoints: [endpoint], maxUnaryRetries: 1 });
+    const member = await memberIn(join(disk, "d"));
+    const etcd = await member.launch().ready();
+    const client = new Client({ endpoints: [member.endpoint], maxUnaryRetries: 1 });
     const { acknowledged, refusal } = await fill(client);
     expect(refusal, etcd.stderr).toContain("etcdserver: mvcc: database space exceeded");
     expect((await client.kv.get("k", { prefix: true, countOnly: true })).count).toBe(acknowledged);
@@ -151,9 +146,9 @@ describe.skipIf(!have("mount"))("a full disk", () => {
 
   test("without space for the database writes are rejected, and once space is freed the alarm clears and no data is lost", async () => {
     mount("size=190m");
-    const { endpoint, flags } = await ownFlags(join(disk, "d"));
-    const etcd = await run(flags).ready();
-    const client = new Client({ endpoints: [endpoint], maxUnaryRetries: 1 });
+    const member = await memberIn(join(disk, "d"));
+    const etcd = await member.launch().ready();
+    const client = new Client({ endpoints: [member.endpoint], maxUnaryRetries: 1 });
     const { acknowledged, refusal } = await fill(client);
     expect(refusal, etcd.stderr).toContain("etcdserver: mvcc: database space exceeded");
     mount("remount,size=400m");
@@ -161,8 +156,8 @@ describe.skipIf(!have("mount"))("a full disk", () => {
     await client.kv.put("after", "");
     client.close();
     await etcd.stop();
-    const again = await run(flags).ready();
-    const reader = new Client({ endpoints: [endpoint] });
+    const again = await member.launch().ready();
+    const reader = new Client({ endpoints: [member.endpoint] });
     const { count } = await reader.kv.get("k", { prefix: true, countOnly: true });
     reader.close();
     expect(count).toBeGreaterThanOrEqual(acknowledged);
@@ -180,35 +175,34 @@ describe.skipIf(!have("mount"))("a full disk", () => {
   test("backups on the file system of the data fail at the reserve, and writes go on", async () => {
     mount("size=400m");
     mkdirSync(join(disk, "backup"));
-    const { endpoint, flags } = await ownFlags(join(disk, "d"));
-    const etcd = await run([...flags, ...BACKUPS, `--backup-dir=${join(disk, "backup")}`]).ready();
-    await putMegabytes(endpoint, 10);
+    const member = await memberIn(join(disk, "d"));
+    const etcd = await member.launch([...BACKUPS, `--backup-dir=${join(disk, "backup")}`]).ready();
+    await putMegabytes(member.endpoint, 10);
     await until(() => etcd.messages.includes("failed to save a backup"));
     const failure = etcd.lines.find(({ msg }) => msg === "failed to save a backup");
     expect(failure?.["error"]).toContain("its last 192 MiB are reserved");
-    await putMegabytes(endpoint, 25);
+    await putMegabytes(member.endpoint, 25);
   });
 
   test("backups to a full directory resume after a restart with a lower --backup-keep", async () => {
     mount("size=15m");
-    const { endpoint, flags } = await ownFlags(join(root, "d"));
-    const all = [...flags, ...BACKUPS, `--backup-dir=${disk}`];
-    const plain = await run(flags).ready();
-    await putMegabytes(endpoint, 3);
+    const member = await memberIn(join(root, "d"));
+    const all = [...BACKUPS, `--backup-dir=${disk}`];
+    const plain = await member.launch().ready();
+    await putMegabytes(member.endpoint, 3);
     await plain.stop();
-    const full = await run(all).ready();
+    const full = await member.launch(all).ready();
     await until(() => full.messages.includes("failed to save a backup"));
     await full.stop();
-    const lowered = await run([...all, "--backup-keep=2"]).ready();
+    const lowered = await member.launch([...all, "--backup-keep=2"]).ready();
     await until(() => lowered.messages.includes("saved a backup"));
     expect(lowered.lines.find(({ msg }) => msg === "saved a backup")?.["deleted"]).toBeGreaterThan(0);
   });
 });
 
 test("a flood of client connections leaves the member the file descriptors that it needs for its data", async () => {
-  const limited = ["sh", "-c", 'ulimit -n 250; exec "$0" "$@"', process.execPath, join(ownBin(), "etcd")];
-  const member = new ProcessMember("process", limited);
-  await member.start();
+  const limited = ["sh", "-c", 'ulimit -n 250; exec "$0" "$@"', ...etcdCommand("process")];
+  const member = await newMember({ command: limited }).start();
   const [host, port] = member.endpoint.split(":");
   const sockets = Array.from({ length: 300 }, () => connect(Number(port), host).on("error", () => {}));
   await until(() => sockets.filter(({ closed }) => closed).length >= 200, "the others are closed");

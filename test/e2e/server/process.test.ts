@@ -5,8 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "#client";
-import { freePort } from "../../support/index.js";
-import { EtcdProcess, ownFlags } from "./etcd-process.js";
+import { freePort, newMember } from "../../support/index.js";
 
 /** A program in Go goes on. Node's defaults are its debugger for the first, and death. */
 const IGNORED = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGIO", "SIGPWR", "SIGXCPU", "SIGXFSZ"] as const;
@@ -26,10 +25,10 @@ test.runIf(process.platform === "linux")(
     const root = mkdtempSync(join(tmpdir(), "etcd-process-"));
     const library = join(root, "library.cjs");
     writeFileSync(library, `process.emitWarning("look out", "LibraryWarning");\n${EARLY_SIGNAL}`);
-    const { endpoint, flags } = await ownFlags(join(root, "d"));
+    const member = await newMember("process", [], join(root, "d")).reservePorts();
     const debuggerPort = await freePort();
     const options = `--require ${library} --inspect-port=127.0.0.1:${debuggerPort}`;
-    const etcd = new EtcdProcess(flags, { NODE_OPTIONS: options });
+    const etcd = member.launch([], { env: { NODE_OPTIONS: options } });
     onTestFinished(async () => {
       await etcd.stop("SIGKILL");
       rmSync(root, { recursive: true });
@@ -38,10 +37,10 @@ test.runIf(process.platform === "linux")(
 
     const about = (name: string): string => readFileSync(`/proc/${etcd.child.pid}/${name}`, "utf8");
     expect(about("comm")).toBe("etcd\n");
-    expect(about("cmdline").replace(/\0*$/, "")).toBe(["etcd", ...flags].join(" "));
+    expect(about("cmdline").replace(/\0*$/, "")).toBe(["etcd", ...member.flags].join(" "));
 
     for (const signal of IGNORED) etcd.child.kill(signal);
-    const client = new Client({ endpoints: [endpoint] });
+    const client = new Client({ endpoints: [member.endpoint] });
     for (let i = 0; i < 20; i++) await client.kv.put("k", "v");
     client.close();
     await expect(fetch(`http://127.0.0.1:${debuggerPort}/json/version`)).rejects.toThrow("fetch failed");

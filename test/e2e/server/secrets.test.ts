@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { rpcpb } from "#proto";
 import { METHODS, pathOf } from "#server";
 import { type MistakenCopy, mistakenCopy } from "../../security/advisories/mistaken-copy.js";
-import { ownBin, ProcessMember, TestClient } from "../../support/index.js";
+import { newMember, ownBin, type ProcessMember, TestClient } from "../../support/index.js";
 import { KEY, MARKS, markedRequest, PASSWORD, TOKEN, VALUE } from "./marked-requests.js";
 
 const AUTH = rpcpb.Auth.method;
@@ -53,7 +53,7 @@ class Marked {
   private readonly tokens: string[] = [];
 
   constructor(launcher: string) {
-    this.member = new ProcessMember("process", [process.execPath, launcher], FLAGS);
+    this.member = newMember({ command: [process.execPath, launcher] }, FLAGS);
   }
 
   get log(): string {

@@ -21,7 +21,7 @@ export interface FaultMember {
   id: bigint;
   state: "up" | "down" | "paused" | "removed";
   /** The latest start, until the member serves. */
-  starting: Promise<void>;
+  starting: Promise<unknown>;
 }
 
 export class FaultCluster {

@@ -17,7 +17,7 @@ import { create } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ETCD_VERSION, rpcpb } from "#proto";
 import { Authority, type Identity } from "../../e2e/client/certificates.js";
-import { freePort, ownBin, ProcessMember, TestClient } from "../../support/index.js";
+import { freePort, newMember, ownBin, type ProcessMember, TestClient } from "../../support/index.js";
 import { type Advisory, type MistakenCopy, mistakenCopy } from "./mistaken-copy.js";
 
 const QUOTA_BYTES = 1_000_000;
@@ -53,8 +53,8 @@ class Place {
     const flags = [`--quota-backend-bytes=${QUOTA_BYTES}`, "--host-whitelist=127.0.0.1"];
     const initialCluster = `m1=http://127.0.0.1:${peerPort}`;
     const place = { name: "m1", peerPort, initialCluster, state: "new" as const };
-    this.open = new ProcessMember("process", command, flags, this.dataDir, place);
-    this.closed = new ProcessMember("process", command, [
+    this.open = newMember({ command }, flags, this.dataDir, place);
+    this.closed = newMember({ command }, [
       ...["--cert-file", fileOf("server.crt", server.cert), "--key-file", fileOf("server.key", server.key)],
       ...["--trusted-ca-file", fileOf("ca.crt", authority.cert), "--client-cert-auth"],
       ...["--client-crl-file", join(folder, "crl.pem"), "--bcrypt-cost=4"],
@@ -146,7 +146,7 @@ function sessionOf(endpoint: string, identity: Identity): Promise<Buffer | undef
 
 /** Starts a member whose log ends in the length of a record that was never written. */
 async function startWithTornLog(launcher: string): Promise<string> {
-  const member = new ProcessMember("process", [process.execPath, launcher]);
+  const member = newMember({ command: [process.execPath, launcher] });
   try {
     await member.start();
     await member.kill();

@@ -2,7 +2,7 @@
 
 import type { DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
-import { ProcessMember, TestClient } from "../../support/index.js";
+import { newMember, type ProcessMember, TestClient } from "../../support/index.js";
 import { signToken } from "../../support/tokens.js";
 
 const AUTH = rpcpb.Auth.method;
@@ -25,8 +25,7 @@ export class Victim {
   /** @param launcher the program `etcd`; @param keyFile holds `secret`, with which tokens are signed */
   static async start(launcher: string, keyFile: string, secret: string): Promise<Victim> {
     const options = `--auth-token=jwt,sign-method=HS256,priv-key=${keyFile}`;
-    const member = new ProcessMember("process", [process.execPath, launcher], [options]);
-    await member.start();
+    const member = await newMember({ command: [process.execPath, launcher] }, [options]).start();
     const victim = new Victim(member, secret);
     await victim.setUp();
     return victim;

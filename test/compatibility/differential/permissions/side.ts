@@ -4,7 +4,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
 import type { MethodRow } from "#server";
-import { newMember, type Target, type TargetName, TestClient } from "../../../support/index.js";
+import { newMember, type ProcessMember, type TargetName, TestClient } from "../../../support/index.js";
 import { signToken } from "../../../support/tokens.js";
 import type { Probe } from "./requests.js";
 
@@ -61,7 +61,7 @@ export class Side {
   identities: Identities = new Map();
 
   private constructor(
-    private readonly member: Target,
+    private readonly member: ProcessMember,
     private readonly client: TestClient,
   ) {
     this.name = member.name;
