@@ -6,8 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { until } from "#testing";
-import { Program } from "../../ecosystem/applications/support.js";
-import { freePort, have, ownBin, referenceBin } from "../../support/index.js";
+import { have, newMember, ownBin, type ProcessMember, referenceBin } from "../../support/index.js";
 import { runTool, type ToolResult } from "./tool.js";
 
 const VALUE = "a value that must not be readable at the backup location";
@@ -29,25 +28,12 @@ describe.runIf(have("age") && have("bash"))("compressed and encrypted backups", 
     return stdout;
   }
 
-  async function memberFlags(): Promise<{ url: string; flags: string[] }> {
-    const [url, peerUrl] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
-    const flags = [
-      `--listen-client-urls=${url}`,
-      `--advertise-client-urls=${url}`,
-      `--listen-peer-urls=${peerUrl}`,
-    ];
-    return { url, flags };
-  }
-
   /** Runs a member until `use` returns. */
-  async function withMember(command: string[], use: (url: string) => Promise<unknown>): Promise<void> {
-    const { url, flags } = await memberFlags();
-    const member = new Program([...command, ...flags]);
+  async function withMember(member: ProcessMember, use: (url: string) => Promise<unknown>): Promise<void> {
     try {
-      await until(async () => (await fetch(`${url}/health`).catch(() => undefined))?.ok === true);
-      await use(url);
+      await use((await member.start()).clientUrl);
     } finally {
-      await member.end();
+      await member.stop();
     }
   }
 
@@ -56,14 +42,15 @@ describe.runIf(have("age") && have("bash"))("compressed and encrypted backups", 
     const backups = join(root, "backups");
     for (const directory of [backups, join(root, "tmp")]) mkdirSync(directory);
     await output("age-keygen -o key; age-keygen -o wrong-key; age-keygen -y key > recipients");
-    const etcd = [join(ownBin(), "etcd"), `--data-dir=${root}/member`];
+    const etcd = await newMember("process", [], `${root}/member`).reservePorts();
     await withMember(etcd, (url) => output(`etcdctl --endpoints ${url} put greeting '${VALUE}'`));
-    etcd.push(
+    const flags = [
       `--backup-dir=${backups}`,
       "--backup-compression=gzip",
       `--backup-recipients-file=${root}/recipients`,
-    );
-    await withMember(etcd, () => until(() => readdirSync(backups).some((file) => file.endsWith(".age"))));
+    ];
+    const saving = newMember("process", flags, etcd.dataDir, etcd.place);
+    await withMember(saving, () => until(() => readdirSync(backups).some((file) => file.endsWith(".age"))));
     [name] = readdirSync(backups).filter((file) => file.endsWith(".age"));
     await output(`age -d -i key backups/${name} | gunzip > plain.db`);
   }, 120_000);
@@ -84,7 +71,7 @@ describe.runIf(have("age") && have("bash"))("compressed and encrypted backups", 
 
   test.runIf(have("reference"))("age, gunzip and the Go etcd restore it without our software", async () => {
     await output(`${referenceBin()}/etcdutl snapshot restore plain.db --data-dir go`);
-    await withMember([join(referenceBin(), "etcd"), `--data-dir=${root}/go`], async (url) => {
+    await withMember(newMember("reference", [], `${root}/go`), async (url) => {
       expect(await output(`${referenceBin()}/etcdctl --endpoints ${url} get greeting`)).toContain(VALUE);
     });
   });
@@ -121,7 +108,8 @@ describe.runIf(have("age") && have("bash"))("compressed and encrypted backups", 
 
   test("a member rejects a private key as a recipient, and does not log it", async () => {
     const key = (await output("tail -n 1 key")).trim();
-    const etcd = `etcd --data-dir rejected --backup-dir backups ${(await memberFlags()).flags.join(" ")}`;
+    const { flags } = await newMember("process", ["--backup-dir=backups"], "rejected").reservePorts();
+    const etcd = `etcd ${flags.join(" ")}`;
     for (const line of [`${etcd} --backup-recipients ${key}`, `ETCD_BACKUP_RECIPIENTS=${key} ${etcd}`]) {
       const { code, stdout, stderr } = await shell(line);
       expect([code, stderr]).toEqual([1, expect.stringContaining("contains a private key")]);

@@ -5,11 +5,11 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { utf8, utf8Text } from "#base";
 import { rpcpb } from "#proto";
 import { runOurUtl } from "../../e2e/cli/in-process.js";
-import { ownBin, type ProcessMember, TestClient, TestCluster } from "../../support/index.js";
+import { type ProcessMember, TestClient, TestCluster } from "../../support/index.js";
 import { runTool } from "../interop/tool.js";
 import { buildRelease } from "../releases/checkout.js";
 
@@ -19,13 +19,11 @@ const EVERYTHING = { key: utf8("\0"), rangeEnd: utf8("\0") };
 const WAIT = { timeout: 100_000, interval: 200 };
 
 const root = mkdtempSync(join(tmpdir(), "etcd-test-upgrade-"));
-const [oldBin, newBin] = [join(root, RELEASE, "bin"), ownBin()];
+const oldBin = join(root, RELEASE, "bin");
+const released = { command: [process.execPath, join(oldBin, "etcd")] };
 
 beforeAll(() => buildRelease(RELEASE, join(root, RELEASE)));
-afterAll(() => {
-  vi.unstubAllEnvs();
-  rmSync(root, { recursive: true });
-});
+afterAll(() => rmSync(root, { recursive: true }));
 
 interface Point {
   readonly revision: bigint;
@@ -41,9 +39,8 @@ test.each([
 ])("an upgrade, a rollback and another upgrade lose nothing, with %s", async (_, flags) => {
   const location = join(mkdtempSync(join(root, "run-")), "backups");
   mkdirSync(location);
-  vi.stubEnv("OWN_ETCD_BIN", oldBin);
   const backup = [`--backup-dir=${location}`, "--backup-continuous"];
-  const cluster = await TestCluster.start(["process", "process", "process"], [...backup, ...flags]);
+  const cluster = await TestCluster.start([released, released, released], [...backup, ...flags]);
   const writers = new Writers(cluster);
   onTestFinished(() => writers.stop().finally(() => cluster.destroy()));
   const members = await memberIds(cluster.members[0]);
@@ -51,16 +48,15 @@ test.each([
   await writers.start();
 
   const points: Point[] = [];
-  for (const bin of [newBin, oldBin, newBin]) {
-    vi.stubEnv("OWN_ETCD_BIN", bin);
+  for (const kind of ["process", released, "process"] as const) {
     for (const index of [0, 1, 2]) {
-      await cluster.exchange(index, "process");
+      await cluster.exchange(index, kind);
       points.push(await expectWhole(cluster, await writers.afterMore(20)));
       expect(await memberIds(cluster.members[index])).toEqual(members);
     }
     // An operator who has gone back has only the old tools.
     const last = points[points.length - 1];
-    if (bin === oldBin)
+    if (kind === released)
       await expect.poll(() => restoredHash(location, last, runOldUtl), WAIT).toBe(last.hash);
   }
 

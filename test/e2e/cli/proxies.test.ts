@@ -1,42 +1,35 @@
 // `etcd gateway` and `etcd grpc-proxy` as processes, in front of a member.
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { Client } from "#client";
 import { until } from "#testing";
-import { freePort, newMember, ownBin, type Target } from "../../support/index.js";
+import { EtcdProcess, freePort, newMember, type Target } from "../../support/index.js";
 import { Authority } from "../client/certificates.js";
 
 let member: Target;
-const children: ChildProcess[] = [];
+const children: EtcdProcess[] = [];
 
 beforeAll(async () => {
   member = newMember("process");
   await member.start();
 });
-afterEach(() => {
-  for (const child of children.splice(0)) child.kill();
+afterEach(async () => {
+  for (const child of children.splice(0)) await child.stop("SIGKILL");
 });
 afterAll(() => member.destroy());
 
-function etcd(...args: string[]): ChildProcess {
-  const child = spawn(process.execPath, [join(ownBin(), "etcd"), ...args]);
+function etcd(...args: string[]): EtcdProcess {
+  const child = new EtcdProcess(args);
   children.push(child);
   return child;
 }
 
-async function ended(child: ChildProcess): Promise<{ stdout: string; stderr: string; code: number | null }> {
-  let [stdout, stderr] = ["", ""];
-  child.stdout?.on("data", (data) => {
-    stdout += data;
-  });
-  child.stderr?.on("data", (data) => {
-    stderr += data;
-  });
-  return new Promise((resolve) => child.on("close", (code) => resolve({ stdout, stderr, code })));
+async function ended(child: EtcdProcess): Promise<{ stdout: string; stderr: string; code: number | null }> {
+  const { code } = await child.ended;
+  return { stdout: child.stdout, stderr: child.stderr, code };
 }
 
 test("etcd grpc-proxy generates its own certificate, and starts with flags that have no effect", async () => {

@@ -16,8 +16,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "#client";
 import { ClusterNetwork } from "../../../src/test-cluster/cluster-network.js";
-import { eventually, Program } from "../../ecosystem/applications/support.js";
-import { freePort, ownBin } from "../../support/index.js";
+import { eventually } from "../../ecosystem/applications/support.js";
+import {
+  type EtcdProcess,
+  etcdCommand,
+  initialClusterOf,
+  newMember,
+  newPlaces,
+  ownBin,
+  type Place,
+  type TargetName,
+  urlOf,
+} from "../../support/index.js";
 import { Authority } from "../client/certificates.js";
 
 export const USER = { username: "root", password: "secret" };
@@ -27,17 +37,15 @@ const DAYS = 90;
 type Flags = Readonly<Record<string, string | number>>;
 
 interface Member {
-  readonly clientPort: number;
-  readonly peerPort: number;
-  readonly peerUrl: string;
-  program?: Program;
+  readonly place: Place;
+  run?: EtcdProcess;
 }
 
 export interface FaultClusterOptions {
   /** Of every member. */
   readonly flags?: Flags;
-  /** An etcd executable that all members run instead of ours. */
-  readonly executable?: string;
+  /** What all members run. The default is etcd-ts. */
+  readonly target?: TargetName;
   /** Works on the members' disks before they start. */
   readonly prepare?: (cluster: FaultCluster) => void;
 }
@@ -98,7 +106,7 @@ export class FaultCluster {
 
   /** Where clients find the members that have a place. */
   get endpoints(): string[] {
-    return this.members.map(({ clientPort }) => `https://${HOST}:${clientPort}`);
+    return this.members.map(({ place }) => urlOf(place, place.clientPort!));
   }
 
   client(user: object = USER): Client {
@@ -106,24 +114,24 @@ export class FaultCluster {
   }
 
   /** What a member needs to start. */
-  private async addPlace(): Promise<{ readonly place: number; readonly peerUrl: string }> {
+  private async addPlace(): Promise<number> {
     const place = this.members.length;
     mkdirSync(this.file(`m${place}`));
     mkdirSync(this.diskOf(place));
     await this.renew(place, "server", DAYS);
     await this.renew(place, "peer", DAYS);
-    const [clientPort, peerPort] = [await freePort(), await freePort()];
+    const [own] = await newPlaces([`m${place}`], true);
     this.peerPorts[place] ??= await this.network.add();
-    this.network.lead(place, peerPort);
-    const peerUrl = `https://${HOST}:${this.peerPorts[place]}`;
-    this.members.push({ clientPort, peerPort, peerUrl });
-    return { place, peerUrl };
+    this.network.lead(place, own.peerPort);
+    const state = place < 3 ? "new" : "existing";
+    this.members.push({ place: { ...own, advertisedPeerPort: this.peerPorts[place], state } });
+    return place;
   }
 
   /** Adds a member that does not run yet. @returns its place */
   async add(options: { readonly learner?: boolean } = {}): Promise<number> {
-    const { place, peerUrl } = await this.addPlace();
-    await this.announce(peerUrl, options);
+    const place = await this.addPlace();
+    await this.announce(place, options);
     return place;
   }
 
@@ -131,12 +139,13 @@ export class FaultCluster {
   async replace(place: number): Promise<void> {
     await this.stop(place);
     rmSync(join(this.diskOf(place), "data"), { recursive: true });
-    await this.announce(this.members[place].peerUrl, {});
+    await this.announce(place, {});
     await this.run(place, { flags: { "initial-cluster-state": "existing" } });
   }
 
   /** The cluster refuses changes of its members until they have been connected for some time. */
-  private async announce(peerUrl: string, options: { readonly learner?: boolean }): Promise<void> {
+  private async announce(place: number, options: { readonly learner?: boolean }): Promise<void> {
+    const peerUrl = `https://${HOST}:${this.peerPorts[place]}`;
     const client = this.client();
     await eventually("a member is added", () => client.cluster.add([peerUrl], options));
     client.close();
@@ -166,19 +175,11 @@ export class FaultCluster {
   }
 
   /** Starts or restarts a member, without waiting until it serves clients. */
-  async launch(place: number, { flags, wrapper = [], bin = ownBin() }: RunOptions = {}): Promise<Program> {
+  async launch(place: number, { flags, wrapper = [], bin }: RunOptions = {}): Promise<EtcdProcess> {
     await this.stop(place);
     const member = this.members[place];
     const folder = this.file(`m${place}`);
     const all: Flags = {
-      name: `m${place}`,
-      "data-dir": join(this.diskOf(place), "data"),
-      "listen-client-urls": this.endpoints[place],
-      "advertise-client-urls": this.endpoints[place],
-      "listen-peer-urls": `https://${HOST}:${member.peerPort}`,
-      "initial-advertise-peer-urls": member.peerUrl,
-      "initial-cluster": this.members.map(({ peerUrl }, i) => `m${i}=${peerUrl}`).join(","),
-      "initial-cluster-state": place < 3 ? "new" : "existing",
       "cert-file": join(folder, "server.pem"),
       "key-file": join(folder, "server.key"),
       "peer-cert-file": join(folder, "peer.pem"),
@@ -190,28 +191,25 @@ export class FaultCluster {
       ...flags,
     };
     const args = Object.entries(all).map(([name, value]) => `--${name}=${value}`);
-    const { executable } = this.options;
-    const command = executable === undefined ? [process.execPath, join(bin, "etcd")] : [executable];
-    member.program = new Program([...wrapper, ...command, ...args]);
-    return member.program;
+    const { target = "process" } = this.options;
+    const command = [...wrapper, ...(bin ? [process.execPath, join(bin, "etcd")] : etcdCommand(target))];
+    const initialCluster = initialClusterOf(this.members.map((one) => one.place));
+    const dataDir = join(this.diskOf(place), "data");
+    member.run = newMember({ command }, args, dataDir, { ...member.place, initialCluster }).launch();
+    return member.run;
   }
 
   /** Starts or restarts a member, and waits until it serves clients. */
   async run(place: number, options: RunOptions = {}): Promise<void> {
-    const program = await this.launch(place, options);
-    const serves = async (): Promise<boolean> =>
-      program.hasEnded || program.log.includes("ready to serve client requests");
-    await eventually("it serves", serves).catch(() => {});
-    if (program.hasEnded || !(await serves()))
-      throw new Error(`member ${place} does not serve: ${program.log}`);
+    await (await this.launch(place, options)).ready();
   }
 
   pidOf(place: number): number {
-    return this.members[place].program?.pid ?? 0;
+    return this.members[place].run?.child.pid ?? 0;
   }
 
   async stop(place: number, signal?: NodeJS.Signals): Promise<void> {
-    await this.members[place].program?.end(signal);
+    await this.members[place].run?.stop(signal);
   }
 
   /** Place of the member that leads. */
@@ -259,7 +257,7 @@ export class FaultCluster {
       .filter((line) => pairs.some((pair) => line.includes(pair)))
       .map((line) => `socket:[${line.trim().split(/\s+/)[9]}]`);
     return this.members.findIndex(
-      ({ program }) => program !== undefined && sockets.some((socket) => hasOpen(program.pid, socket)),
+      ({ run }) => run !== undefined && sockets.some((socket) => hasOpen(run.child.pid!, socket)),
     );
   }
 
@@ -269,7 +267,7 @@ export class FaultCluster {
   }
 
   async destroy(): Promise<void> {
-    await Promise.all(this.members.map(({ program }) => program?.end("SIGKILL")));
+    await Promise.all(this.members.map(({ run }) => run?.stop("SIGKILL")));
     for (const end of this.ends.reverse()) await end();
     await this.network.close();
     rmSync(this.folder, { recursive: true, force: true });

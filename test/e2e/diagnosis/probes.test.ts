@@ -5,11 +5,10 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Finding } from "#diagnosis";
 import { eventually } from "../../ecosystem/applications/support.js";
-import { have, referenceBin } from "../../support/index.js";
+import { have } from "../../support/index.js";
 import { runOurs } from "../cli/in-process.js";
 import { Authority } from "../client/certificates.js";
 import { FaultCluster } from "./fault-cluster.js";
@@ -135,7 +134,7 @@ describe.runIf(have("reference"))("Go members", () => {
   let cluster: FaultCluster;
 
   beforeAll(async () => {
-    cluster = await FaultCluster.start({ prepare: mountDisk, executable: join(referenceBin(), "etcd") });
+    cluster = await FaultCluster.start({ prepare: mountDisk, target: "reference" });
   });
   afterAll(() => cluster?.destroy());
 

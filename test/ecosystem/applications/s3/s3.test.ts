@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { runTool } from "../../../compatibility/interop/tool.js";
-import { freePort, have, ownBin, S3_MODULES } from "../../../support/index.js";
+import { freePort, have, newMember, ownBin, type ProcessMember, S3_MODULES } from "../../../support/index.js";
 import { eventually, Program } from "../support.js";
 
 const URL = "s3://backups/etcd";
@@ -14,19 +14,20 @@ const URL = "s3://backups/etcd";
 describe.runIf(have("s3"))("backups in a bucket", () => {
   let folder: string;
   const programs: Program[] = [];
+  let member: ProcessMember | undefined;
 
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "etcd-s3-"));
     mkdirSync(join(folder, "s3"));
   });
   afterEach(async () => {
-    await Promise.all(programs.map((program) => program.end()));
+    await Promise.all([member?.destroy(), ...programs.map((program) => program.end())]);
     rmSync(folder, { recursive: true, force: true });
   });
 
   /** Starts an S3 server, and a member that saves its backups there. Returns the environment for the tools. */
   async function start(...backupFlags: string[]) {
-    const [s3, client, peer] = [await freePort(), await freePort(), await freePort()];
+    const s3 = await freePort();
     const server = [join(S3_MODULES, "s3rver/bin/s3rver.js"), "-d", join(folder, "s3"), "-a", "127.0.0.1"];
     programs.push(
       new Program([process.execPath, ...server, "-p", String(s3), "--configure-bucket", "backups"]),
@@ -39,18 +40,8 @@ describe.runIf(have("s3"))("backups in a bucket", () => {
       AWS_SECRET_ACCESS_KEY: "S3RVER",
       AWS_EC2_METADATA_DISABLED: "true",
     };
-    const url = `http://127.0.0.1:${client}`;
-    const flags = [
-      "--data-dir",
-      join(folder, "etcd"),
-      "--listen-client-urls",
-      url,
-      "--advertise-client-urls",
-      url,
-    ];
-    flags.push("--listen-peer-urls", `http://127.0.0.1:${peer}`, "--backup-url", URL, ...backupFlags);
-    programs.push(new Program([join(ownBin(), "etcd"), ...flags], { env }));
-    return { ...env, ETCDCTL_ENDPOINTS: url };
+    member = newMember({ env }, ["--backup-url", URL, ...backupFlags], join(folder, "etcd"));
+    return { ...env, ETCDCTL_ENDPOINTS: (await member.start()).clientUrl };
   }
 
   test("an archive that is compressed and encrypted serves undo and a restore", async () => {
