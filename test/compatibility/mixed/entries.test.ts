@@ -7,7 +7,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { EMPTY_BYTES, utf8 } from "#base";
-import { Etcd } from "#embed";
 import {
   ConfChangeType,
   clientspb,
@@ -29,9 +28,12 @@ import { NodeDisk, RecordType, walkWal } from "#storage";
 import { until } from "#testing";
 import { proposeBytes } from "../../../src/server/own-requests.js";
 import {
+  type EmbeddedMember,
   freePort,
   have,
   newMember,
+  newPlaces,
+  type Place,
   type ProcessMember,
   referenceRelease,
   TestClient,
@@ -61,40 +63,27 @@ test("the document lists every kind of entry that the server's source mentions",
 
 describe.runIf(have("reference"))("a Go member that starts late", () => {
   const directory = mkdtempSync(join(tmpdir(), "etcd-test-entries-"));
-  let ours: Etcd[] = [];
+  let ours: EmbeddedMember[] = [];
   const goMembers: ProcessMember[] = [];
-  const peerPorts: number[] = [];
-  let initialCluster: string;
+  let places: Place[];
   let client: TestClient;
   let goClient: TestClient;
 
-  const peerUrl = (i: number): string => `http://127.0.0.1:${peerPorts[i]}`;
-  const serverOf = (i: number): Server => ours[i]["server"];
+  const serverOf = (i: number): Server => ours[i].etcd["server"];
 
   async function startGo(i: number, dataDir?: string): Promise<ProcessMember> {
-    const place = { name: `m${i}`, peerPort: peerPorts[i], initialCluster, state: "new" } as const;
-    const member = newMember("reference", [], dataDir, place);
+    const member = newMember("reference", [], dataDir, places[i]);
     goMembers.push(member);
     await member.start();
     return member;
   }
 
   beforeAll(async () => {
-    for (let i = 0; i < 3; i++) peerPorts.push(await freePort());
-    initialCluster = peerPorts.map((_, i) => `m${i}=${peerUrl(i)}`).join();
-    const start = (i: number): Promise<Etcd> =>
-      Etcd.start({
-        name: `m${i}`,
-        dataDir: join(directory, `m${i}`),
-        listenClientUrls: ["http://127.0.0.1:0"],
-        listenPeerUrls: [peerUrl(i)],
-        initialAdvertisePeerUrls: [peerUrl(i)],
-        initialCluster,
-        strictReconfigCheck: false,
-        bcryptCost: 4,
-      });
-    ours = await Promise.all([0, 1].map(start));
-    client = new TestClient(`127.0.0.1:${ours[0].clientPort()}`);
+    places = await newPlaces(["m0", "m1", "m2"]);
+    const flags = ["--strict-reconfig-check=false", "--bcrypt-cost=4"];
+    ours = [0, 1].map((i) => newMember("embedded", flags, join(directory, `m${i}`), places[i]));
+    await Promise.all(ours.map((member) => member.start()));
+    client = new TestClient(ours[0].endpoint);
     await until(() => serverOf(0).state.members.version === "3.0.0");
   });
 

@@ -6,7 +6,6 @@ import { getPriority } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { op } from "#client";
-import { Etcd } from "#embed";
 import { NodeDisk } from "#storage";
 import { connectTo } from "#trial";
 import { DIST, patched } from "../../../src/sim/bugs/build.js";
@@ -21,7 +20,7 @@ import {
 } from "../../e2e/trial/command.js";
 import { Load } from "../../e2e/trial/load.js";
 import { writeTlsFiles } from "../../ecosystem/applications/tls-files.js";
-import { freePort, have, referenceRelease } from "../../support/index.js";
+import { freePort, have, newMember, referenceRelease } from "../../support/index.js";
 
 const FAST_START = ["--heartbeat-interval=10", "--election-timeout=100"];
 
@@ -284,11 +283,7 @@ describe.runIf(have("reference"))("etcdctl trial", () => {
 
 test("a trial beside a member of etcd-ts is rejected", async () => {
   const dataDir = temporaryDirectory();
-  const member = await Etcd.start({
-    dataDir,
-    listenClientUrls: ["http://127.0.0.1:0"],
-    listenPeerUrls: [`http://127.0.0.1:${await freePort()}`],
-  });
+  const member = await newMember("embedded", [], dataDir).start();
   onTestFinished(() => member.stop());
   const connecting = connectTo({
     disk: new NodeDisk(),

@@ -15,9 +15,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { Etcd } from "#embed";
 import { rpcpb } from "#proto";
 import { FakeCluster } from "../../../src/client/testkit.js";
+import { newMember } from "../../support/index.js";
 import { runOurs, runOurUtl } from "./in-process.js";
 
 let folder: string;
@@ -96,13 +96,9 @@ test("says what is wrong with the directory or the format", async () => {
 });
 
 test("a saved snapshot is verified, and a corrupt one fails with its reason", async () => {
-  const etcd = await Etcd.start(
-    { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"] },
-    { memory: true },
-  );
+  const etcd = await newMember("embedded").start();
   const file = join(folder, "saved.db");
-  const ctl = (...args: string[]) =>
-    runOurs({ args: ["--endpoints", `127.0.0.1:${etcd.clientPort()}`, ...args] });
+  const ctl = (...args: string[]) => runOurs({ args: ["--endpoints", etcd.endpoint, ...args] });
   await ctl("put", "greeting", "hello");
   expect(await ctl("snapshot", "save", file)).toMatchObject({ code: 0, stderr: "" });
   const [pipe, link] = [join(folder, "pipe"), join(folder, "latest.db")];
@@ -114,7 +110,7 @@ test("a saved snapshot is verified, and a corrupt one fails with its reason", as
   symlinkSync(file, link);
   expect(await ctl("snapshot", "save", link)).toMatchObject({ code: 0, stderr: "" });
   expect([lstatSync(pipe).isFIFO(), lstatSync(link).isSymbolicLink()]).toEqual([true, true]);
-  await etcd.stop();
+  await etcd.destroy();
   expect(await runOurUtl("snapshot", "verify", file)).toEqual({
     code: 0,
     stdout: "2, 1, 0, 1\n",

@@ -5,23 +5,23 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Etcd } from "#embed";
+import { type EmbeddedMember, newMember } from "../../support/index.js";
 import { type Outcome, runOurs } from "./in-process.js";
 
 let folder: string;
-let etcd: Etcd;
+let etcd: EmbeddedMember;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "etcdctl-benchmark-"));
-  etcd = await Etcd.start({ listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"] }, { memory: true });
+  etcd = await newMember("embedded").start();
 });
 afterAll(async () => {
-  await etcd?.stop();
+  await etcd?.destroy();
   rmSync(folder, { recursive: true, force: true });
 });
 
 function run(...args: string[]): Promise<Outcome> {
-  return runOurs({ args: ["benchmark", ...args, `--endpoints=127.0.0.1:${etcd.clientPort()}`] });
+  return runOurs({ args: ["benchmark", ...args, `--endpoints=${etcd.endpoint}`] });
 }
 
 interface Run {

@@ -6,10 +6,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Etcd, type EtcdSettings } from "#embed";
+import { Etcd } from "#embed";
 import { PutRequest, rpcpb } from "#proto";
 import { NodeDisk, openDatabaseFile, rewriteDatabase } from "#storage";
-import { freePort } from "../../support/index.js";
+import {
+  type EmbeddedMember,
+  freePort,
+  initialClusterOf,
+  newMember,
+  newPlaces,
+} from "../../support/index.js";
 import { Authority } from "../client/certificates.js";
 import { runOurs } from "./in-process.js";
 
@@ -82,8 +88,8 @@ test("a lost quorum and unresponsive endpoints are diagnosed even when no user c
 });
 
 test("a wrong password and an invalid endpoint are not reported as faults of the cluster", async () => {
-  await using cluster = await Etcd.cluster(1, { memory: true });
-  const [endpoint] = cluster.endpoints;
+  await using member = await newMember("embedded").start();
+  const endpoint = member.clientUrl;
   const run = (args: string) => runOurs({ args: [...args.split(" "), "--endpoints", endpoint] });
   for (const command of ["user add root:x", "user grant-role root root", "auth enable"])
     expect(await run(command)).toMatchObject({ code: 0 });
@@ -98,8 +104,9 @@ test("a wrong password and an invalid endpoint are not reported as faults of the
 });
 
 test("a user who may not compare the data is told so, also by the exit code", async () => {
-  await using cluster = await Etcd.cluster(1, { memory: true });
-  const run = (args: string) => runOurs({ args: [...args.split(" "), "--endpoints", cluster.endpoints[0]] });
+  const [place] = await newPlaces(["m0"]);
+  await using member = await newMember("embedded", [], undefined, place).start();
+  const run = (args: string) => runOurs({ args: [...args.split(" "), "--endpoints", member.clientUrl] });
   const users = ["user add root:x", "user grant-role root root", "user add monitor:x", "auth enable"];
   for (const command of users) expect(await run(command)).toMatchObject({ code: 0 });
   const refused = await run("doctor --quiet --user monitor:x");
@@ -116,21 +123,16 @@ test("a user who may not compare the data is told so, also by the exit code", as
 
 test("a member that serves its metrics at another URL passes, and is examined fully if the doctor is given that URL", async () => {
   const metricsUrl = `http://127.0.0.1:${await freePort()}`;
-  const urls = {
-    listenPeerUrls: [],
-    listenClientUrls: ["http://127.0.0.1:0"],
-    listenClientHttpUrls: [metricsUrl],
-  };
-  await using member = await Etcd.start(urls, { memory: true });
+  await using member = await newMember("embedded", [`--listen-client-http-urls=${metricsUrl}`]).start();
   // A compaction at the current revision must not keep the data from being compared.
   const { header } = await member.client().kv.put("k", "v");
   await member.client().kv.compact(header.revision);
   const doctor = (...flags: string[]) =>
-    runOurs({ args: ["doctor", `--endpoints=127.0.0.1:${member.clientPort()}`, ...flags] });
+    runOurs({ args: ["doctor", `--endpoints=${member.endpoint}`, ...flags] });
   const incomplete = /^incomplete: .*\nnot examined: default .*--metrics-endpoints\)\n$/;
   expect(await doctor()).toEqual({ code: 0, stdout: expect.stringMatching(incomplete), stderr: "" });
   expect(await doctor("--quiet")).toEqual({ code: 0, stdout: "", stderr: "" });
-  expect(await doctor("--quiet", `--metrics-endpoints=127.0.0.1:${member.clientPort()}`)).toMatchObject({
+  expect(await doctor("--quiet", `--metrics-endpoints=${member.endpoint}`)).toMatchObject({
     code: 1,
     stdout: expect.stringMatching(incomplete),
   });
@@ -142,46 +144,39 @@ test("a member that serves its metrics at another URL passes, and is examined fu
 });
 
 test("mismatched members, diverged data and alarms are found, and the command for the learner works as printed", async () => {
-  const members: Etcd[] = [];
-  const peers: string[] = [];
-  const start = async (settings: EtcdSettings): Promise<Etcd> => {
-    const name = `m${peers.push(`http://127.0.0.1:${await freePort()}`)}`;
-    const url = [peers[peers.length - 1]];
-    if (members.length > 0) await members[0].client().cluster.add(url, { learner: name === "m3" });
-    const initialCluster = peers.map((peer, i) => `m${i + 1}=${peer}`).join(",");
-    const own = {
-      name,
-      initialCluster,
-      listenPeerUrls: url,
-      initialAdvertisePeerUrls: url,
-      maxLearners: 2,
-      strictReconfigCheck: false,
-    };
-    const joining = members.length > 0 ? { initialClusterState: "existing" as const } : {};
-    const member = await Etcd.start(
-      { ...own, ...joining, listenClientUrls: ["http://127.0.0.1:0"], ...settings },
-      { memory: true },
+  const members: EmbeddedMember[] = [];
+  const places = await newPlaces(["m1", "m2", "m3"]);
+  const start = async (...flags: string[]): Promise<EmbeddedMember> => {
+    const i = members.length;
+    const initialCluster = initialClusterOf(places.slice(0, i + 1));
+    const place = { ...places[i], initialCluster, state: i > 0 ? "existing" : "new" } as const;
+    const member = newMember(
+      "embedded",
+      ["--max-learners=2", "--strict-reconfig-check=false"],
+      undefined,
+      place,
     );
     members.push(member);
-    return member;
+    if (i > 0) await members[0].client().cluster.add([member.peerUrl], { learner: i === 2 });
+    return member.start(flags);
   };
   try {
-    const first = await start({});
-    const second = await start({ quotaBackendBytes: 1e9 });
-    await start({});
+    const first = await start();
+    const second = await start("--quota-backend-bytes=1000000000");
+    await start();
     const client = first.client();
     await client.cluster.add([`http://127.0.0.1:${await freePort()}`], { learner: true });
     // A write that only one member has, and one behind it that all have.
     const lost = new PutRequest();
     lost.key = Buffer.from("only here");
-    second.member.store.applyPut(lost, undefined);
+    second.etcd.member.store.applyPut(lost, undefined);
     await client.kv.put("everywhere", "1");
     const { header } = await client.maintenance.status();
     for (const alarm of [rpcpb.AlarmType.NOSPACE, rpcpb.AlarmType.CORRUPT]) {
       const request = { action: rpcpb.AlarmRequest_AlarmAction.ACTIVATE, memberID: header.memberId, alarm };
       await client.call(rpcpb.Maintenance.method.alarm, create(rpcpb.AlarmRequestSchema, request));
     }
-    const endpoint = `127.0.0.1:${first.clientPort()}`;
+    const endpoint = first.endpoint;
     const findings = await findingsAt(endpoint);
     const { member: unstarted } = findings.find(({ check }) => check === "unstarted")!;
     const cluster = ["learner: m3", "quotas", `unstarted: ${unstarted}`];
@@ -192,7 +187,7 @@ test("mismatched members, diverged data and alarms are found, and the command fo
     expect(promotion).toMatchObject({ code: 0, stderr: "" });
     expect(namesOf(await findingsAt(endpoint))).not.toContain("learner: m3");
   } finally {
-    await Promise.all(members.map((member) => member.stop()));
+    await Promise.all(members.map((member) => member.destroy()));
   }
 });
 
@@ -201,8 +196,8 @@ async function longHistory(): Promise<string> {
   const dataDir = join(folder, "long");
   // For doctor the peer URL is one of a network. It is never used, as there is no other member.
   const peer = "http://[::ffff:127.0.0.1]:1";
-  const urls = { initialAdvertisePeerUrls: [peer], initialCluster: `default=${peer}`, listenPeerUrls: [] };
-  const member = await Etcd.start({ ...urls, listenClientUrls: [], dataDir });
+  const flags = [`--initial-advertise-peer-urls=${peer}`, `--initial-cluster=default=${peer}`];
+  const member = await newMember("embedded", flags, dataDir).start();
   await member.client().kv.put("first", "1");
   await member.stop();
   const path = join(dataDir, "member/snap/db");
@@ -221,19 +216,17 @@ test("an expiring certificate, a nearly full quota, a long history, missing back
     return join(folder, name);
   };
   const quotaBackendBytes = 1_000_000;
-  const member = await Etcd.start({
-    dataDir,
-    quotaBackendBytes,
-    listenPeerUrls: [],
-    listenClientUrls: ["https://127.0.0.1:0"],
-    clientTls: { certFile: file("cert.pem", cert), keyFile: file("key.pem", key) },
-    backupDir: join(folder, "missing"),
-  });
+  const member = await newMember("embedded", [], dataDir).reservePorts();
+  const endpoint = `https://${member.endpoint}`;
+  await member.start([
+    ...[`--listen-client-urls=${endpoint}`, `--advertise-client-urls=${endpoint}`],
+    ...[`--cert-file=${file("cert.pem", cert)}`, `--key-file=${file("key.pem", key)}`],
+    ...[`--quota-backend-bytes=${quotaBackendBytes}`, `--backup-dir=${join(folder, "missing")}`],
+  ]);
   try {
     const client = member.client();
     for (let i = 0; (await client.maintenance.status()).dbSize < 0.85 * quotaBackendBytes; i++)
       await client.kv.put(`k${i}`, Buffer.alloc(20_000));
-    const endpoint = `https://127.0.0.1:${member.clientPort()}`;
     const found = async (): Promise<string[]> =>
       namesOf(await findingsAt(endpoint, "--cacert", file("ca.pem", authority.cert)));
     await expect

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { CallFailure, type Connector, StatusCode } from "#client";
 import { Etcd } from "#embed";
 import { FakeCluster } from "../../../src/client/testkit.js";
-import { have, ownBin } from "../../support/index.js";
+import { have, newMember, ownBin } from "../../support/index.js";
 import { type Outcome, runOurs } from "./in-process.js";
 
 describe("commands that moved to etcdutl", () => {
@@ -152,9 +152,8 @@ test.each([
 });
 
 test.each(["0", "-1s"])("--dial-timeout=%s sets no limit", async (limit) => {
-  const urls = { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"] };
-  await using etcd = await Etcd.start(urls, { memory: true });
-  const endpoint = `--endpoints=127.0.0.1:${etcd.clientPort()}`;
+  await using etcd = await newMember("embedded").start();
+  const endpoint = `--endpoints=${etcd.endpoint}`;
   const put = await runOurs({ args: [endpoint, `--dial-timeout=${limit}`, "put", "k", "v"] });
   expect(put).toEqual({ stdout: "OK\n", stderr: "", code: 0 });
 });

@@ -5,23 +5,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Client } from "#client";
-import { Etcd } from "#embed";
+import { type EmbeddedMember, newMember } from "../../support/index.js";
 import { type Outcome, runOurs } from "./in-process.js";
 
-const servers: Etcd[] = [];
+const servers: EmbeddedMember[] = [];
 const clients: Client[] = [];
 const folder = mkdtempSync(join(tmpdir(), "etcdctl-keys-"));
 
 beforeAll(async () => {
   for (let i = 0; i < 2; i++) {
-    const settings = {
-      listenClientUrls: ["http://127.0.0.1:0"],
-      listenPeerUrls: [],
-      logLevel: "error" as const,
-    };
-    const server = await Etcd.start(settings, { memory: true });
+    const server = await newMember("embedded").start();
     servers.push(server);
-    clients.push(new Client({ endpoints: [`127.0.0.1:${server.clientPort()}`] }));
+    clients.push(new Client({ endpoints: [server.endpoint] }));
   }
   const { kv } = clients[0];
   for (let i = 0; i < 150; i++) await kv.put(`/app/items/${i}`, `value ${i}`);
@@ -30,12 +25,12 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   for (const client of clients) client.close();
-  for (const server of servers) await server.stop();
+  for (const server of servers) await server.destroy();
   rmSync(folder, { recursive: true, force: true });
 });
 
 function run(at: number, args: readonly string[], stdin = ""): Promise<Outcome> {
-  return runOurs({ args, stdin, env: { ETCDCTL_ENDPOINTS: `127.0.0.1:${servers[at].clientPort()}` } });
+  return runOurs({ args, stdin, env: { ETCDCTL_ENDPOINTS: servers[at].endpoint } });
 }
 
 test("du counts keys, bytes and revisions by prefix", async () => {
@@ -88,7 +83,7 @@ test("a prefix may have any bytes", async () => {
 
 test("many keys are written in few chunks, since each waits in memory for a slow reader", async () => {
   let pieces = 0;
-  const endpoints = `--endpoints=127.0.0.1:${servers[0].clientPort()}`;
+  const endpoints = `--endpoints=${servers[0].endpoint}`;
   const onOutput = (): void => void pieces++;
   const { stdout } = await runOurs({ args: [endpoints, "get", "/app/items/", "--prefix"], onOutput });
   expect(stdout.split("\n")).toHaveLength(301);
@@ -125,15 +120,15 @@ test("diff compares prefixes, revisions and clusters", async () => {
   expect(prefixes).toEqual({ code: 1, stdout: '! "b"\n+ "c"\n- "d"\n', stderr: "" });
   const revisions = await run(0, ["diff", `--rev=${header.revision}`, "/one/", "-w", "json"]);
   expect(revisions.stdout).toBe('{"change":"added","key":"b"}\n{"change":"added","key":"d"}\n');
-  const other = `--other-endpoints=127.0.0.1:${servers[1].clientPort()}`;
+  const other = `--other-endpoints=${servers[1].endpoint}`;
   expect((await run(0, ["diff", other, "/one/"])).stdout).toBe('- "a"\n- "b"\n- "d"\n');
   expect(await run(0, ["diff", other, "/app/"])).toEqual({ code: 0, stdout: "", stderr: "" });
 });
 
 test("diff needs permission only for the keys that it compares", async () => {
-  await using cluster = await Etcd.cluster(1, { memory: true });
+  await using member = await newMember("embedded").start();
   const at = (line: string): Promise<Outcome> =>
-    runOurs({ args: ["--endpoints", cluster.endpoints[0], ...line.split(" ")] });
+    runOurs({ args: ["--endpoints", member.clientUrl, ...line.split(" ")] });
   const lines = [
     ...["put /a/1 x", "put /b/2 x", "role add r", "role grant-permission r read /a/ /c"],
     ...["user add u:x", "user grant-role u r", "user add root:x", "auth enable"],

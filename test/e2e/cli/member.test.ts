@@ -5,25 +5,23 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { Client } from "#client";
 import { Etcd } from "#embed";
 import { rpcpb } from "#proto";
+import { type EmbeddedMember, newMember } from "../../support/index.js";
 import { type Outcome, runOurs } from "./in-process.js";
 
-let etcd: Etcd;
+let etcd: EmbeddedMember;
 let client: Client;
 
 beforeAll(async () => {
-  etcd = await Etcd.start(
-    { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
-    { memory: true },
-  );
-  client = new Client({ endpoints: [`127.0.0.1:${etcd.clientPort()}`] });
+  etcd = await newMember("embedded").start();
+  client = new Client({ endpoints: [etcd.endpoint] });
 });
 afterAll(async () => {
   client.close();
-  await etcd.stop();
+  await etcd.destroy();
 });
 
 function run(args: readonly string[], stdin: string | Uint8Array = ""): Promise<Outcome> {
-  return runOurs({ args, stdin, env: { ETCDCTL_ENDPOINTS: ` HTTP://127.0.0.1:${etcd.clientPort()} ,` } });
+  return runOurs({ args, stdin, env: { ETCDCTL_ENDPOINTS: ` HTTP://${etcd.endpoint} ,` } });
 }
 
 test("a transaction keeps bytes that are not UTF-8, with and without quotes", async () => {
@@ -81,8 +79,8 @@ test("a lock is released when its command cannot be started", async () => {
 });
 
 test("the health of one endpoint is reported even if another one rejects the login", async () => {
-  await using cluster = await Etcd.cluster(1, { memory: true });
-  const [up] = cluster.endpoints;
+  await using member = await newMember("embedded").start();
+  const up = member.clientUrl;
   const at = (line: string): Promise<Outcome> => runOurs({ args: ["--endpoints", up, ...line.split(" ")] });
   for (const line of ["user add root:x", "auth enable"]) expect(await at(line)).toMatchObject({ code: 0 });
   const args = [
@@ -99,8 +97,8 @@ test("the health of one endpoint is reported even if another one rejects the log
 });
 
 test("with a user, status, hashes and defragmentation reach every endpoint that is up", async () => {
-  await using cluster = await Etcd.cluster(1, { memory: true });
-  const [up] = cluster.endpoints;
+  await using member = await newMember("embedded").start();
+  const up = member.clientUrl;
   const at = (endpoints: string, line: string): Promise<Outcome> =>
     runOurs({ args: ["--endpoints", endpoints, "--dial-timeout=3s", ...line.split(" ")] });
   for (const line of ["user add root:x", "auth enable"])
@@ -115,7 +113,7 @@ test("with a user, status, hashes and defragmentation reach every endpoint that 
 });
 
 test("leadership is moved also when an endpoint before the leader's is down", async () => {
-  const up = `127.0.0.1:${etcd.clientPort()}`;
+  const up = etcd.endpoint;
   const { header } = await client.maintenance.status();
   const move = (endpoints: string): Promise<Outcome> =>
     runOurs({ args: ["move-leader", header.memberId.toString(16), "--endpoints", endpoints] });
@@ -127,7 +125,7 @@ test("leadership is moved also when an endpoint before the leader's is down", as
 });
 
 test("the command of a lock gets arguments and variables with any bytes", async () => {
-  const env = { ETCDCTL_ENDPOINTS: `127.0.0.1:${etcd.clientPort()}`, DIR: "it's M\udcfcller" };
+  const env = { ETCDCTL_ENDPOINTS: etcd.endpoint, DIR: "it's M\udcfcller" };
   const script = 'printf "%s|" "$DIR" "$(dirname "$ETCD_LOCK_KEY")" "$@"';
   const all = Array.from({ length: 128 }, (_, i) => String.fromCharCode(0xdc80 + i)).join("");
   const args = ["lock", "\udcff", "--", "sh", "-c", script, "sh", "$x\n", `${all}'\n`, "é"];
@@ -138,7 +136,7 @@ test("the command of a lock gets arguments and variables with any bytes", async 
 
 test("check perf cleans up when it is interrupted", async () => {
   const interrupt = new AbortController();
-  const args = ["--endpoints", `127.0.0.1:${etcd.clientPort()}`, "check", "perf"];
+  const args = ["--endpoints", etcd.endpoint, "check", "perf"];
   const check = runOurs({ args, signal: interrupt.signal });
   const keys = async (): Promise<number> =>
     (await client.kv.get("/etcdctl-check-perf/", { prefix: true, countOnly: true })).count;

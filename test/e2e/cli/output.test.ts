@@ -8,8 +8,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Etcd } from "#embed";
-import { ownBin } from "../../support/index.js";
+import { newMember, ownBin } from "../../support/index.js";
 
 interface Outcome {
   readonly code: number | null;
@@ -33,11 +32,8 @@ async function sh(line: string, env: NodeJS.ProcessEnv = {}): Promise<Outcome> {
 }
 
 test("a large value reaches a slow reader complete, and a command exits when its reader does", async () => {
-  await using etcd = await Etcd.start(
-    { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
-    { memory: true },
-  );
-  const env = { ETCDCTL_ENDPOINTS: `127.0.0.1:${etcd.clientPort()}` };
+  await using etcd = await newMember("embedded").start();
+  const env = { ETCDCTL_ENDPOINTS: etcd.endpoint };
   const large = "head -c 1000000 /dev/zero | tr '\\0' x";
   const [whole] = [
     await sh(`${large} | etcdctl put k && etcdctl get k --print-value-only | (sleep 0.3; wc -c)`, env),
@@ -48,22 +44,16 @@ test("a large value reaches a slow reader complete, and a command exits when its
 });
 
 test("other programs can still write to the same pipe", async () => {
-  await using etcd = await Etcd.start(
-    { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
-    { memory: true },
-  );
+  await using etcd = await newMember("embedded").start();
   const line =
     "(etcdctl top --interval=1s --count=4 & sleep 3; head -c 300000 /dev/zero; wait) | (sleep 5; tr -dc '\\0' | wc -c)";
-  const outcome = await sh(line, { ETCDCTL_ENDPOINTS: `127.0.0.1:${etcd.clientPort()}` });
+  const outcome = await sh(line, { ETCDCTL_ENDPOINTS: etcd.endpoint });
   expect(outcome).toEqual({ code: 0, stdout: "300000\n", stderr: "" });
 });
 
 test("each command of a script reads its own line of the passwords", async () => {
-  await using etcd = await Etcd.start(
-    { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
-    { memory: true },
-  );
-  const env = { ETCDCTL_ENDPOINTS: `127.0.0.1:${etcd.clientPort()}` };
+  await using etcd = await newMember("embedded").start();
+  const env = { ETCDCTL_ENDPOINTS: etcd.endpoint };
   const script = `(printf 'a\\nb\\nc\\n'; sleep 5; printf 'c\\nrest') | (
     for name in root eve; do etcdctl user add $name --interactive=false; done
     etcdctl user add bob; cat)
@@ -76,13 +66,10 @@ test("each command of a script reads its own line of the passwords", async () =>
 });
 
 test("variables and arguments keep bytes that are not UTF-8", async () => {
-  await using etcd = await Etcd.start(
-    { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
-    { memory: true },
-  );
+  await using etcd = await newMember("embedded").start();
   const words = String.raw`'' "it's" 'a\c%s' $'\x817\x88\n'`;
   const line = String.raw`export DIR=$'M\xfcller'; etcdctl lock l printenv DIR; etcdctl lock l printf '[%s]' ${words}`;
-  const outcome = await sh(line, { ETCDCTL_ENDPOINTS: `127.0.0.1:${etcd.clientPort()}` });
+  const outcome = await sh(line, { ETCDCTL_ENDPOINTS: etcd.endpoint });
   expect(outcome).toEqual({ code: 0, stdout: "M\xfcller\n[][it's][a\\c%s][\x817\x88\n]", stderr: "" });
 });
 
@@ -114,11 +101,8 @@ test.runIf(existsSync("/dev/full"))(
 );
 
 test("a command under nohup outlives the terminal that it was started from", async () => {
-  await using etcd = await Etcd.start(
-    { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error" },
-    { memory: true },
-  );
-  const args = ["--endpoints", `127.0.0.1:${etcd.clientPort()}`, "lock", "l"];
+  await using etcd = await newMember("embedded").start();
+  const args = ["--endpoints", etcd.endpoint, "lock", "l"];
   const lock = spawn(process.execPath, [join(ownBin(), "etcdctl"), ...args]);
   await once(lock.stdout, "data");
   lock.kill("SIGHUP");

@@ -5,14 +5,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { defaultConfig, Etcd, ZapShapedLogger } from "#embed";
-import { have } from "../../support/index.js";
+import { type EmbeddedMember, have, newMember } from "../../support/index.js";
 import { Authority, type Identity } from "../client/certificates.js";
 import { runOurs, runReference } from "./in-process.js";
 
 const directory = mkdtempSync(join(tmpdir(), "etcdctl-rejected-"));
-let rejecting: Etcd;
-let accepting: Etcd;
+let rejecting: EmbeddedMember;
+let accepting: EmbeddedMember;
 
 const file = (name: string): string => join(directory, name);
 
@@ -21,17 +20,14 @@ function save(name: string, { cert, key }: Identity): void {
   writeFileSync(file(`${name}.key`), key);
 }
 
-function start(trusted: string): Promise<Etcd> {
-  const clientTls = {
-    ...defaultConfig().clientTls,
-    certFile: file("server.pem"),
-    keyFile: file("server.key"),
-    trustedCaFile: file(`${trusted}.pem`),
-  };
-  return Etcd.start(
-    { dataDir: file(trusted), listenPeerUrls: [], listenClientUrls: ["https://127.0.0.1:0"], clientTls },
-    { memory: true, logger: new ZapShapedLogger("error", "json", { write: () => {} }) },
-  );
+async function start(trusted: string): Promise<EmbeddedMember> {
+  const flags = [`--cert-file=${file("server.pem")}`, `--key-file=${file("server.key")}`];
+  const member = await newMember("embedded", [
+    ...flags,
+    `--trusted-ca-file=${file(`${trusted}.pem`)}`,
+  ]).reservePorts();
+  const url = `https://${member.endpoint}`;
+  return member.start([`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`]);
 }
 
 beforeAll(async () => {
@@ -44,12 +40,12 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await Promise.all([rejecting.stop(), accepting.stop()]);
+  await Promise.all([rejecting.destroy(), accepting.destroy()]);
   rmSync(directory, { recursive: true });
 });
 
-function put(members: readonly Etcd[], trusted: string, timeout: string): { args: string[] } {
-  const endpoints = members.map((member) => `https://127.0.0.1:${member.clientPort()}`).join();
+function put(members: readonly EmbeddedMember[], trusted: string, timeout: string): { args: string[] } {
+  const endpoints = members.map((member) => `https://${member.endpoint}`).join();
   const tls = ["--cacert", file(`${trusted}.pem`), "--cert", file("client.pem"), "--key", file("client.key")];
   return { args: ["put", "k", "v", "--endpoints", endpoints, "--command-timeout", timeout, ...tls] };
 }

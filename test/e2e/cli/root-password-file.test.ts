@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Etcd } from "#embed";
+import { newMember } from "../../support/index.js";
 import { type Outcome, runOurs } from "./in-process.js";
 
 interface Member {
@@ -15,13 +15,8 @@ interface Member {
 
 async function startMember(): Promise<Member> {
   const directory = mkdtempSync(join(tmpdir(), "etcd-test-root-password-"));
-  const etcd = await Etcd.start({
-    dataDir: join(directory, "data"),
-    listenClientUrls: ["http://127.0.0.1:0"],
-    listenPeerUrls: [],
-    bcryptCost: 4,
-  });
-  const client = `127.0.0.1:${etcd.clientPort()}`;
+  const etcd = await newMember("embedded", ["--bcrypt-cost=4"], join(directory, "data")).start();
+  const client = etcd.endpoint;
   onTestFinished(async () => {
     await etcd.stop();
     rmSync(directory, { recursive: true });

@@ -4,25 +4,24 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { SeededRandom } from "#base";
 import { CallFailure, Client, type Connector, op, rpcConnector, StatusCode } from "#client";
-import { Etcd } from "#embed";
+import { type EmbeddedMember, newMember } from "../../support/index.js";
 import { runOurs } from "./in-process.js";
 
 const SEEDS = Number(process.env["UNDO_SEEDS"] ?? 25);
 const KEYS = 24;
 
-let server: Etcd;
+let server: EmbeddedMember;
 let client: Client;
 let endpoint: string;
 
 beforeAll(async () => {
-  const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], maxTxnOps: 5 };
-  server = await Etcd.start({ ...settings, logLevel: "error" }, { memory: true });
-  endpoint = `127.0.0.1:${server.clientPort()}`;
+  server = await newMember("embedded", ["--max-txn-ops=5"]).start();
+  endpoint = server.endpoint;
   client = new Client({ endpoints: [endpoint] });
 });
 afterAll(async () => {
   client.close();
-  await server.stop();
+  await server.destroy();
 });
 
 interface Entry {

@@ -7,7 +7,6 @@ import { Readable } from "node:stream";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { inventoryOf } from "#backup";
 import { Client, op } from "#client";
-import { Etcd } from "#embed";
 import { Operation, timelinepb } from "#proto";
 import { Recording } from "../../../src/backup/replay/testkit.js";
 import { LineReader } from "../../../src/cli/etcdctl/line-reader.js";
@@ -30,13 +29,13 @@ function connect(endpoint: string) {
   return { endpoint, client, kv: client.kv, ctl, keys };
 }
 
-async function start(settings: Parameters<typeof Etcd.start>[0] = {}) {
-  const server = await Etcd.start(
-    { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [], logLevel: "error", ...settings },
-    { memory: settings.dataDir === undefined },
-  );
-  onTestFinished(() => server.stop());
-  return { server, ...connect(`127.0.0.1:${server.clientPort()}`) };
+/** All members get the same cluster ID, which is also that of a restore with the default flags. */
+async function start(flags: readonly string[] = [], dataDir?: string) {
+  const peer = "http://localhost:2380";
+  const identity = [`--initial-advertise-peer-urls=${peer}`, `--initial-cluster=default=${peer}`];
+  const server = await newMember("embedded", [...identity, ...flags], dataDir).start();
+  onTestFinished(() => server.destroy());
+  return { server, ...connect(server.endpoint) };
 }
 
 async function hasHistoryId(client: Client): Promise<boolean> {
@@ -199,7 +198,7 @@ test("a deletion that takes several revisions is undone, and the plan marks the 
 });
 
 test("a user needs permissions only for the prefix, and a denied key does not stop the others", async () => {
-  const { client, kv, ctl } = await start({ bcryptCost: 4 });
+  const { client, kv, ctl } = await start(["--bcrypt-cost=4"]);
   const lease = (await client.lease.grant(3600)).id;
   const leased = [op.put("/app/leased", "1", { lease }), op.put("/other", "1", { lease })];
   await kv.txn({ success: [op.put("/app/a", "1"), ...leased, op.put("/app/z", "1")] });
@@ -222,7 +221,7 @@ test("a user needs permissions only for the prefix, and a denied key does not st
 });
 
 test("values that exceed the server's request limit together are written in several transactions", async () => {
-  const { kv, ctl, keys } = await start({ maxRequestBytes: 3000 });
+  const { kv, ctl, keys } = await start(["--max-request-bytes=3000"]);
   for (let i = 0; i < 5; i++) await kv.put(`/app/${i}`, "x".repeat(2000));
   const before = await keys();
   await kv.delete("/app/", { prefix: true });
@@ -235,7 +234,7 @@ describe("from backups", () => {
     const backupDir = join(directory, "archive");
     mkdirSync(backupDir);
     const dataDir = join(directory, "data");
-    const first = await start({ dataDir, backupDir, backupContinuous: true });
+    const first = await start([`--backup-dir=${backupDir}`, "--backup-continuous"], dataDir);
     await expect.poll(() => hasHistoryId(first.client)).toBe(true);
     await expect.poll(async () => (await first.ctl("export", "--from", backupDir)).code).toBe(0);
     await first.kv.txn({ success: [op.put("/app/a", "1"), op.put("/app/b", "1"), op.put("/app/c", "1")] });
@@ -243,7 +242,7 @@ describe("from backups", () => {
     const archived = async (): Promise<string> => (await first.ctl("export", "--from", backupDir)).stdout;
     await expect.poll(archived, { interval: 500 }).toContain('"mod_revision":3');
     await first.server.stop();
-    const { kv, ctl, keys } = await start({ dataDir });
+    const { kv, ctl, keys } = await start([], dataDir);
     await kv.compact(3);
     await kv.put("/app/c", "3");
 
@@ -275,7 +274,7 @@ describe("from backups", () => {
     const foreign = await twin.ctl("history", "/app/c", "--from", backupDir, "--history", id);
     expect(foreign.stdout.match(/created|changed/g)).toEqual(["created", "changed"]);
     expect(foreign.stderr).toContain("the cluster does not continue this history");
-    const stranger = await start({ initialClusterToken: "other" });
+    const stranger = await start(["--initial-cluster-token=other"]);
     expect((await stranger.ctl("undo", "/app/", "--from", backupDir, "--yes")).stderr).toContain(
       "no backups of cluster",
     );
@@ -389,7 +388,7 @@ describe("from backups", () => {
     await parent.kv.put("/app/abandoned", "1");
     await parent.ctl("snapshot", "save", abandoned);
     await runOurUtl("snapshot", "restore", restored, "--data-dir", dataDir);
-    const { client, kv, ctl } = await start({ dataDir });
+    const { client, kv, ctl } = await start([], dataDir);
     await expect.poll(() => hasHistoryId(client)).toBe(true);
     for (let i = 0; i < 2; i++) await kv.put("/other", "");
     await kv.compact(4);
@@ -411,7 +410,7 @@ describe("from backups", () => {
     await parent.archive(false);
     parent.label("a".repeat(16), "bootstrap");
     await runOurUtl("snapshot", "restore", location, "--at-revision=2", "--data-dir", dataDir);
-    const { kv, ctl } = await start({ dataDir, backupDir: location, backupContinuous: true });
+    const { kv, ctl } = await start([`--backup-dir=${location}`, "--backup-continuous"], dataDir);
     await expect.poll(async () => (await inventoryOf(location)).backups.length).toBe(2);
     await kv.delete("/app/a");
     for (let i = 0; i < 2; i++) await kv.put("/other", "");

@@ -3,16 +3,16 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { utf8Text } from "#base";
 import type { Client, Codec } from "#client";
-import { Etcd } from "#embed";
+import { type EmbeddedMember, newMember } from "../../support/index.js";
 
-let etcd: Etcd;
+let etcd: EmbeddedMember;
 let client: Client;
 
 beforeAll(async () => {
-  etcd = await Etcd.start({ listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] }, { memory: true });
+  etcd = await newMember("embedded").start();
   client = etcd.client();
 });
-afterAll(() => etcd.stop());
+afterAll(() => etcd.destroy());
 
 /** Has the signature of the `decode` that protobufjs and ts-proto generate. */
 function decodeMessage(input: Uint8Array, length?: number): string {

@@ -14,17 +14,17 @@ import {
 } from "vitest";
 import { utf8Text } from "#base";
 import { type Client, type Lock, Mutex, Session } from "#client";
-import { Etcd } from "#embed";
+import { type EmbeddedMember, newMember } from "../../support/index.js";
 
-let etcd: Etcd;
+let etcd: EmbeddedMember;
 let client: Client;
 let session: Session;
 
 beforeAll(async () => {
-  etcd = await Etcd.start({ listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] }, { memory: true });
+  etcd = await newMember("embedded").start();
   client = etcd.client();
 });
-afterAll(() => etcd.stop());
+afterAll(() => etcd.destroy());
 beforeEach(async () => {
   session = await Session.create(client, { ttl: 600 });
 });
@@ -62,7 +62,7 @@ test("one warning names the option reentrant where the holder has to be guessed"
   // A process emits each warning only once.
   vi.resetModules();
   const fresh = await import("#client");
-  const own = new fresh.Client({ endpoints: [`127.0.0.1:${etcd.clientPort()}`] });
+  const own = new fresh.Client({ endpoints: [etcd.endpoint] });
   onTestFinished(() => own.close());
   const shared = new fresh.Mutex(await fresh.Session.create(own, { ttl: 600 }), "locks/guessed");
   await (await shared.lock()).unlock();

@@ -13,9 +13,9 @@ import {
   type Transaction,
   type View,
 } from "#client";
-import { Etcd } from "#embed";
 import { until } from "#testing";
 import type { ProcessMember } from "../../support/index.js";
+import { newMember } from "../../support/index.js";
 import { startMember } from "./member.js";
 
 let member: ProcessMember;
@@ -201,15 +201,13 @@ test("view: follows changes, keeps the last valid value, and resumes after a com
 });
 
 test("view: shows the current content of a server that has lost its data", async () => {
-  const settings = { listenPeerUrls: [], listenClientUrls: ["http://127.0.0.1:0"] };
-  let server = await Etcd.start(settings, { memory: true });
-  settings.listenClientUrls = [`http://127.0.0.1:${server.clientPort()}`];
-  const outside = new Client({ endpoints: settings.listenClientUrls });
+  await using server = await newMember("embedded").start();
+  const outside = new Client({ endpoints: [server.clientUrl] });
   for (const key of ["v/a", "v/gone", "v/a"]) await outside.kv.put(key, "old");
   await using view = await outside.view("v/");
   const changes = view.changes();
   await server.stop();
-  server = await Etcd.start(settings, { memory: true });
+  await server.start();
   await server.client().kv.put("v/a", "new");
   const seen = [(await changes.next()).value, (await changes.next()).value];
   expect(seen.map(({ type, key, previous }) => [type, key, previous])).toEqual([
@@ -220,7 +218,6 @@ test("view: shows the current content of a server that has lost its data", async
   await server.client().kv.put("v/b", "next");
   expect((await changes.next()).value).toMatchObject({ type: "put", key: "v/b", revision: 3 });
   outside.close();
-  await server.stop();
 });
 
 test("namespace: accesses typed keys by their short names", async () => {

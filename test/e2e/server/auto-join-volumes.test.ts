@@ -8,19 +8,16 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test as base, type ExpectStatic } from "vitest";
-import { Etcd, type EtcdSettings, ZapShapedLogger } from "#embed";
-import { freePort } from "../../support/index.js";
+import { type EmbeddedMember, freePort, newMember } from "../../support/index.js";
 
 const THREE = [0, 1, 2];
 
 /** One start of a member. */
 interface Run {
   /** Rejects if the start fails. */
-  readonly started: Promise<Etcd>;
-  /** Resolves to the error with which the member has stopped itself. */
-  readonly fatal: Promise<string>;
+  readonly started: Promise<EmbeddedMember>;
+  readonly member: EmbeddedMember;
   log(): string;
-  stop(): Promise<void>;
 }
 
 /** Four machines. Machine N has the name mN, the N-th address and the volume mN, unless a start says otherwise. */
@@ -42,29 +39,18 @@ class Machines {
     return members.map((n) => `m${n}=${this.url(n)}`).join(",");
   }
 
-  start(n: number, list: readonly number[], more: EtcdSettings = {}): Run {
-    const lines: string[] = [];
-    const logger = new ZapShapedLogger("info", "json", { write: (line) => lines.push(line) });
-    const abort = new AbortController();
-    let onFatal = (_: unknown): void => {};
-    const fatal = new Promise<string>((resolve) => (onFatal = (error) => resolve(String(error))));
-    const settings = {
-      autoJoin: true,
+  start(n: number, list: readonly number[], ...flags: string[]): Run {
+    const place = {
       name: `m${n}`,
-      dataDir: this.volume(n),
+      peerPort: this.ports[n],
       initialCluster: this.list(list),
-      listenPeerUrls: [this.url(n)],
-      initialAdvertisePeerUrls: [this.url(n)],
-      listenClientUrls: ["http://127.0.0.1:0"],
-      ...more,
-    };
-    const started = Etcd.start(settings, { logger, signal: abort.signal, onFatal });
-    const ended = started.catch(onFatal);
-    const stop = async (): Promise<void> => {
-      abort.abort();
-      await (await ended)?.stop();
-    };
-    this.runs[n] = { started, fatal, log: () => lines.join(""), stop };
+      state: "new",
+    } as const;
+    const member = newMember("embedded", ["--auto-join"], this.volume(n), place);
+    const started = member.start(flags);
+    // Not every test waits for its start, and `fatal` has the error too.
+    started.catch(() => {});
+    this.runs[n] = { started, member, log: () => member.log };
     return this.runs[n];
   }
 
@@ -73,7 +59,7 @@ class Machines {
   }
 
   async stop(...members: number[]): Promise<void> {
-    for (const n of members) await this.runs[n]?.stop();
+    for (const n of members) await this.runs[n]?.member.stop();
   }
 
   async put(n: number, key: string): Promise<void> {
@@ -162,8 +148,14 @@ test("a member that moves with its volume gets its new peer URL", async ({ machi
   await machines.serve(THREE);
   await machines.stop(...THREE);
   const initialCluster = `${machines.list([0, 1])},m2=${machines.url(3)}`;
-  for (const n of [0, 1]) machines.start(n, [], { initialCluster });
-  machines.start(3, [], { initialCluster, name: "m2", dataDir: machines.volume(2) });
+  for (const n of [0, 1]) machines.start(n, [], `--initial-cluster=${initialCluster}`);
+  machines.start(
+    3,
+    [],
+    `--initial-cluster=${initialCluster}`,
+    "--name=m2",
+    `--data-dir=${machines.volume(2)}`,
+  );
   await expect.poll(() => machines.members(3)).toBe(initialCluster);
   expect(machines.hasMovedAside(2)).toBe(false);
 });
@@ -186,7 +178,7 @@ test("a member that has started alone stops when its cluster reaches it", async 
   await machines.serve([0]);
   await machines.put(0, "stray");
   await machines.serve([1, 2], [0]);
-  expect(await machines.runs[0].fatal).toMatch(/should be part of .* keeps its files/);
+  expect(await machines.runs[0].member.fatal).toMatch(/should be part of .* keeps its files/);
   await machines.stop(0);
   await expect(machines.start(0, [0]).started).rejects.toThrow("should be part of");
   expect(await machines.keys(1)).toEqual(["real"]);
@@ -234,7 +226,7 @@ test("volumes that return after an empty bootstrap are neither mixed nor moved a
   await machines.stop(0, 1);
   for (const n of [0, 1]) machines.swap(n, `old${n}`);
   await machines.serve([0, 1], THREE);
-  expect(await machines.runs[2].fatal).toContain("history");
+  expect(await machines.runs[2].member.fatal).toContain("history");
   expect(await machines.keys(0)).toEqual(["old"]);
   expect(THREE.some((n) => machines.hasMovedAside(n))).toBe(false);
 
@@ -248,7 +240,7 @@ test("former members join the cluster that was forced while they were down", asy
   await machines.serve(THREE);
   await machines.identified(expect, ...THREE);
   await machines.stop(...THREE);
-  await machines.start(0, THREE, { forceNewCluster: true }).started;
+  await machines.start(0, THREE, "--force-new-cluster").started;
   await machines.put(0, "forced");
   await machines.stop(0);
   await machines.serve([0], THREE);
@@ -299,11 +291,11 @@ test.for([2, 30])(
     await machines.serve([1, 2], THREE);
     for (let i = 0; i < writes; i++) await machines.put(1, `other${i}`);
 
-    expect(await machines.start(0, THREE).fatal).toContain("This member still has those writes");
+    expect(await machines.start(0, THREE).member.fatal).toContain("This member still has those writes");
     await machines.put(1, "later");
     expect(await machines.keys(2)).toHaveLength(writes + 1);
     await machines.stop(...THREE);
-    await machines.start(0, [0], { forceNewCluster: true }).started;
+    await machines.start(0, [0], "--force-new-cluster").started;
     expect(await machines.keys(0)).toEqual(own);
   },
 );

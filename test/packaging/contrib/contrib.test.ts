@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
-import { defaultConfig, Etcd } from "#embed";
+import { Etcd } from "#embed";
 import { Cluster, Maintenance } from "../../../src/proto/gen/etcdserverpb/rpc_pb.js";
-import { freePort, ownBin, TestClient } from "../../support/index.js";
+import { freePort, newMember, ownBin, TestClient } from "../../support/index.js";
 
 const CONTRIB = resolve(import.meta.dirname, "../../../contrib");
 const read = (...path: string[]): string => readFileSync(join(CONTRIB, ...path), "utf8");
@@ -33,12 +33,11 @@ describe("alerts and dashboard", () => {
   let exported: Set<string>;
   // Some metrics are there only with other members, some only with certificates.
   beforeAll(async () => {
-    const clientTls = { ...defaultConfig().clientTls, autoTls: true };
-    const listenClientUrls = ["http://127.0.0.1:0", "https://127.0.0.1:0"];
     // For the certificate, and for the inodes of a real file system.
     const dataDir = mkdtempSync(join(tmpdir(), "etcd-contrib-"));
-    await using secure = await Etcd.start({ clientTls, dataDir, listenClientUrls, listenPeerUrls: [] });
-    const scrapeSecure = async () => (await fetch(`http://127.0.0.1:${secure.clientPort()}/metrics`)).text();
+    await using secure = await newMember("embedded", ["--auto-tls"], dataDir).reservePorts();
+    await secure.start([`--listen-client-urls=${secure.clientUrl},https://127.0.0.1:0`]);
+    const scrapeSecure = async () => (await fetch(`${secure.clientUrl}/metrics`)).text();
     await vi.waitUntil(async () => (await scrapeSecure()).includes("etcd_disk_inodes"), { timeout: 60_000 });
     await using cluster = await Etcd.cluster(2, { memory: true });
     // Without an alarm there is no metric of alarms.
@@ -50,7 +49,7 @@ describe("alerts and dashboard", () => {
         { endpoint: cluster.endpoints[0] },
       );
     exported = new Set();
-    for (const url of [`http://127.0.0.1:${secure.clientPort()}`, cluster.endpoints[0]]) {
+    for (const url of [secure.clientUrl, cluster.endpoints[0]]) {
       const text = await (await fetch(`${url}/metrics`)).text();
       for (const [, name, type] of text.matchAll(/^# TYPE (\S+) (\S+)$/gm))
         for (const end of type === "histogram" ? ["_bucket", "_sum", "_count"] : [""])
