@@ -5,7 +5,7 @@
 //
 //   node tools/bench-s3.mjs [--bin DIRECTORY with etcd and etcdctl] [--minutes N of each phase, default 5]
 
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
@@ -18,6 +18,7 @@ import { parseArgs, promisify } from "node:util";
 import { catalogOf, chainFrom } from "../dist/backup/archive/catalog.js";
 import { segmentPath } from "../dist/backup/archive/names.js";
 import { decodeSegment, encodeSegment, entryChecksum } from "../dist/backup/archive/segment.js";
+import { newMember, newPlaces } from "../test/support/harness.mjs";
 
 const SEGMENTS = 900;
 const PUT_INTERVAL_MS = 50;
@@ -54,9 +55,7 @@ const env = {
   AWS_EC2_METADATA_DISABLED: "true",
 };
 const directory = mkdtempSync(join(tmpdir(), "bench-s3-"));
-const members = [];
-for (const name of ["m1", "m2", "m3"]) members.push({ name, client: await freeUrl(), peer: await freeUrl() });
-const children = members.map(start);
+const members = (await newPlaces(["m1", "m2", "m3"])).map(start);
 try {
   await until(() => [...objects.keys()].some((key) => key.endsWith(".ref")));
   await sleep(SETTLE_MS);
@@ -65,8 +64,7 @@ try {
   await measure("busy, per minute", minutes, keepBusy);
   await measureUndo(Number(header.revision));
 } finally {
-  for (const child of children) child.kill("SIGKILL");
-  await Promise.all(children.map((child) => child.exitCode ?? once(child, "exit")));
+  await Promise.all(members.map((member) => member.destroy()));
   s3.close();
   rmSync(directory, { recursive: true });
 }
@@ -91,7 +89,7 @@ async function measureUndo(createdAt) {
   const count = copyInSmallSegments();
   counted = "copy";
   const flags = [`--to-revision=${revision - 1}`, "--from=s3://bucket/copy", "--command-timeout=5m", "--yes"];
-  const command = [join(values.bin, "etcdctl"), `--endpoints=${members[0].client}`, "undo", "precious"];
+  const command = [join(values.bin, "etcdctl"), `--endpoints=${members[0].clientUrl}`, "undo", "precious"];
   await measure(`undo of one key from ${count} segments`, 1, () =>
     promisify(execFile)(process.execPath, [...command, ...flags], { env }),
   );
@@ -162,21 +160,14 @@ function listing(prefix) {
   return `<ListBucketResult><IsTruncated>false</IsTruncated>${[...entries].join("")}</ListBucketResult>`;
 }
 
-function start({ name, client, peer }) {
-  const flags = {
-    name,
-    "data-dir": join(directory, name),
-    "listen-client-urls": client,
-    "advertise-client-urls": client,
-    "listen-peer-urls": peer,
-    "initial-advertise-peer-urls": peer,
-    "initial-cluster": members.map((one) => `${one.name}=${one.peer}`).join(","),
-    "backup-url": "s3://bucket/live",
-    "backup-continuous": true,
-    "log-level": "error",
-  };
-  const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  return spawn(process.execPath, [join(values.bin, "etcd"), ...args], { env, stdio: "inherit" });
+function start(place) {
+  // `env -i` keeps the AWS settings of this machine from the member.
+  const variables = Object.entries(env).map((pair) => pair.join("="));
+  const command = ["env", "-i", ...variables, process.execPath, join(values.bin, "etcd")];
+  const flags = ["--backup-url=s3://bucket/live", "--backup-continuous", "--log-level=error"];
+  const member = newMember({ command }, flags, undefined, place);
+  member.launch().child.stderr.pipe(process.stderr);
+  return member;
 }
 
 function put(key) {
@@ -184,7 +175,7 @@ function put(key) {
 }
 
 async function call(path, request) {
-  const response = await fetch(`${members[0].client}/v3/${path}`, {
+  const response = await fetch(`${members[0].clientUrl}/v3/${path}`, {
     method: "POST",
     body: JSON.stringify(request),
   });
@@ -200,11 +191,4 @@ async function until(condition) {
 async function listen(server) {
   await once(server.listen(0, "127.0.0.1"), "listening");
   return server.address().port;
-}
-
-async function freeUrl() {
-  const server = createServer();
-  const port = await listen(server);
-  await once(server.close(), "close");
-  return `http://127.0.0.1:${port}`;
 }

@@ -9,19 +9,18 @@
 // --all also prints the explained differences. Both members run on 127.0.0.1 during the comparison. Run `npm
 // run build` first.
 
-import { execFile, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
-import { homedir, tmpdir } from "node:os";
+import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { newMember } from "../test/support/harness.mjs";
 
 const ROOT = resolve(import.meta.dirname, "..");
 const FOLDER =
   process.argv.slice(2).find((arg) => !arg.startsWith("-")) ??
   process.env.REFERENCE_ETCD_BIN ??
   join(homedir(), ".cache/reference-etcd/usr/bin");
-const READY = "ready to serve client requests";
 const PATHS = [
   "/health",
   "/health?serializable=true",
@@ -86,46 +85,13 @@ async function commandsOf(side, path = []) {
   return new Map(entries);
 }
 
-function freePort() {
-  return new Promise((done) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address();
-      server.close(() => done(port));
-    });
-  });
-}
-
 /** Starts a member, hands its URL to `use`, and stops it. */
 async function withMember(side, use) {
-  const directory = mkdtempSync(join(tmpdir(), "compare-surface-"));
-  const [client, peer] = [await freePort(), await freePort()].map((port) => `http://127.0.0.1:${port}`);
-  const [program, ...rest] = side.command("etcd");
-  // biome-ignore format: one flag a line
-  const child = spawn(program, [
-    ...rest,
-    "--name", "m",
-    "--data-dir", join(directory, "data"),
-    "--listen-client-urls", client,
-    "--advertise-client-urls", client,
-    "--listen-peer-urls", peer,
-    "--initial-advertise-peer-urls", peer,
-    "--initial-cluster", `m=${peer}`,
-  ], { stdio: ["ignore", "ignore", "pipe"] });
-  const gone = new Promise((done) => child.once("close", done));
+  const member = newMember({ command: side.command("etcd") });
   try {
-    await new Promise((done, fail) => {
-      let log = "";
-      child.stderr.on("data", (chunk) => {
-        log += chunk;
-        if (log.includes(READY)) done();
-      });
-      gone.then(() => fail(new Error(`${side.name} ended: ${log.slice(-2000)}`)));
-    });
-    return await use(client);
+    return await use((await member.start()).clientUrl);
   } finally {
-    child.kill("SIGKILL");
-    await gone;
-    rmSync(directory, { recursive: true, force: true });
+    await member.destroy();
   }
 }
 

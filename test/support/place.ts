@@ -24,10 +24,14 @@ export interface Place {
 }
 
 /** Returns the places of a new cluster, with free ports. */
-export async function newPlaces(names: readonly string[], tls?: Place["tls"]): Promise<Place[]> {
+export async function newPlaces(
+  names: readonly string[],
+  tls?: Place["tls"],
+  takePort = freePort,
+): Promise<Place[]> {
   const places = [];
   for (const name of names)
-    places.push({ name, clientPort: await freePort(), peerPort: await freePort(), tls });
+    places.push({ name, clientPort: await takePort(), peerPort: await takePort(), tls });
   const initialCluster = initialClusterOf(places);
   return places.map((place) => ({ ...place, initialCluster, state: "new" }));
 }

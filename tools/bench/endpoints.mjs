@@ -2,19 +2,19 @@
 // as processes with the same flags, on free loopback ports and with their data on the same disk. The other
 // member can also be given as the address of a running server, which is never stopped, frozen or restarted.
 
-import { execFileSync, spawn } from "node:child_process";
-import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { freePort, newMember, newPlaces } from "../../test/support/harness.mjs";
 import { dial } from "./http2.mjs";
 import { findField, RANGE, rangeRequest, STATUS } from "./messages.mjs";
 
 const CLOCK_TICKS = Number(execFileSync("getconf", ["CLK_TCK"], { encoding: "utf8" }));
-export const QUOTA_BYTES = 8 * 1024 ** 3;
+const QUOTA_BYTES = 8 * 1024 ** 3;
 /** A start may have to read a database of 30 GB. */
 const START_TIMEOUT_MS = 1_200_000;
-const STOP_TIMEOUT_MS = 60_000;
 const LOG_LINES_SHOWN = 15;
 const PROBE = rangeRequest(Buffer.from("bench-probe"));
 
@@ -69,35 +69,29 @@ export function sampleMemory(pid, everyMs = 20) {
   };
 }
 
-/** Allocates free ports: ephemeral ones, or the first free ones starting at `from`. */
+/** Allocates free ports: any, or the first free ones starting at `from`. */
 export class Ports {
   constructor(from = 0) {
     this.next = from;
-    /**
-     * The kernel may offer a port again before its member listens on it.
-     * @type {Set<number>}
-     */
-    this.taken = new Set();
   }
 
   async take() {
-    for (;;) {
-      const port = await listenOnce(this.next === 0 ? 0 : this.next++).catch(() => 0);
-      if (port === 0 || this.taken.has(port)) continue;
-      this.taken.add(port);
-      return port;
-    }
+    if (this.next === 0) return freePort();
+    while (!(await isFree(this.next))) this.next++;
+    return this.next++;
+  }
+
+  /** Returns the places of a new cluster. @param {true} [tls] */
+  places(names, tls) {
+    return newPlaces(names, tls, () => this.take());
   }
 }
 
-function listenOnce(port) {
-  return new Promise((resolve, reject) => {
+function isFree(port) {
+  return new Promise((resolve) => {
     const server = createServer();
-    server.once("error", reject);
-    server.listen(port, "127.0.0.1", () => {
-      const { port: bound } = server.address();
-      server.close(() => resolve(bound));
-    });
+    server.once("error", () => resolve(false));
+    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
   });
 }
 
@@ -117,6 +111,7 @@ export class Endpoint {
     this.pid = undefined;
     this.child = undefined;
     this.profiled = command.includes("--cpu-prof");
+    /** Flags besides those of the place, for every start from now on. */
     this.flags = [];
     this.logFile = "";
   }
@@ -162,6 +157,7 @@ export class Endpoint {
     const urls = `http://${this.host}:${this.port},https://${this.host}:${this.tlsPort}`;
     const httpUrl = `https://${this.host}:${await ports.take()}`;
     this.flags.push(`--listen-client-urls=${urls}`, `--listen-client-http-urls=${httpUrl}`);
+    this.flags.push(`--advertise-client-urls=http://${this.host}:${this.port}`);
     this.flags.push(`--cert-file=${cert}`, `--key-file=${key}`);
     if (isForPeers)
       this.flags.push(`--peer-cert-file=${cert}`, `--peer-key-file=${key}`, `--peer-trusted-ca-file=${cert}`);
@@ -179,34 +175,24 @@ export class Endpoint {
    * @param {string} name the member's name in its cluster
    */
   async place(directory, ports, name = "bench") {
-    const peer = await ports.take();
-    this.port = await ports.take();
-    this.tlsPort = 0;
+    this.settle(directory, (await ports.places([name]))[0]);
+  }
+
+  /** Makes this a new member with the given place, which keeps its data and its log in `directory`. */
+  settle(directory, place) {
     mkdirSync(directory, { recursive: true });
     this.logFile = join(directory, `${this.name}.log`);
-    const clientUrl = `http://127.0.0.1:${this.port}`;
-    const peerUrl = `http://127.0.0.1:${peer}`;
-    this.peerUrl = peerUrl;
     this.dataDir = join(directory, `${this.name}.etcd`);
-    this.flags = [
-      `--name=${name}`,
-      `--data-dir=${this.dataDir}`,
-      `--listen-client-urls=${clientUrl}`,
-      `--advertise-client-urls=${clientUrl}`,
-      `--listen-peer-urls=${peerUrl}`,
-      `--initial-advertise-peer-urls=${peerUrl}`,
-      `--initial-cluster=${name}=${peerUrl}`,
-      `--quota-backend-bytes=${QUOTA_BYTES}`,
-    ];
+    this.member = newMember({ logFile: this.logFile }, [], this.dataDir, place);
+    this.port = place.clientPort;
+    this.tlsPort = 0;
+    this.peerUrl = this.member.peerUrl;
+    this.flags = [`--quota-backend-bytes=${QUOTA_BYTES}`];
   }
 
   /** Starts the process on its data. */
   spawn() {
-    const log = openSync(this.logFile, "a");
-    const child = spawn(this.command[0], [...this.command.slice(1), ...this.flags], {
-      stdio: ["ignore", log, log],
-    });
-    closeSync(log);
+    const { child } = this.member.launch(this.flags, { command: this.command });
     this.child = child;
     this.pid = child.pid;
     this.mayEnd = false;
@@ -257,14 +243,9 @@ export class Endpoint {
 
   /** Terminates the process and waits for its exit. */
   async stop(signal = "SIGTERM") {
-    const { child } = this;
-    if (child === undefined) return;
-    const gone = new Promise((resolve) => child.once("exit", resolve));
-    child.kill("SIGCONT");
-    this.signal(signal);
-    const timer = setTimeout(() => child.kill("SIGKILL"), STOP_TIMEOUT_MS);
-    await gone;
-    clearTimeout(timer);
+    this.thaw();
+    this.mayEnd = true;
+    await this.member?.stop(signal);
   }
 
   /**

@@ -2,9 +2,8 @@
 // default with their data on the same disk.
 
 import { mkdirSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Endpoint, QUOTA_BYTES } from "./endpoints.mjs";
+import { Endpoint } from "./endpoints.mjs";
 import { findField, STATUS } from "./messages.mjs";
 
 const MEMBERS = 3;
@@ -39,27 +38,10 @@ export class Members {
    */
   async start(count, folder, ports, directoryOf = () => folder) {
     mkdirSync(folder, { recursive: true });
-    const places = [];
-    for (let i = 0; i < count; i++)
-      places.push({ name: `${this.name}${i}`, client: await ports.take(), peer: await ports.take() });
-    const scheme = this.certificate === undefined ? "http" : "https";
-    const initial = places.map(({ name, peer }) => `${name}=${scheme}://127.0.0.1:${peer}`).join(",");
-    for (const { name, client, peer } of places) {
-      const endpoint = new Endpoint(name, this.command);
-      endpoint.port = client;
-      const directory = directoryOf(endpoint);
-      endpoint.logFile = join(directory, `${name}.log`);
-      endpoint.dataDir = join(directory, `${name}.etcd`);
-      endpoint.flags = [
-        `--name=${name}`,
-        `--data-dir=${endpoint.dataDir}`,
-        `--listen-client-urls=http://127.0.0.1:${client}`,
-        `--advertise-client-urls=http://127.0.0.1:${client}`,
-        `--listen-peer-urls=${scheme}://127.0.0.1:${peer}`,
-        `--initial-advertise-peer-urls=${scheme}://127.0.0.1:${peer}`,
-        `--initial-cluster=${initial}`,
-        `--quota-backend-bytes=${QUOTA_BYTES}`,
-      ];
+    const names = Array.from({ length: count }, (_, i) => `${this.name}${i}`);
+    for (const place of await ports.places(names, this.certificate && true)) {
+      const endpoint = new Endpoint(place.name, this.command);
+      endpoint.settle(directoryOf(endpoint), place);
       if (this.certificate !== undefined) await endpoint.addTls(this.certificate, ports, true);
       await this.adjust?.(endpoint);
       this.all.push(endpoint);

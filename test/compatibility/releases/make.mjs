@@ -16,77 +16,32 @@
 //   backups        full backups and archives in each encoding, if the release has those (`makeBackups`)
 //   answers.json   for each cluster or point of a backup, the arguments of etcdctl and its output
 
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import { freePort, newMember, newPlaces } from "../../support/harness.mjs";
 
 const [release, archive] = process.argv.slice(2);
 const folder = mkdtempSync(join(tmpdir(), "release-"));
 const bin = (name) => join(resolve(release), "bin", name);
 
-function freePort() {
-  return new Promise((done) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address();
-      server.close(() => done(port));
-    });
-  });
+function startMember(place, flags, nodeFlags = []) {
+  const command = [process.execPath, ...nodeFlags, bin("etcd")];
+  return newMember({ command }, ["--snapshot-count=20", ...flags], join(folder, place.name), place).start();
 }
 
 async function startCluster(names, flags = []) {
-  const members = [];
-  for (const name of names) {
-    members.push({
-      name,
-      client: `http://127.0.0.1:${await freePort()}`,
-      peer: `http://127.0.0.1:${await freePort()}`,
-    });
-  }
-  const initial = members.map(({ name, peer }) => `${name}=${peer}`).join(",");
-  return Promise.all(members.map((member) => startMember({ ...member, flags }, initial)));
+  return Promise.all((await newPlaces(names)).map((place) => startMember(place, flags)));
 }
 
 /** Starts a single member whose data does not depend on a port, because nobody connects to its peer URL. */
 async function startAlone(name, flags, nodeFlags = []) {
-  const [client, listen] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
-  const peer = "http://127.0.0.1:1";
-  const all = [...flags, "--bcrypt-cost", "4", "--listen-peer-urls", listen];
-  return startMember({ name, client, peer, flags: all, nodeFlags }, `${name}=${peer}`);
-}
-
-function startMember({ name, client, peer, flags, nodeFlags = [] }, initial) {
-  // biome-ignore format: one flag a line
-  const child = spawn(process.execPath, [
-    ...nodeFlags,
-    bin("etcd"),
-    "--name", name,
-    "--data-dir", join(folder, name),
-    "--listen-client-urls", client,
-    "--advertise-client-urls", client,
-    "--listen-peer-urls", peer,
-    "--initial-advertise-peer-urls", peer,
-    "--initial-cluster", initial,
-    "--snapshot-count", "20",
-    ...flags,
-  ], { stdio: ["ignore", "ignore", "pipe"] });
-  let log = "";
-  return new Promise((done, fail) => {
-    child.once("close", () => fail(new Error(`${name} ended before it was ready:\n${log}`)));
-    child.stderr.on("data", (text) => {
-      log += text;
-      if (log.includes("ready to serve client requests")) done({ child, client });
-    });
-  });
-}
-
-async function stop({ child }, signal) {
-  const closed = new Promise((done) => child.once("close", done));
-  child.kill(signal);
-  await closed;
+  const initialCluster = `${name}=http://127.0.0.1:1`;
+  const place = { name, peerPort: await freePort(), advertisedPeerPort: 1, initialCluster, state: "new" };
+  return startMember(place, [...flags, "--bcrypt-cost=4"], nodeFlags);
 }
 
 function ctl(endpoint, args, input = "") {
@@ -177,15 +132,15 @@ function questions(endpoint) {
 async function makeJoined() {
   const ahead = "data:text/javascript,const now = Date.now; Date.now = () => now() + 100 * 365 * 86400e3";
   const member = await startAlone("joined", ["--auto-join"], ["--import", ahead]);
-  ctl(member.client, ["throttle", "user", "alice", "--requests", "100", "--for", "1h"]);
-  ctl(member.client, ["throttle", "address", "192.0.2.7", "--bytes", "2MB", "--for", "1h"]);
-  ctl(member.client, ["put", "key", "value"]);
+  ctl(member.clientUrl, ["throttle", "user", "alice", "--requests", "100", "--for", "1h"]);
+  ctl(member.clientUrl, ["throttle", "address", "192.0.2.7", "--bytes", "2MB", "--for", "1h"]);
+  ctl(member.clientUrl, ["put", "key", "value"]);
   answers.joined = [
     ["throttle", "list", "-w", "json"],
     ["get", "key", "-w", "json"],
     ["member", "list", "-w", "json"],
-  ].map((args) => ({ args, output: ctl(member.client, args) }));
-  await stop(member, "SIGTERM");
+  ].map((args) => ({ args, output: ctl(member.clientUrl, args) }));
+  await member.stop("SIGTERM");
 }
 
 /**
@@ -205,18 +160,18 @@ async function makeBackups(name, encoding) {
   };
   let member = await startAlone(name, flags);
   await untilBackups(1);
-  for (const n of [2, 3, 4, 5]) ctl(member.client, ["put", `early${n % 3}`, `at revision ${n}`]);
+  for (const n of [2, 3, 4, 5]) ctl(member.clientUrl, ["put", `early${n % 3}`, `at revision ${n}`]);
   const args = ["get", "", "--prefix", "-w", "json"];
-  answers[`${name} early`] = [{ args, output: ctl(member.client, args) }];
-  fill(member.client);
-  await stop(member, "SIGTERM");
+  answers[`${name} early`] = [{ args, output: ctl(member.clientUrl, args) }];
+  fill(member.clientUrl);
+  await member.stop("SIGTERM");
   member = await startAlone(name, [...flags, "--force-new-cluster"]);
   await untilBackups(2);
-  answers[`${name} full`] = questions(member.client);
+  answers[`${name} full`] = questions(member.clientUrl);
   for (const change of ["put newest value", "del key2", "user add bob:secret", "lease grant 1000000000"])
-    ctl(member.client, ["--user", "root:secret", ...change.split(" ")]);
-  answers[`${name} newest`] = questions(member.client);
-  await stop(member, "SIGTERM");
+    ctl(member.clientUrl, ["--user", "root:secret", ...change.split(" ")]);
+  answers[`${name} newest`] = questions(member.clientUrl);
+  await member.stop("SIGTERM");
   rmSync(join(folder, name), { recursive: true });
 }
 
@@ -226,20 +181,20 @@ if (!IS_FIRST) clusters.push(["three", ["m1", "m2", "m3"], "SIGKILL"]);
 const answers = {};
 for (const [cluster, names, signal] of clusters) {
   const members = await startCluster(names, HAS_AUTO_JOIN && cluster === "three" ? ["--auto-join"] : []);
-  fill(members[0].client);
-  answers[cluster] = questions(members[0].client);
+  fill(members[0].clientUrl);
+  answers[cluster] = questions(members[0].clientUrl);
   // Each member has applied everything before it answers.
-  for (const { client } of members) ctl(client, answers[cluster][0].args);
+  for (const { clientUrl } of members) ctl(clientUrl, answers[cluster][0].args);
   if (existsSync(join(release, "src/storage/kept-heads.ts")))
     while (!names.every((name) => existsSync(join(folder, name, "member/keys.heads")))) await sleep(100);
-  for (const member of members) await stop(member, signal);
+  for (const member of members) await member.stop(signal);
 }
 const { Client } = await import(resolve(release, "dist/client/index.js"));
 if ("enqueue" in Client.prototype) {
   const [member] = await startCluster(["queue"]);
-  const client = new Client({ endpoints: [member.client] });
+  const client = new Client({ endpoints: [member.clientUrl] });
   await fillQueue(client);
-  await stop(member, "SIGKILL");
+  await member.stop("SIGKILL");
   client.close();
 }
 if (HAS_AUTO_JOIN) await makeJoined();

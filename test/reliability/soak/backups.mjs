@@ -9,14 +9,14 @@
 //   old         a backup lacks a write that was acknowledged ten seconds before its time
 //   metric      a member reports a time that no backup has, or at the end not that of the newest one
 
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { backupsIn } from "../../../dist/backup/backup-files.js";
 import { SeededRandom } from "../../../dist/base/index.js";
 import { Client } from "../../../dist/client/index.js";
-import { Ports } from "../../../tools/bench/endpoints.mjs";
+import { newPlaces } from "../../support/harness.mjs";
 import { BackupMember, verify } from "./backup-member.mjs";
 
 const KEYS = 20_000;
@@ -55,7 +55,10 @@ async function main() {
   mkdirSync(backups);
   const members = await startMembers(folder, backups);
   process.once("exit", () => {
-    for (const member of members) member.kill();
+    for (const member of members) {
+      member.process.kill();
+      writeFileSync(join(folder, `${member.name}.log`), member.log);
+    }
     if (!values.keep) rmSync(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
   });
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
@@ -74,25 +77,23 @@ async function main() {
 }
 
 async function startMembers(folder, backups) {
-  const ports = new Ports();
-  const members = [];
-  for (const name of ["m1", "m2", "m3"])
-    members.push(new BackupMember(folder, name, await ports.take(), await ports.take()));
   const flags = [
-    `--initial-cluster=${members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")}`,
     `--backup-dir=${backups}`,
     `--backup-interval=${values.interval}s`,
     "--backup-keep=100000",
     "--auto-compaction-mode=periodic",
     "--auto-compaction-retention=1m",
   ];
-  await Promise.all(members.map((member) => member.start(flags)));
+  const members = (await newPlaces(["m1", "m2", "m3"])).map(
+    (place) => new BackupMember(folder, flags, place),
+  );
+  await Promise.all(members.map((member) => member.start()));
   return members;
 }
 
 /** @returns how many writes were acknowledged. Those that fail while a leader is missing are not repeated. */
 async function write(members, isOver) {
-  const client = new Client({ endpoints: members.map(({ clientUrl }) => clientUrl) });
+  const client = new Client({ endpoints: members.map((member) => member.process.clientUrl) });
   let writes = 0;
   const pending = new Set();
   const started = Date.now();
@@ -126,7 +127,7 @@ async function killMembers(members, backups, isOver) {
     if (kills % 2 === 1) victim = (await writerOfBackup(members, backups, isOver)) ?? victim;
     if (isOver()) return kills;
     console.log(`${new Date().toISOString()} kills ${victim.name}`);
-    await victim.kill();
+    await victim.process.kill();
     await sleep(random.below(DOWN_MS_MAX));
     await victim.start();
   }
@@ -168,12 +169,10 @@ async function judge(members, backups) {
     while (!(await isRight()) && Date.now() < until) await sleep(1000);
     if (!(await isRight())) problems.push(`${member.name} does not tell of the newest backup`);
   }
-  await Promise.all(members.map((member) => member.stop()));
+  await Promise.all(members.map((member) => member.process.stop()));
   const names = new Set(readdirSync(backups));
-  for (const { logFile } of members)
-    for (const [, name] of readFileSync(logFile, "utf8").matchAll(
-      /"msg":"saved a backup".*"name":"([^"]+)"/g,
-    ))
+  for (const { log } of members)
+    for (const [, name] of log.matchAll(/"msg":"saved a backup".*"name":"([^"]+)"/g))
       if (!names.has(name)) problems.push(`${name} was saved and is not there`);
   let before = acknowledged[0]?.[0] ?? 0;
   for (const { name, madeAt } of all) {
