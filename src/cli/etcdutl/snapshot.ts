@@ -20,27 +20,27 @@ const DEFAULT_PEER_URL = "http://localhost:2380";
 const SKIP_HASH_CHECK: Flag = flag(
   "skip-hash-check",
   false,
-  "Ignore snapshot integrity hash value (required if copied from data directory)",
+  "do not verify the snapshot's checksum, which a copy of member/snap/db lacks",
 );
 
 // biome-ignore format: a table, one flag a line
 const RESTORE_FLAGS: readonly Flag[] = [
-  flag("data-dir", "", "Path to the output data directory"),
-  flag("wal-dir", "", "Path to the WAL directory (use --data-dir if none given)"),
-  flag("initial-cluster", `${DEFAULT_NAME}=${DEFAULT_PEER_URL}`, "Initial cluster configuration for restore bootstrap"),
-  flag("initial-cluster-token", "etcd-cluster", "Initial cluster token for the etcd cluster during restore bootstrap"),
-  flag("initial-advertise-peer-urls", DEFAULT_PEER_URL, "List of this member's peer URLs to advertise to the rest of the cluster"),
-  flag("name", DEFAULT_NAME, "Human-readable name for this member"),
+  flag("data-dir", "", "data directory to create (default: NAME.etcd)"),
+  flag("wal-dir", "", "directory for the WAL, if it is not to be in the data directory"),
+  flag("initial-cluster", `${DEFAULT_NAME}=${DEFAULT_PEER_URL}`, "all members of the restored cluster, as name=url,name=url"),
+  flag("initial-cluster-token", "etcd-cluster", "token from which the restored cluster's IDs are derived, the same for all members"),
+  flag("initial-advertise-peer-urls", DEFAULT_PEER_URL, "URLs at which the other members reach this one, as in --initial-cluster"),
+  flag("name", DEFAULT_NAME, "which member of --initial-cluster to restore"),
   SKIP_HASH_CHECK,
   IDENTITY,
-  flag("at", "", 'Restore the state at this time: 2026-12-26T14:05:00Z, "2026-12-26 14:05" in local time, or "10m ago"'),
-  flag("at-revision", 0, "Restore the state at this revision", { type: "uint" }),
-  flag("at-index", 0, "With --at-revision, stop after this Raft entry, as the restore of the first member has printed it", { type: "uint" }),
+  flag("at", "", 'restore the state at this time: 2026-12-26T14:05:00Z, "2026-12-26 14:05" in local time, or "10m ago"'),
+  flag("at-revision", 0, "restore the state at this revision", { type: "uint" }),
+  flag("at-index", 0, "with --at-revision, stop after this Raft entry, as the restore of the first member has printed it", { type: "uint" }),
   HISTORY,
   CLUSTER_ID,
-  flag("initial-memory-map-size", 10_737_418_240, "Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0", { type: "uint" }),
-  flag("bump-revision", 0, "How much to increase the latest revision after restore", { type: "uint" }),
-  flag("mark-compacted", false, "Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)"),
+  flag("initial-memory-map-size", 10_737_418_240, "accepted for compatibility, but has no effect", { type: "uint" }),
+  flag("bump-revision", 0, "add this number to the revision, so that clients never see it go back; needs --mark-compacted", { type: "uint" }),
+  flag("mark-compacted", false, "compact at the raised revision, so that watchers must read the keys again; needs --bump-revision"),
 ];
 
 const IN_A_BUCKET = "The file may also be a backup in an S3 bucket: s3://BUCKET/PREFIX/NAME.\n";
@@ -49,9 +49,10 @@ export const SNAPSHOT: CommandBody<Context> = {
   children: [
     {
       name: "restore",
-      short: "Restores an etcd member snapshot to an etcd directory",
+      short: "Creates a member's data directory from a snapshot",
       args: "<filename> --data-dir {output dir} [options]",
-      long: `Restores an etcd member snapshot to an etcd directory. ${IN_A_BUCKET}
+      long: `Creates a member's data directory from a snapshot.
+${IN_A_BUCKET}
 Given a backup directory or s3://BUCKET/PREFIX, it restores the newest state there, or the one that --at or
 --at-revision names. It prints the arguments that give the other members the same state.
 `,
@@ -60,7 +61,7 @@ Given a backup directory or s3://BUCKET/PREFIX, it restores the newest state the
     },
     {
       name: "status",
-      short: "Gets backend snapshot status of a given file",
+      short: "Shows a snapshot's hash, revision, number of keys and size",
       args: "<filename>",
       flags: [IDENTITY],
       run: status,

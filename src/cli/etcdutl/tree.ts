@@ -12,10 +12,15 @@ import { FORMATS } from "../print/index.js";
 import type { Context } from "./context.js";
 
 const GLOBAL_FLAGS: readonly Flag[] = [
-  flag("timeout", 10 * SECOND, "time to wait to obtain a file lock on db file, 0 to block indefinitely", {
-    type: "duration",
-  }),
-  flag("write-out", "simple", "set the output format (fields, json, protobuf, simple, table)", {
+  flag(
+    "timeout",
+    10 * SECOND,
+    "how long to wait for a database that another process has locked (0: no limit)",
+    {
+      type: "duration",
+    },
+  ),
+  flag("write-out", "simple", "output format: simple, table, json, fields or protobuf", {
     short: "w",
     values: FORMATS,
   }),
@@ -23,52 +28,52 @@ const GLOBAL_FLAGS: readonly Flag[] = [
 
 export const ROOT: Command<Context> = {
   name: "etcdutl",
-  short: "An administrative command line tool for etcd3.",
+  short: "Works on etcd's snapshot files, and on the data directories of stopped members.",
   flags: [{ ...HELP_FLAG, help: "help for etcdutl" }],
   sharedFlags: GLOBAL_FLAGS,
   children: [
     {
       name: "defrag",
-      short: "Defragments the storage of the etcd",
-      flags: [flag("data-dir", "", "Required. Defragments a data directory not in use by etcd.")],
+      short: "Shrinks the database file of a stopped member",
+      flags: [flag("data-dir", "", "data directory of a stopped member (required)")],
       run: defrag,
     },
     {
       name: "snapshot",
-      short: "Manages etcd node snapshots",
+      short: "Inspects, verifies and restores snapshots",
       load: async () => (await import("./snapshot.js")).SNAPSHOT,
     },
     {
       name: "hashkv",
-      short: "Prints the KV history hash of a given file",
+      short: "Shows a hash of the keys and their history in a database file",
       args: "<filename>",
-      flags: [flag("rev", 0, "maximum revision to hash (default: latest revision)")],
+      flags: [flag("rev", 0, "hash the history up to this revision (0: the latest one)")],
       run: hashKv,
     },
     {
       name: "version",
-      short: "Prints the version of etcdutl",
+      short: "Shows the etcd version that this tool follows",
       run: async ({ streams }): Promise<undefined> => {
         streams.out(`etcdutl version: ${ETCD_VERSION}\nAPI version: ${API_VERSION}\n`);
       },
     },
     {
       name: "completion",
-      short: "Generate completion script",
+      short: "Prints a script for tab completion in a shell",
       load: async () => (await import("../command/completion.js")).completionBody("etcdutl"),
     },
     {
       name: "migrate",
-      short: "Migrates schema of etcd data dir files to make them compatible with different etcd version",
+      short: "Converts a data directory to the storage version of another etcd release",
       // biome-ignore format: a table, one flag a line
       flags: [
-        flag("data-dir", "", "Path to the etcd data dir"),
-        flag("target-version", "", 'Target etcd version to migrate contents of data dir. Minimal value 3.4. Format "X.Y" for example 3.6.'),
-        flag("force", false, "Ignore migration failure and forcefully override storage version. Not recommended."),
+        flag("data-dir", "", "data directory of a stopped member (required)"),
+        flag("target-version", "", "etcd version that is to open the data, such as 3.6; the oldest is 3.4"),
+        flag("force", false, "set the storage version even if the migration fails; that etcd may then misread the data"),
       ],
       run: migrate,
     },
-    { name: "help", args: "[command]", short: "Help about any command" },
+    { name: "help", args: "[command]", short: "Explains a command and its flags" },
   ],
 };
 

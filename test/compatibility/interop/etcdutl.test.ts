@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test, vi } from "vitest";
 import { openDatabaseFile } from "#storage";
 import { runEtcdutl } from "../../../src/cli/etcdutl/run.js";
+import { withoutDescriptions } from "../../support/help-text.js";
 import { have, newMember, referenceBin, type Target, type TargetName } from "../../support/index.js";
 import { Etcdctl, runTool, type ToolResult } from "./tool.js";
 
@@ -91,12 +92,7 @@ const OUR_ADDITIONS = /^ +(?:verify|--(?:at|at-index|at-revision|cluster-id|hist
 
 /** Standard output, exit code and the error, without log lines and the usage that may follow it. */
 function comparable({ code, stdout: text, stderr }: ToolResult): unknown {
-  const stdout = text
-    .replace(OUR_ADDITIONS, "")
-    // A longer flag widens the column.
-    .replace(/--help +/, "--help ")
-    // Ours can also migrate to etcd 3.4.
-    .replace("Minimal value 3.4", "Minimal value 3.5");
+  const stdout = withoutDescriptions(text.replace(OUR_ADDITIONS, ""));
   return { code, stdout, error: /^Error: .*$/m.exec(stderr)?.[0] };
 }
 
