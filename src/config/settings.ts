@@ -47,15 +47,15 @@ const MEMBER = {
    * The URLs to listen on for peers, with an IP address or `localhost` as host. If the list is empty, no
    * other member can join.
    */
-  listenPeerUrls: ["listen-peer-urls", "urls", [DEFAULT_LISTEN_PEER_URL], "URLs to listen on for peer traffic."],
-  /** The URLs to listen on for gRPC clients, and for HTTP unless `listenClientHttpUrls` is set. */
-  listenClientUrls: ["listen-client-urls", "urls", [DEFAULT_LISTEN_CLIENT_URL], "URLs to listen on for gRPC clients, and for HTTP unless --listen-client-http-urls is set."],
+  listenPeerUrls: ["listen-peer-urls", "urls", [DEFAULT_LISTEN_PEER_URL], "URLs at which this member accepts connections from other members."],
+  /** The URLs at which this member serves gRPC, and also HTTP unless `listenClientHttpUrls` is set. */
+  listenClientUrls: ["listen-client-urls", "urls", [DEFAULT_LISTEN_CLIENT_URL], "URLs at which this member serves gRPC, and also HTTP unless --listen-client-http-urls is set."],
   /** If not empty, HTTP is served on these URLs, and `listenClientUrls` serve only gRPC. */
-  listenClientHttpUrls: ["listen-client-http-urls", "urls", [], "URLs to listen on for HTTP clients. If set, --listen-client-urls serve only gRPC."],
+  listenClientHttpUrls: ["listen-client-http-urls", "urls", [], "URLs at which this member serves HTTP. If set, --listen-client-urls serve only gRPC."],
   /** How many snapshot files are retained. 0 retains all. */
-  maxSnapshots: ["max-snapshots", "uint", 5, "Number of snapshot files to retain. 0 retains all."],
+  maxSnapshots: ["max-snapshots", "uint", 5, "How many Raft snapshot files are retained. 0 retains all."],
   /** How many WAL segments are retained. 0 retains all. */
-  maxWals: ["max-wals", "uint", 5, "Number of WAL segments to retain. 0 retains all."],
+  maxWals: ["max-wals", "uint", 5, "How many WAL segments are retained. 0 retains all."],
   /** Locks the pages of the database in memory. */
   memoryMlock: ["memory-mlock", "bool", false, "Locks the database in memory. Needs Linux and the package koffi."],
   /** The database size at which writes are rejected. A negative value disables the quota. */
@@ -253,7 +253,7 @@ const MONITORING = {
   /** `extensive` adds latency histograms for gRPC calls. */
   metrics: ["metrics", "enum", "basic" as MetricsDetail, "`extensive` adds latency histograms for gRPC calls.", { values: ["basic", "extensive"] }],
   /** Additional URLs that serve only /metrics and the health endpoints. */
-  listenMetricsUrls: ["listen-metrics-urls", "urls", [], "Additional URLs to listen on for /metrics and the health endpoints."],
+  listenMetricsUrls: ["listen-metrics-urls", "urls", [], "Further URLs that serve /metrics and the health endpoints."],
 } as const satisfies Rows;
 
 // biome-ignore format: a table, one setting a line

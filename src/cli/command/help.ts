@@ -1,5 +1,5 @@
 // Renders the help and usage texts of a command from the command tree. The layout is that of Go's cobra
-// library, so the output looks like that of etcd 3.7's tools.
+// library, as in etcd 3.7's tools.
 
 import { type Flag, type FlagType, formatValue, isZero } from "../flags/index.js";
 import type { Command } from "./command.js";
@@ -36,7 +36,7 @@ export function usageText<C>(path: Path<C>): string {
   const inherited = path.slice(0, -1).flatMap((parent) => (parent.sharedFlags ?? []).filter(isListed));
   if (inherited.length > 0) blocks.push(`Global Flags:\n${flagsText(inherited)}`);
   if (children.length > 0) {
-    blocks.push(`Use "${commandPath} [command] --help" for more information about a command.\n`);
+    blocks.push(`"${commandPath} [command] --help" explains a command and its flags.\n`);
   }
   return blocks.join("\n");
 }

@@ -142,7 +142,7 @@ function documentation(): string {
 function row(flag: EtcdFlag): string {
   const text = Array.isArray(flag.default) ? flag.default.join(",") : formatValue(flag, flag.default);
   const key = fileKeyOf(flag);
-  const inFile = key === flag.name ? "" : key === "" ? " Not in the file." : ` (\`${key}\`)`;
+  const inFile = key === flag.name ? "" : key === "" ? " No key in `--config-file`." : ` (\`${key}\`)`;
   const help = flag.help.replaceAll("|", "\\|");
   return `| \`--${flag.name}\` | ${text === "" ? "" : `\`${text}\``} | ${help}${inFile} |\n`;
 }
@@ -156,5 +156,6 @@ Names and meanings are those of etcd 3.7.
   A list has commas between its entries. If a flag is repeated, only the last one counts, and for a list the member logs a warning.
 - **Environment**: \`--${EXAMPLE.name}\` is \`${envName("ETCD", EXAMPLE)}\`. Different values for both are rejected. An empty variable counts as none.
 - **File**: with \`--config-file FILE\` everything else is ignored. The file is YAML or JSON. Its keys are the names of the flags, or those in
-  parentheses. Durations are whole nanoseconds, URLs are text with commas, lists are YAML lists.
+  parentheses. Durations are whole nanoseconds, URLs are text with commas, lists are YAML lists. A few flags have no key, as in etcd, so
+  a member with \`--config-file\` cannot use them. The tables say which.
 `;

@@ -10,23 +10,23 @@ import { ETCD_FLAGS } from "./flags.js";
 export const USAGE = `Usage:
 
   etcd [flags]
-    Start an etcd server.
+    Runs a member of a cluster.
 
   etcd --version
-    Show the version of etcd.
+    Prints the versions of etcd-ts and of the etcd that it follows.
 
   etcd -h | --help
-    Show the help information about etcd.
+    Lists the flags with their defaults.
 
   etcd --config-file
-    Path to a configuration file. With a file, other flags and environment variables have no effect.
+    Reads all settings from a YAML or JSON file, and ignores other flags and environment variables.
     Durations in the file are integers, in nanoseconds.
 
   etcd gateway start [flags]
-    Forward TCP connections to the members of a cluster.
+    Forwards TCP connections to the members of a cluster.
 
   etcd grpc-proxy start [flags]
-    Serve many clients over few connections to a cluster.
+    Serves many clients over few connections to a cluster.
 `;
 
 /** Lists the flags by group, with their defaults. */

@@ -7,6 +7,7 @@
 import { type DescMessage, fromBinary, toJson } from "@bufbuild/protobuf";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
 import { Client } from "#client";
+import { withoutDescriptions } from "../../support/help-text.js";
 import { have, newMember } from "../../support/index.js";
 import { CASES, type Case, MEMBER } from "./cases.js";
 import { type Outcome, runOurs, runReference } from "./in-process.js";
@@ -96,7 +97,7 @@ async function compare({
   const actual = await runOurs(call);
   const isOld = inject("referenceRelease") === "3.5";
   const seen = (outcome: Outcome, rewrite: (text: string) => string): Outcome =>
-    normalized(outcome, (text) => blot(isOld ? rewrite(text) : text), schema);
+    normalized(outcome, (text) => blot(isOld ? rewrite(text) : withoutDescriptions(text)), schema);
   expect(seen(actual, ours)).toEqual(seen(expected, reference));
 }
 

@@ -16,19 +16,28 @@ export interface ProxyContext {
 
 /** The flags that both proxies have: where to listen, and how to find the cluster. */
 export const COMMON_FLAGS: readonly Flag[] = [
-  flag("listen-addr", "127.0.0.1:23790", "listen address"),
-  flag("discovery-srv", "", "DNS domain used to bootstrap initial cluster"),
-  flag("discovery-srv-name", "", "service name to query when using DNS discovery"),
-  flag("insecure-discovery", false, "accept insecure SRV records"),
-  flag("endpoints", ["127.0.0.1:2379"], "comma separated etcd cluster endpoints", { parse: parseEndpoints }),
+  flag("listen-addr", "127.0.0.1:23790", "HOST:PORT at which clients connect"),
+  flag("discovery-srv", "", "find the endpoints in the DNS SRV records of this domain"),
+  flag("discovery-srv-name", "", "suffix of the service name in the SRV records of --discovery-srv"),
+  flag(
+    "insecure-discovery",
+    false,
+    "use the endpoints that --discovery-srv finds without verifying their certificates",
+  ),
+  flag(
+    "endpoints",
+    ["127.0.0.1:2379"],
+    "client URLs or HOST:PORT addresses of the members, separated by commas",
+    { parse: parseEndpoints },
+  ),
 ];
 
 export const GATEWAY: CommandBody<ProxyContext> = {
   // biome-ignore format: a table, one flag a line
   flags: [
     ...COMMON_FLAGS,
-    flag("trusted-ca-file", "", "path to the client server TLS CA file for verifying the discovered endpoints when discovery-srv is provided."),
-    flag("retry-delay", 60 * SECOND, "duration of delay before retrying failed endpoints", { type: "duration" }),
+    flag("trusted-ca-file", "", "file with the CAs that sign the certificates of the endpoints that --discovery-srv finds"),
+    flag("retry-delay", 60 * SECOND, "time between attempts to reach the members that did not accept a connection", { type: "duration" }),
   ],
   run: async ({ flags }): Promise<undefined> => {
     await orExit(ExitCode.Error, async () =>

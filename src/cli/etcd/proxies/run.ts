@@ -13,13 +13,25 @@ export const PROXIES: Command<ProxyContext> = {
   name: "etcd",
   short: "Starts etcd, or a proxy of it.",
   children: [
-    proxy("gateway", "start the gateway", async () => (await import("./gateway.js")).GATEWAY),
-    proxy("grpc-proxy", "start the grpc proxy", async () => (await import("./grpc-proxy.js")).GRPC_PROXY),
+    proxy(
+      "gateway",
+      "Forwards TCP connections to the members of a cluster",
+      async () => (await import("./gateway.js")).GATEWAY,
+    ),
+    proxy(
+      "grpc-proxy",
+      "Serves many clients over few connections to a cluster",
+      async () => (await import("./grpc-proxy.js")).GRPC_PROXY,
+    ),
   ],
 };
 
 function proxy(name: string, short: string, load: () => Promise<CommandBody<ProxyContext>>) {
-  return { name, short: `${name} related command`, children: [{ name: "start", short, load }] };
+  return {
+    name,
+    short,
+    children: [{ name: "start", short: "Runs this proxy until a signal stops it", load }],
+  };
 }
 
 /** Exits the process unless a proxy was started. */

@@ -11,10 +11,9 @@ const ACTION = rpcpb.AlarmRequest_AlarmAction;
 
 export const ALARM: CtlCommand = {
   args: "<subcommand>",
-  long: "Alarm related commands",
   children: [
-    { name: "disarm", short: "Disarms all alarms", run: disarm },
-    { name: "list", short: "Lists all alarms", run: list },
+    { name: "disarm", short: "Clears every active alarm", run: disarm },
+    { name: "list", short: "Shows the active alarms, and the members that raised them", run: list },
   ],
 };
 

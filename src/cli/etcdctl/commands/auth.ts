@@ -22,11 +22,10 @@ const PASSWORD_FILE = "root-password-file";
 
 export const AUTH: CtlCommand = {
   args: "<enable or disable>",
-  long: "Enable or disable authentication",
   children: [
     {
       name: "enable",
-      short: "Enables authentication",
+      short: "Requires clients to authenticate, and enforces their permissions",
       flags: [
         flag(
           PASSWORD_FILE,
@@ -36,8 +35,12 @@ export const AUTH: CtlCommand = {
       ],
       run: enable,
     },
-    { name: "disable", short: "Disables authentication", run: disable },
-    { name: "status", short: "Returns authentication status", run: status },
+    { name: "disable", short: "Gives every client full access, and keeps the users and roles", run: disable },
+    {
+      name: "status",
+      short: "Shows whether authentication is on, and the revision of the users and roles",
+      run: status,
+    },
   ],
 };
 

@@ -20,7 +20,7 @@ const RATE = flag("rate", 0, "maximum requests per second (0: no limit)");
 const TOTAL = flag("total", 10_000, "number of requests");
 const KEY_SPACE_SIZE = flag("key-space-size", 1, "number of distinct keys");
 const SEQUENTIAL = flag("sequential-keys", false, "use the keys in order instead of at random");
-const CONSISTENCY = flag("consistency", "l", "linearizable (l) or serializable (s)");
+const CONSISTENCY = flag("consistency", "l", "l for linearizable reads, or s for serializable ones");
 const STREAMS = flag("streams", 10, "number of watch streams");
 
 const SHARED: readonly Flag[] = [

@@ -41,43 +41,38 @@ const ALIASES: Readonly<Record<string, string>> = { small: "s", medium: "m", lar
 
 export const CHECK: CtlCommand = {
   args: "<subcommand>",
-  long: "commands for checking properties of the etcd cluster",
   children: [
     {
       name: "perf",
       args: "[options]",
-      short: "Check the performance of the etcd cluster",
-      flags: flags(
-        "performance",
-        "/etcdctl-check-perf/",
-        " Different workload models use different configurations in terms of number of clients and expected throughput.",
-      ),
+      short: "Writes at a fixed rate for a minute, and judges the throughput and latency",
+      flags: flags("/etcdctl-check-perf/"),
       run: checkPerf,
     },
     {
       name: "datascale",
       args: "[options]",
-      short: "Check the memory usage of holding data for different workloads on a given server endpoint.",
-      long: "If no endpoint is provided, localhost will be used. If multiple endpoints are provided, first endpoint will be used.",
-      flags: flags("datascale", "/etcdctl-check-datascale/", ""),
+      short: "Measures how much memory a member needs for a number of keys",
+      long: "Writes 10,000 to 3 million keys of 1 KiB, depending on --load, and reports by how much the resident memory\nof the member at the first endpoint has grown.",
+      flags: flags("/etcdctl-check-datascale/"),
       run: checkDatascale,
     },
     {
       name: "rollout",
-      short: "Check that a change of the Helm chart's StatefulSet keeps quorum",
+      short: "Checks that a change of the Helm chart's StatefulSet keeps quorum",
       hidden: true,
       load: async () => (await import("./check-rollout.js")).CHECK_ROLLOUT,
     },
   ],
 };
 
-function flags(what: string, prefix: string, more: string): readonly Flag[] {
+function flags(prefix: string): readonly Flag[] {
   // biome-ignore format: a table, one flag a line
   return [
-    flag("load", "s", `The ${what} check's workload model. Accepted workloads: s(small), m(medium), l(large), xl(xLarge)${more === "" ? "" : `.${more}`}`),
-    flag("prefix", prefix, `The prefix for writing the ${what} check's keys.`),
-    flag("auto-compact", false, "Compact storage with last revision after test is finished."),
-    flag("auto-defrag", false, "Defragment storage after test is finished."),
+    flag("load", "s", "size of the workload: s, m, l or xl"),
+    flag("prefix", prefix, "where to write the test keys; it must have no keys yet, and is emptied afterwards"),
+    flag("auto-compact", false, "afterwards, discard the history of all keys in the cluster"),
+    flag("auto-defrag", false, "afterwards, defragment the member at each endpoint"),
   ];
 }
 

@@ -8,7 +8,9 @@ import type { Context, CtlCommand } from "../context.js";
 
 export const COMPACTION: CtlCommand = {
   args: "[options] <revision>",
-  flags: [flag("physical", false, "'true' to wait for compaction to physically remove all old revisions")],
+  flags: [
+    flag("physical", false, "return only when the member has deleted the old revisions from its database"),
+  ],
   run: compaction,
 };
 

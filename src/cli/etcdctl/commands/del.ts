@@ -14,10 +14,10 @@ const GRACE_MS = 2000;
 export const DEL: CtlCommand = {
   args: "[options] <key> [range_end]",
   flags: [
-    flag("prefix", false, "delete keys with matching prefix"),
-    flag("prev-kv", false, "return deleted key-value pairs"),
-    flag("from-key", false, "delete keys that are greater than or equal to the given key using byte compare"),
-    flag("range", false, "delete range of keys"),
+    flag("prefix", false, "delete every key that starts with <key>"),
+    flag("prev-kv", false, "also print the keys and values that were deleted"),
+    flag("from-key", false, "delete <key> and every key after it in byte order"),
+    flag("range", false, "confirm that two arguments mean a range, which skips the warning and its delay"),
   ],
   run: del,
 };

@@ -11,23 +11,22 @@ const TARGET = "<TARGET_VERSION>";
 
 export const DOWNGRADE: CtlCommand = {
   args: TARGET,
-  long: "Downgrade related commands",
   children: [
     {
       name: "validate",
       args: TARGET,
-      short: "Validate downgrade capability before starting downgrade",
+      short: "Checks whether the cluster can be downgraded to a version, and changes nothing",
       run: (context) => downgrade(context, ACTION.VALIDATE, targetOf(context)),
     },
     {
       name: "enable",
       args: TARGET,
-      short: "Start a downgrade action to cluster",
+      short: "Begins a downgrade, after which you replace the members one at a time",
       run: (context) => downgrade(context, ACTION.ENABLE, targetOf(context)),
     },
     {
       name: "cancel",
-      short: "Cancel the ongoing downgrade action to cluster",
+      short: "Abandons a downgrade that has begun",
       run: (context) => downgrade(context, ACTION.CANCEL, ""),
     },
   ],

@@ -10,7 +10,7 @@ import { currentKey, inSession, rangeOutput } from "./claims.js";
 
 export const ELECT: CtlCommand = {
   args: "<election-name> [proposal]",
-  flags: [flag("listen", false, "observation mode", { short: "l" })],
+  flags: [flag("listen", false, "print each new leader instead of campaigning", { short: "l" })],
   run: elect,
 };
 

@@ -26,31 +26,33 @@ interface EndpointHealth {
   readonly error: string;
 }
 
-export const CLUSTER_FLAG: Flag = flag("cluster", false, "use all endpoints from the cluster member list");
+export const CLUSTER_FLAG: Flag = flag(
+  "cluster",
+  false,
+  "contact every member of the cluster, not only those in --endpoints",
+);
 
 export const ENDPOINT: CtlCommand = {
   args: "<subcommand>",
-  long: "Endpoint related commands",
   sharedFlags: [CLUSTER_FLAG],
   children: [
     {
       name: "health",
-      short: "Checks the healthiness of endpoints specified in `--endpoints` flag",
+      short: "Checks that each endpoint serves linearizable reads, and that no alarm is active",
       run: health,
     },
     {
       name: "status",
-      short: "Prints out the status of endpoints specified in `--endpoints` flag",
-      long: `With --write-out=simple, prints a line of comma-separated items for each endpoint:
-endpoint, ID, version, storage version, db size, in use, percentage not in use, quota, is leader, is learner, raft term,
-raft index, raft applied index, errors, downgrade target version, downgrade enabled.
+      short: "Shows each endpoint's version, database size and Raft state",
+      long: `Shows each endpoint's version, database size and Raft state, one endpoint per line.
+--write-out=table has the same columns as the simple format, with headings.
 `,
       run: status,
     },
     {
       name: "hashkv",
-      short: "Prints the KV history hash for each endpoint in --endpoints",
-      flags: [flag("rev", 0, "maximum revision to hash (default: latest revision)")],
+      short: "Shows a hash of each endpoint's keys and their history, to compare members",
+      flags: [flag("rev", 0, "hash the history up to this revision (0: the latest one)")],
       run: hashKV,
     },
   ],

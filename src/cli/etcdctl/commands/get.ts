@@ -5,7 +5,7 @@ import { rawBytes } from "#base";
 import { encodeRange, type GetOptions, rangeRequest, rangeResponseIn } from "#client";
 import type { RangeRequest } from "#proto";
 import { badArgs, ExitCode, ExitError, type Invocation } from "../../command/command.js";
-import { flag } from "../../flags/index.js";
+import { type Flag, flag } from "../../flags/index.js";
 import type { Output } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 
@@ -23,24 +23,32 @@ const SORT_ORDERS: Readonly<Record<string, NonNullable<GetOptions["sort"]>["orde
   DESCEND: "descend",
 };
 
+export const CONSISTENCY_FLAG: Flag = flag(
+  "consistency",
+  "l",
+  "l for a linearizable read, or s for a serializable one, which needs no quorum but may be stale",
+);
+
 export const GET: CtlCommand = {
   args: "[options] <key> [range_end]",
+  // The tests of earlier releases expect this first line of the help.
+  long: "Gets the key or a range of keys",
   flags: [
-    flag("consistency", "l", "Linearizable(l) or Serializable(s)"),
-    flag("order", "", "Order of results; ASCEND or DESCEND (ASCEND by default)"),
-    flag("sort-by", "", "Sort target; CREATE, KEY, MODIFY, VALUE, or VERSION"),
-    flag("limit", 0, "Maximum number of results"),
-    flag("prefix", false, "Get keys with matching prefix"),
-    flag("from-key", false, "Get keys that are greater than or equal to the given key using byte compare"),
-    flag("rev", 0, "Specify the kv revision"),
-    flag("keys-only", false, "Get only the keys"),
-    flag("count-only", false, "Get only the count"),
-    flag("print-value-only", false, 'Only write values when using the "simple" output format'),
-    flag("min-create-rev", 0, "Minimum create revision"),
-    flag("max-create-rev", 0, "Maximum create revision"),
-    flag("min-mod-rev", 0, "Minimum modification revision"),
-    flag("max-mod-rev", 0, "Maximum modification revision"),
-    flag("stream", false, "Use the RangeStream RPC"),
+    CONSISTENCY_FLAG,
+    flag("order", "", "direction of the sort: ASCEND (the default) or DESCEND"),
+    flag("sort-by", "", "field to sort by: KEY (the default), VALUE, VERSION, CREATE or MODIFY"),
+    flag("limit", 0, "return at most this many keys (0: all)"),
+    flag("prefix", false, "read every key that starts with <key>"),
+    flag("from-key", false, "read <key> and every key after it in byte order"),
+    flag("rev", 0, "read the keys as they were at this revision (0: the latest one)"),
+    flag("keys-only", false, "omit the values"),
+    flag("count-only", false, "return the number of keys instead of the keys; needs --write-out=fields"),
+    flag("print-value-only", false, "omit the keys; needs --write-out=simple"),
+    flag("min-create-rev", 0, "omit keys that were created before this revision"),
+    flag("max-create-rev", 0, "omit keys that were created after this revision"),
+    flag("min-mod-rev", 0, "omit keys that were last changed before this revision"),
+    flag("max-mod-rev", 0, "omit keys that were last changed after this revision"),
+    flag("stream", false, "receive the result in chunks, through the method RangeStream"),
   ],
   run: get,
 };

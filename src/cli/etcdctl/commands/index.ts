@@ -16,27 +16,27 @@ type Row = readonly [name: string, short: string, load: () => Promise<CtlCommand
 // biome-ignore format: a table, one command a line
 const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
   "Key-value commands": [
-    ["get", "Gets the key or a range of keys", async () => (await import("./get.js")).GET],
-    ["put", "Puts the given key into the store", async () => (await import("./put.js")).PUT],
-    ["del", "Removes the specified key or range of keys [key, range_end)", async () => (await import("./del.js")).DEL],
+    ["get", "Reads a key, a prefix or a range", async () => (await import("./get.js")).GET],
+    ["put", "Writes a value to a key", async () => (await import("./put.js")).PUT],
+    ["del", "Deletes a key, a prefix, or the range from key up to but excluding range_end", async () => (await import("./del.js")).DEL],
     ["diff", "Compares the keys of two prefixes, revisions, snapshots or clusters", async () => (await import("./diff.js")).DIFF],
     ["du", "Shows which prefixes have the most keys and bytes", async () => (await import("./du.js")).DU],
     ["export", "Exports keys and values as JSON lines", async () => (await import("./export.js")).EXPORT],
     ["history", "Lists the changes of a prefix, with their times, revisions and users", async () => (await import("./history.js")).HISTORY_COMMAND],
     ["undo", "Brings a prefix back to an earlier time or revision", async () => (await import("./undo.js")).UNDO],
     ["import", "Imports keys from the output of 'export'", async () => (await import("./import.js")).IMPORT],
-    ["txn", "Txn processes all the requests in one transaction", async () => (await import("./txn.js")).TXN],
-    ["compaction", "Compacts the event history in etcd", async () => (await import("./compaction.js")).COMPACTION],
-    ["watch", "Watches events stream on keys or prefixes", async () => (await import("./watch.js")).WATCH],
-    ["lease", "Lease related commands. Use `etcdctl lease --help` to see subcommands", async () => (await import("./lease.js")).LEASE],
+    ["txn", "Runs an atomic transaction that it reads from standard input", async () => (await import("./txn.js")).TXN],
+    ["compaction", "Discards the history before a revision", async () => (await import("./compaction.js")).COMPACTION],
+    ["watch", "Prints the changes of a key, a prefix or a range as they happen", async () => (await import("./watch.js")).WATCH],
+    ["lease", "Grants, renews, lists and revokes leases", async () => (await import("./lease.js")).LEASE],
   ],
   "Cluster maintenance commands": [
-    ["alarm", "Alarm related commands. Use `etcdctl alarm --help` to see subcommands", async () => (await import("./alarm.js")).ALARM],
-    ["defrag", "Defragments the storage of the etcd members with given endpoints", async () => (await import("./defrag.js")).DEFRAG],
-    ["endpoint", "Endpoint related commands. Use `etcdctl endpoint --help` to see subcommands", async () => (await import("./endpoint.js")).ENDPOINT],
-    ["move-leader", "Transfers leadership to another etcd cluster member.", async () => (await import("./move-leader.js")).MOVE_LEADER],
-    ["member", "Membership related commands. Use `etcdctl member --help` to see subcommands", async () => (await import("./member.js")).MEMBER],
-    ["snapshot", "Manages etcd node snapshots", async () => (await import("./snapshot.js")).SNAPSHOT],
+    ["alarm", "Lists and clears the cluster's alarms", async () => (await import("./alarm.js")).ALARM],
+    ["defrag", "Returns the free space in the members' database files to the file system", async () => (await import("./defrag.js")).DEFRAG],
+    ["endpoint", "Shows the health, status or data hash of members", async () => (await import("./endpoint.js")).ENDPOINT],
+    ["move-leader", "Makes another voting member the leader", async () => (await import("./move-leader.js")).MOVE_LEADER],
+    ["member", "Lists and changes the cluster's members", async () => (await import("./member.js")).MEMBER],
+    ["snapshot", "Saves a member's database as a backup", async () => (await import("./snapshot.js")).SNAPSHOT],
     ["doctor", "Diagnoses problems in the cluster, and suggests fixes", async () => (await import("./doctor.js")).DOCTOR],
     ["trial", "Checks etcd-ts against the writes of a running etcd, without joining its cluster", async () => (await import("./trial.js")).TRIAL],
     ["top", "Shows the live load of every member, or the busiest clients", async () => (await import("./top.js")).TOP],
@@ -44,22 +44,22 @@ const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
     ["console", "Serves a web console for the cluster on localhost", async () => (await import("./console.js")).CONSOLE],
     ["backup", "Lists and downloads the members' automatic backups", async () => (await import("./backup.js")).BACKUP],
     ["certificates", "Creates and renews TLS certificates and their CAs", async () => (await import("./certificates.js")).CERTIFICATES],
-    ["downgrade", "Downgrade related commands. Use `etcdctl downgrade --help` to see subcommands", async () => (await import("./downgrade.js")).DOWNGRADE],
+    ["downgrade", "Lowers the cluster version, so that members can run an earlier etcd", async () => (await import("./downgrade.js")).DOWNGRADE],
   ],
   "Concurrency commands": [
-    ["lock", "Acquires a named lock", async () => (await import("./lock.js")).LOCK],
-    ["elect", "Observes and participates in leader election", async () => (await import("./elect.js")).ELECT],
+    ["lock", "Holds a distributed lock until it is interrupted, or while a command runs", async () => (await import("./lock.js")).LOCK],
+    ["elect", "Campaigns in an election, or follows its leaders", async () => (await import("./elect.js")).ELECT],
   ],
   "Authentication commands": [
-    ["auth", "Enable or disable authentication. Use `etcdctl auth --help` to see subcommands", async () => (await import("./auth.js")).AUTH],
-    ["user", "User related commands. Use `etcdctl user --help` to see subcommands", async () => (await import("./user.js")).USER],
-    ["role", "Role related commands. Use `etcdctl role --help` to see subcommands", async () => (await import("./role.js")).ROLE],
+    ["auth", "Turns authentication on or off", async () => (await import("./auth.js")).AUTH],
+    ["user", "Manages users, their passwords and their roles", async () => (await import("./user.js")).USER],
+    ["role", "Manages roles and their permissions", async () => (await import("./role.js")).ROLE],
   ],
   [UTILITY]: [
-    ["make-mirror", "Makes a mirror at the destination etcd cluster", async () => (await import("./make-mirror.js")).MAKE_MIRROR],
-    ["check", "commands for checking properties of the etcd cluster. Use `etcdctl check --help` to see subcommands", async () => (await import("./check.js")).CHECK],
-    ["benchmark", "Measures a cluster with the workloads of etcd's benchmark tool. Use `etcdctl benchmark --help` to see them", async () => (await import("./benchmark.js")).BENCHMARK],
-    ["completion", "Generate completion script", async () => (await import("../../command/completion.js")).completionBody("etcdctl")],
+    ["make-mirror", "Copies keys to another cluster, and keeps replicating their changes", async () => (await import("./make-mirror.js")).MAKE_MIRROR],
+    ["check", "Tests a cluster's throughput or memory use with generated writes", async () => (await import("./check.js")).CHECK],
+    ["benchmark", "Measures a cluster with the workloads of etcd's benchmark tool", async () => (await import("./benchmark.js")).BENCHMARK],
+    ["completion", "Prints a script for tab completion in a shell", async () => (await import("../../command/completion.js")).completionBody("etcdctl")],
   ],
 };
 
@@ -67,7 +67,7 @@ const COMMANDS: Readonly<Record<string, readonly Row[]>> = {
 const OTHERS: readonly Command<Context>[] = [
   {
     name: "version",
-    short: "Prints the version of etcdctl",
+    short: "Shows the etcd version that this tool follows",
     group: UTILITY,
     run: async (context): Promise<undefined> => {
       context.streams.out(`etcdctl version: ${ETCD_VERSION}\nAPI version: ${API_VERSION}\n`);
@@ -75,18 +75,18 @@ const OTHERS: readonly Command<Context>[] = [
   },
   {
     name: "options",
-    short: "Show the global command-line flags",
+    short: "Lists the flags that every command accepts",
     group: UTILITY,
     run: async (context): Promise<undefined> => {
       const text = flagsText(GLOBAL_FLAGS);
-      context.streams.out(`The following options can be passed to any command:\n\n${text}`);
+      context.streams.out(`Every command accepts these flags:\n\n${text}`);
     },
   },
   // execute.ts handles this command, so its `run` is never called.
   {
     name: "help",
     args: "[command]",
-    short: "Help about any command",
+    short: "Explains a command and its flags",
     group: UTILITY,
     run: async () => undefined,
   },
@@ -94,7 +94,9 @@ const OTHERS: readonly Command<Context>[] = [
 
 export const ROOT: Command<Context> = {
   name: "etcdctl",
-  short: "A simple command line client for etcd3.",
+  short: "Reads and writes the keys of an etcd cluster, and administers it.",
+  // The tests of earlier releases expect this first line of the help.
+  long: "A simple command line client for etcd3.",
   sharedFlags: GLOBAL_FLAGS,
   // Declaring --help at the root makes `--help get` show the help of `get`.
   flags: [{ ...HELP_FLAG, hidden: true }],

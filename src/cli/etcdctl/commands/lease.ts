@@ -18,29 +18,29 @@ const METHOD = rpcpb.Lease.method;
 
 export const LEASE: CtlCommand = {
   args: "<subcommand>",
+  // The tests of earlier releases expect this first line of the help.
   long: "Lease related commands",
   children: [
-    { name: "grant", args: "<ttl>", short: "Creates leases", run: grant },
-    { name: "revoke", args: "<leaseID>", short: "Revokes leases", run: revoke },
+    {
+      name: "grant",
+      args: "<ttl>",
+      short: "Creates a lease with a TTL in seconds, and prints its ID",
+      run: grant,
+    },
+    { name: "revoke", args: "<leaseID>", short: "Ends a lease now, which deletes its keys", run: revoke },
     {
       name: "timetolive",
       args: "<leaseID> [options]",
-      short: "Get lease information",
-      flags: [flag("keys", false, "Get keys attached to this lease")],
+      short: "Shows a lease's TTL, and how much of it remains",
+      flags: [flag("keys", false, "also list the lease's keys")],
       run: timeToLive,
     },
-    { name: "list", short: "List all active leases", run: list },
+    { name: "list", short: "Shows the IDs of all leases", run: list },
     {
       name: "keep-alive",
       args: "[options] <leaseID>",
-      short: "Keeps leases alive (renew)",
-      flags: [
-        flag(
-          "once",
-          false,
-          "Resets the keep-alive time to its original value and cobrautl.Exits immediately",
-        ),
-      ],
+      short: "Renews a lease until it is interrupted",
+      flags: [flag("once", false, "renew the lease one time, and exit")],
       run: keepAlive,
     },
   ],

@@ -11,7 +11,9 @@ import { currentKey, inSession } from "./claims.js";
 
 export const LOCK: CtlCommand = {
   args: "<lockname> [exec-command arg1 arg2 ...]",
-  flags: [flag("ttl", 10, "timeout for session")],
+  flags: [
+    flag("ttl", 10, "seconds for which the lock outlives this process if it crashes or is disconnected"),
+  ],
   run: lock,
 };
 

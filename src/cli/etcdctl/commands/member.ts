@@ -10,7 +10,7 @@ import { type Flag, flag } from "../../flags/index.js";
 import { messageJson, RawJson } from "../../print/go-json.js";
 import { type Answer, field, hexId, type Output, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
-import { isSerializable } from "./get.js";
+import { CONSISTENCY_FLAG, isSerializable } from "./get.js";
 import { parseMemberId } from "./ids.js";
 
 const METHOD = rpcpb.Cluster.method;
@@ -21,43 +21,55 @@ interface MembersResponse extends Message {
   member?: rpcpb.Member;
 }
 
-function peerUrlsFlag(which: string): Flag {
-  return flag("peer-urls", "", `comma separated peer URLs for the ${which} member.`);
-}
+const PEER_URLS: Flag = flag(
+  "peer-urls",
+  "",
+  "URLs at which the other members reach this one, separated by commas",
+);
 
 export const MEMBER: CtlCommand = {
   args: "<subcommand>",
-  long: "Membership related commands",
   children: [
     {
       name: "add",
       args: "<memberName> [options]",
-      short: "Adds a member into the cluster",
-      flags: [peerUrlsFlag("new"), flag("learner", false, "indicates if the new member is raft learner")],
+      short: "Registers a new member, and prints the settings to start it with",
+      flags: [
+        PEER_URLS,
+        flag(
+          "learner",
+          false,
+          "add it as a learner, which receives the log but does not vote until it is promoted",
+        ),
+      ],
       run: add,
     },
-    { name: "remove", args: "<memberID>", short: "Removes a member from the cluster", run: remove },
+    {
+      name: "remove",
+      args: "<memberID>",
+      short: "Takes a member out of the cluster permanently",
+      run: remove,
+    },
     {
       name: "update",
       args: "<memberID> [options]",
-      short: "Updates a member in the cluster",
-      flags: [peerUrlsFlag("updated")],
+      short: "Changes a member's peer URLs",
+      flags: [PEER_URLS],
       run: update,
     },
     {
       name: "list",
-      short: "Lists all members in the cluster",
-      long: `With --write-out=simple, prints a line of comma-separated items for each member:
-ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.
+      short: "Shows the members with their IDs and URLs",
+      long: `Shows the members, one per line. The simple format has a member's ID, whether it has started, its name,
+its peer URLs, its client URLs, and whether it is a learner. --write-out=table adds headings.
 `,
-      flags: [flag("consistency", "l", "Linearizable(l) or Serializable(s)")],
+      flags: [CONSISTENCY_FLAG],
       run: list,
     },
     {
       name: "promote",
       args: "<memberID>",
-      short: "Promotes a non-voting member in the cluster",
-      long: "Promotes a non-voting learner member to a voting one in the cluster.",
+      short: "Turns a learner that has caught up into a voting member",
       run: promote,
     },
   ],

@@ -14,23 +14,19 @@ const NEEDS = "put command needs 1 argument and input from stdin or 2 arguments"
 
 export const PUT: CtlCommand = {
   args: "[options] <key> <value> (<value> can also be given from stdin)",
-  long: `
-Puts the given key into the store.
+  long: `Writes a value to a key. If you give neither <value> nor --ignore-value, standard input is the value:
 
-A <value> that begins with '-' is taken for a flag. Put '--' before it:
+  etcdctl put config < config.json
 
-$ put <key> -- <value>
-$ put -- <key> <value>
+Write -- before a key or value that starts with a hyphen, so that it is not parsed as a flag:
 
-Without <value>, and without '--ignore-value', the value is read from standard input:
-
-$ cat file | put <key>
+  etcdctl put -- offset -5
 `,
   flags: [
-    flag("lease", "0", "lease ID (in hexadecimal) to attach to the key"),
-    flag("prev-kv", false, "return the previous key-value pair before modification"),
-    flag("ignore-value", false, "updates the key using its current value"),
-    flag("ignore-lease", false, "updates the key using its current lease"),
+    flag("lease", "0", "delete the key when the lease with this ID (in hex) expires or is revoked"),
+    flag("prev-kv", false, "also print the key with the value that was replaced"),
+    flag("ignore-value", false, "keep the value of the key, which must exist"),
+    flag("ignore-lease", false, "keep the lease of the key, which must exist"),
   ],
   run: put,
 };

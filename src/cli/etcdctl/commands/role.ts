@@ -16,41 +16,39 @@ const TYPE = authpb.Permission_Type;
 const ZERO = Uint8Array.of(0);
 const NOTHING = new Uint8Array(0);
 
+const RANGE_FLAGS: CtlCommand["flags"] = [
+  flag("prefix", false, "the permission covers every key that starts with <key>"),
+  flag("from-key", false, "the permission covers <key> and every key after it in byte order"),
+];
+
 export const ROLE: CtlCommand = {
   args: "<subcommand>",
-  long: "Role related commands",
   children: [
-    { name: "add", args: "<role name>", short: "Adds a new role", run: add },
-    { name: "delete", args: "<role name>", short: "Deletes a role", run: remove },
-    { name: "get", args: "<role name>", short: "Gets detailed information of a role", run: get },
-    { name: "list", short: "Lists all roles", run: list },
+    { name: "add", args: "<role name>", short: "Creates a role, which has no permissions yet", run: add },
+    {
+      name: "delete",
+      args: "<role name>",
+      short: "Removes a role, and takes it away from its users",
+      run: remove,
+    },
+    { name: "get", args: "<role name>", short: "Shows a role's permissions", run: get },
+    { name: "list", short: "Shows the names of all roles", run: list },
     {
       name: "grant-permission",
       args: "[options] <role name> <permission type> <key> [endkey]",
-      short: "Grants a key to a role",
-      flags: rangeFlags("grant"),
+      short: "Gives a role read, write or readwrite permission on a key or a range",
+      flags: RANGE_FLAGS,
       run: grantPermission,
     },
     {
       name: "revoke-permission",
       args: "<role name> <key> [endkey]",
-      short: "Revokes a key from a role",
-      flags: rangeFlags("revoke"),
+      short: "Takes the permission on a key or a range away from a role",
+      flags: RANGE_FLAGS,
       run: revokePermission,
     },
   ],
 };
-
-function rangeFlags(verb: string): CtlCommand["flags"] {
-  return [
-    flag("prefix", false, `${verb} a prefix permission`),
-    flag(
-      "from-key",
-      false,
-      `${verb} a permission of keys that are greater than or equal to the given key using byte compare`,
-    ),
-  ];
-}
 
 /**
  * Calls a method that changes users or roles.

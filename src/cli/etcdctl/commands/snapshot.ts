@@ -15,7 +15,7 @@ export const SNAPSHOT: CtlCommand = {
     {
       name: "save",
       args: "<filename>",
-      short: "Stores an etcd node backend snapshot to a given file",
+      short: "Downloads one member's database to a file, and verifies its checksum",
       example: "  etcdctl --endpoints=127.0.0.1:2379 snapshot save backup.db",
       run: save,
     },

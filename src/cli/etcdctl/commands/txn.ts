@@ -17,27 +17,20 @@ import { PUT, putRequestOf } from "./put.js";
 
 export const TXN: CtlCommand = {
   args: "[options]",
-  long: `Txn reads the parts of one atomic transaction from standard input, each part ended by an empty line:
+  long: `Runs an atomic transaction. Standard input has three parts, and an empty line ends each of them:
 1) conditions, all of which must hold,
-2) requests to apply if they do,
-3) requests to apply if one does not.
+2) the get, put and del requests to apply if they do,
+3) the requests to apply if one does not.
 
-Example:
+This input takes a job if it is still free, and otherwise reads its state:
 
----
-etcdctl txn -i
-# compares:
-mod("key1") > "0"
+value("job") = "free"
 
-# success requests (get, put, del):
-put key1 "overwrote-key1"
+put job "taken"
 
-# failure requests (get, put, del):
-put key1 "created-key1"
-put key2 "some extra key"
----
+get job
 `,
-  flags: [flag("interactive", false, "Input transaction in interactive mode", { short: "i" })],
+  flags: [flag("interactive", false, "prompt for each part of the transaction", { short: "i" })],
   run: txn,
 };
 

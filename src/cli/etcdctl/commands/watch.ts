@@ -22,11 +22,13 @@ import { type Context, type CtlCommand, WATCH_KEY, WATCH_RANGE_END } from "../co
 import { splitWords } from "../words.js";
 
 const WATCH_FLAGS: readonly Flag[] = [
-  flag("interactive", false, "Interactive mode", { short: "i" }),
-  flag("prefix", false, "Watch on a prefix if prefix is set"),
-  flag("rev", 0, "Revision to start watching"),
-  flag("prev-kv", false, "get the previous key-value pair before the event happens"),
-  flag("progress-notify", false, "get periodic watch progress notification from server"),
+  flag("interactive", false, 'read "watch" and "progress" requests from standard input, one per line', {
+    short: "i",
+  }),
+  flag("prefix", false, "watch every key that starts with the argument"),
+  flag("rev", 0, "begin with the changes of this revision (0: only new changes)"),
+  flag("prev-kv", false, "also print the value that each change replaced"),
+  flag("progress-notify", false, "also print the current revision at intervals while nothing changes"),
 ];
 
 export const WATCH: CtlCommand = {
