@@ -185,7 +185,7 @@ async function measureFirstPuts(pair, report) {
   const row = (name, unit, field, target) =>
     report.addMedian({ name, unit, better: "higher", target }, rounds, field);
   row(`puts of a new cluster of three, the first ${PUTS}`, "puts/s", "first");
-  row("the same when warm", "puts/s", "warm", atLeast(1.3));
+  row("puts of one client to a warm cluster of three", "puts/s", "warm", atLeast(1.3));
   row("the first by the warm ones", "share", "share");
 }
 
