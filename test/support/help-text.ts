@@ -9,7 +9,7 @@ export function withoutDescriptions(output: string): string {
   const usage = output
     .slice(start)
     .replace(/^( {2}(?:-\w,| {3}) --[\w-]+(?: \w+)?) {3}.*?( \(default [^)]*\))?$/gm, "$1$2")
-    .replace(/^.*[Cc]ommands:\n(?: {2}.*\n)+/gm, (list) => list.replace(/^( {2}\S+) .*/gm, "$1"))
+    .replace(/^.*[Cc]ommands:?\n(?: {2}.*\n)+/gm, (list) => list.replace(/^( {2}\S+) .*/gm, "$1"))
     .replace(/^.*("\S.* \[command\] --help").*$/m, "$1");
   return before + usage;
 }

@@ -10,8 +10,7 @@ import { ROOT } from "./commands/index.js";
 import { Context } from "./context.js";
 import type { Host } from "./host.js";
 
-const HELP_NOTE =
-  'Use "etcdctl options" for a list of global command-line options (applies to all commands).\n';
+const HELP_NOTE = '"etcdctl options" lists the flags that every command accepts.\n';
 
 /** Commands whose arguments are keys and values, which may be binary. All other arguments must be UTF-8. */
 const TAKE_BYTES: ReadonlySet<string> = new Set([

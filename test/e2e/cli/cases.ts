@@ -34,7 +34,10 @@ const USAGE: Pick<Case, "ours" | "reference"> = {
 };
 /** The help lists commands that etcd does not have. */
 const withoutOwnCommands: Rewrite = (text) =>
-  text.replace(/^ {2}(backup|benchmark|console|diff|doctor|du|export|import|top) .*\n/gm, "");
+  text.replace(
+    /^ {2}(backup|benchmark|certificates|console|diff|doctor|du|export|history|import|throttle|top|trial|undo)\b.*\n/gm,
+    "",
+  );
 /** 3.5 repeats an unknown command's error behind the hint. */
 const UNKNOWN: Pick<Case, "reference"> = {
   reference: (text) => text.replace(/(Run 'etcdctl --help' for usage\.\n)Error: [\s\S]*$/, "$1"),
