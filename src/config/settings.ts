@@ -195,7 +195,7 @@ const SECURITY = {
     /** Requires the other side to present a certificate (mTLS). */
     clientCertAuth: ["client-cert-auth", "bool", false, "Requires clients to present a certificate (mTLS).", { inFile: "client-transport-security.client-cert-auth" }],
     /** A certificate revocation list (CRL). */
-    crlFile: ["client-crl-file", "string", "", "Revocation list (CRL) for client certificates.", NOT_IN_FILE],
+    crlFile: ["client-crl-file", "string", "", "Revocation list (CRL) for client certificates.", { inFile: "ClientTLSInfo.CRLFile" }],
     /** The common names that certificates may have; empty allows all. It excludes `allowedHostnames`. */
     allowedCn: ["", "list", [], ""],
     /** The host names that certificates may have; empty allows all. */
@@ -215,7 +215,7 @@ const SECURITY = {
     clientCertAuth: ["peer-client-cert-auth", "bool", false, "Requires peers to present a certificate (mTLS).", { inFile: "peer-transport-security.client-cert-auth" }],
     trustedCaFile: ["peer-trusted-ca-file", "string", "", "CA bundle for verifying peer certificates.", { inFile: "peer-transport-security.trusted-ca-file" }],
     autoTls: ["peer-auto-tls", "bool", false, "Generates a self-signed certificate for the peer port.", { inFile: "peer-transport-security.auto-tls" }],
-    crlFile: ["peer-crl-file", "string", "", "Revocation list (CRL) for peer certificates.", NOT_IN_FILE],
+    crlFile: ["peer-crl-file", "string", "", "Revocation list (CRL) for peer certificates.", { inFile: "PeerTLSInfo.CRLFile" }],
     allowedCn: ["peer-cert-allowed-cn", "list", [], "Common names that peer certificates may have. If empty, all are allowed.", { inFile: "peer-transport-security.allowed-cn", isFileList: true }],
     allowedHostnames: ["peer-cert-allowed-hostname", "list", [], "Host names that peer certificates may have. If empty, all are allowed.", { inFile: "peer-transport-security.allowed-hostname", isFileList: true }],
     skipClientSanVerification: ["peer-skip-client-san-verification", "bool", false, "Does not check that a peer's certificate matches its address.", { inFile: "peer-transport-security.skip-client-san-verification" }],

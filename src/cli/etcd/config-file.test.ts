@@ -100,6 +100,11 @@ client-transport-security:
     });
   });
 
+  test("takes revocation lists from the keys that the Go etcd reads", () => {
+    const { config } = read("ClientTLSInfo: {CRLFile: a.pem}\npeertlsinfo: {crlfile: b.pem}\n");
+    expect([config.clientTls?.crlFile, config.peerTls?.crlFile]).toEqual(["a.pem", "b.pem"]);
+  });
+
   test("may be JSON, or empty", () => {
     expect(read('{\n\t"name": "filed",\n\t"log-outputs": ["stdout"]\n}').config.name).toBe("filed");
     expect(read("").config.name).toBe("default");

@@ -35,7 +35,7 @@ export function fileKeyOf(flag: EtcdFlag): string {
 }
 
 /** The keys of the nested mappings that contain settings. */
-const SECTIONS = new Set(ETCD_FLAGS.flatMap((flag) => parentsOf(fileKeyOf(flag))));
+const SECTIONS = new Set(ETCD_FLAGS.flatMap((flag) => parentsOf(fileKeyOf(flag).toLowerCase())));
 
 function parentsOf(key: string): string[] {
   const parts = key.split(".");
@@ -77,7 +77,7 @@ export class ConfigFile {
    */
   applyTo(values: FlagValues, flags: readonly EtcdFlag[]): YamlEntry[] {
     for (const flag of flags) {
-      const entry = this.consume(fileKeyOf(flag));
+      const entry = this.consume(fileKeyOf(flag).toLowerCase());
       if (entry === undefined) continue;
       const value = this.convert(flag, entry);
       // An empty list leaves the default in place.
