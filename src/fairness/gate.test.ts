@@ -284,7 +284,7 @@ describe("with a full window", () => {
   ])("%s", (_title, cost, workedMs, isAlone, restMs) => {
     const { gate, events, work } = blocked(cost);
     const clock = new ManualClock();
-    gate.company.isAlone = isAlone;
+    gate.lightClients.isAlone = isAlone;
     gate.enqueue(work("next", cost));
     gate.restAfter(cost, workedMs, 3, clock);
     gate.leave(cost);

@@ -52,9 +52,9 @@ export const LONG_WORK_MS = 2;
 export const REST_MS_MAX = 150;
 /** A client or connection counts as light if it asks for, or holds, this many times less than the others. */
 export const LIGHT_RATIO = 4;
-export const COMPANY_EPOCH_MS = 1000;
-/** How long light company is remembered. */
-export const COMPANY_MEMORY_MS = 10_000;
+export const LIGHT_CLIENT_EPOCH_MS = 1000;
+/** How long a light client is remembered. */
+export const LIGHT_CLIENT_MEMORY_MS = 10_000;
 /** How often the unloaded latency is measured again while clients wait. */
 export const PROBE_INTERVAL_MS = 5000;
 /** The requests that may wait for the log or for a ReadIndex, and their size. */

@@ -3,8 +3,8 @@
 
 import type { Clock } from "#base";
 import type { Account } from "./account.js";
-import { Company } from "./company.js";
 import { Gate } from "./gate.js";
+import { LightClientDetector } from "./light-clients.js";
 import {
   COST_PER_CPU_MS,
   LONG_WORK_MS,
@@ -17,7 +17,7 @@ import {
 import type { AdaptiveWindow } from "./window.js";
 
 export class PipelineGate extends Gate {
-  readonly company = new Company();
+  readonly lightClients = new LightClientDetector();
   /** Whether the backlog has moved since the last tick, and the last tick at which it had or was empty. */
   private hasMoved = false;
   private progressMs = 0;
@@ -34,7 +34,7 @@ export class PipelineGate extends Gate {
   }
 
   override tryEnter(account: Account, cost: number): boolean {
-    this.company.note(account, cost, this.inFlight >= WINDOW_MIN);
+    this.lightClients.note(account, cost, this.inFlight >= WINDOW_MIN);
     this.hasMoved ||= this.backlog.length === 0;
     return super.tryEnter(account, cost);
   }
@@ -54,7 +54,7 @@ export class PipelineGate extends Gate {
   restAfter(cost: number, workedMs: number, factor: number, clock: Pick<Clock, "setTimer">): void {
     // A cheap request that took long has met a pause of the process.
     if (workedMs < LONG_WORK_MS || cost < LONG_WORK_MS * COST_PER_CPU_MS) return;
-    if (this.backlog.length === 0 || this.company.isAlone) return;
+    if (this.backlog.length === 0 || this.lightClients.isAlone) return;
     this.rests++;
     this.followWindow();
     clock.setTimer(Math.min(factor * workedMs, REST_MS_MAX), () => {
@@ -83,9 +83,9 @@ export class PipelineGate extends Gate {
 
   /** To be called a few times per second. */
   tick(nowMs: number): void {
-    this.company.tick(nowMs, this.inFlight >= WINDOW_MIN || this.backlog.length > 0);
+    this.lightClients.tick(nowMs, this.inFlight >= WINDOW_MIN || this.backlog.length > 0);
     this.window.advance(nowMs);
-    this.window.isAlone = this.company.isAlone;
+    this.window.isAlone = this.lightClients.isAlone;
     this.followWindow();
     this.release(this.limit);
     if (!this.hasMoved && nowMs - this.progressMs >= this.stallMs) this.open();

@@ -26,7 +26,7 @@ import {
 const PROBE_LATENCIES = 1.5;
 
 export class AdaptiveWindow {
-  /** There is no light client, so throughput is all that counts (company.ts). */
+  /** There is no light client, so throughput is all that counts (light-clients.ts). */
   isAlone = false;
   private sharedSize = WINDOW_MIN;
   private interval = Number.NaN;

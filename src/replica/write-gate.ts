@@ -57,7 +57,7 @@ export class WriteGate {
   /** Takes a message from another member. All but forwarded writes are delivered at once. */
   receive(message: RaftMessage): void {
     // The reader has to wait until its member has applied what is committed.
-    if (message.type === MessageType.ReadIndex) this.gate.company.noteBystander();
+    if (message.type === MessageType.ReadIndex) this.gate.lightClients.noteDependentClient();
     if (!this.isForwardedWrite(message)) return this.deliver(message);
     const account = this.accountOf(message.from);
     const cost = costOfMessage(message);

@@ -68,7 +68,7 @@ export class Scheduler {
     workCost = 0,
   ): void {
     bindToCall(waiter, call);
-    this.reads.company.noteBystander();
+    this.reads.lightClients.noteDependentClient();
     const write = new Write(this, call, operation, body, waiter, caller, costOf(body.length) + workCost);
     if (this.writes.tryEnter(write.account, write.cost)) return write.start();
     write.keepBody();
@@ -77,7 +77,7 @@ export class Scheduler {
 
   /** Calls `Replica.read` when it is the client's turn. */
   read(call: Call, waiter: ReadWaiter, cost: number): void {
-    this.writes.company.noteBystander();
+    this.writes.lightClients.noteDependentClient();
     if (this.replica.readableNow) return this.replica.read(waiter);
     this.reads.admit(new Read(this, call, waiter, cost));
   }

@@ -1,12 +1,12 @@
-// Detects whether a member's heavy clients share it with any light one ("company"), that is, a client that
+// Detects whether a member's heavy clients share it with any light one, that is, a client that
 // sends far less than others. Admission control tightens its limit on the requests in flight so that
 // light clients get low latency. That costs throughput, because fewer requests share each fsync and each
 // round trip, so it is done only while such a client is present.
 
 import type { Account } from "./account.js";
-import { COMPANY_EPOCH_MS, COMPANY_MEMORY_MS, LIGHT_RATIO } from "./limits.js";
+import { LIGHT_CLIENT_EPOCH_MS, LIGHT_CLIENT_MEMORY_MS, LIGHT_RATIO } from "./limits.js";
 
-export class Company {
+export class LightClientDetector {
   /** True while the gate has been busy for a whole epoch, with nothing but connections of similar weight. */
   isAlone = false;
   private epochEndMs = Number.NEGATIVE_INFINITY;
@@ -25,7 +25,7 @@ export class Company {
   }
 
   /** Records a client that does not pass this gate, but depends on its latency. */
-  noteBystander(): void {
+  noteDependentClient(): void {
     this.hasLightElsewhere = true;
   }
 
@@ -34,8 +34,8 @@ export class Company {
     this.wasBusy ||= isBusy;
     if (nowMs < this.epochEndMs) return;
     if (this.wasBusy && (this.hasLightElsewhere || this.hasLight())) this.lightSeenMs = nowMs;
-    this.isAlone = this.wasBusy && nowMs - this.lightSeenMs >= COMPANY_MEMORY_MS;
-    this.epochEndMs = nowMs + COMPANY_EPOCH_MS;
+    this.isAlone = this.wasBusy && nowMs - this.lightSeenMs >= LIGHT_CLIENT_MEMORY_MS;
+    this.epochEndMs = nowMs + LIGHT_CLIENT_EPOCH_MS;
     this.demands.clear();
     this.wasBusy = false;
     this.hasLightElsewhere = false;
