@@ -42,7 +42,7 @@ export class ApplyLoop {
   constructor(
     private readonly state: StateMachine,
     private readonly log: AppliedLog,
-    private readonly environment: Pick<ReplicaEnvironment, "audit" | "clock" | "config" | "logger">,
+    private readonly environment: Pick<ReplicaEnvironment, "applyObserver" | "clock" | "config" | "logger">,
   ) {}
 
   /**
@@ -85,7 +85,10 @@ export class ApplyLoop {
     const { request, outcome } = this;
     parseRequest(entry.data, request);
     const waiter = this.log.proposals.removeWaiter(request);
-    outcome.reset(waiter !== undefined || this.environment.audit?.wantsBodies === true, this.appliedAt);
+    outcome.reset(
+      waiter !== undefined || this.environment.applyObserver?.wantsBodies === true,
+      this.appliedAt,
+    );
     try {
       this.state.apply(request, entry, this.appliedAt, outcome);
     } catch (error) {
@@ -101,7 +104,7 @@ export class ApplyLoop {
     );
     this.appliedAt = now;
     if (outcome.changesMore) this.changesMore = true;
-    this.environment.audit?.onApplied(entry, outcome);
+    this.environment.applyObserver?.onApplied(entry, outcome);
     if (waiter !== undefined) waiter.onApplied(outcome);
   }
 
@@ -116,7 +119,7 @@ export class ApplyLoop {
     this.log.setConfState(this.log.node.applyConfChange(effective));
     this.outcome.reset(false, this.appliedAt);
     this.outcome.error = error;
-    this.environment.audit?.onApplied(entry, this.outcome);
+    this.environment.applyObserver?.onApplied(entry, this.outcome);
     this.log.proposals.removeConfChangeWaiter(change.id)?.onApplied(this.outcome);
   }
 

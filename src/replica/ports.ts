@@ -66,7 +66,7 @@ export interface ReplicaObserver {
 }
 
 /** Sees every applied entry; the simulator compares the members' outcomes. */
-export interface ApplyAudit {
+export interface ApplyObserver {
   /** Whether outcomes should have a body even if no request is waiting for it. */
   readonly wantsBodies: boolean;
   onApplied(entry: Entry, outcome: EntryOutcome): void;
@@ -75,5 +75,5 @@ export interface ApplyAudit {
 }
 
 export interface ReplicaEnvironment extends Environment {
-  readonly audit?: ApplyAudit;
+  readonly applyObserver?: ApplyObserver;
 }

@@ -434,7 +434,7 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     this.statistics.isInstalling = false;
     this.hasInstalledSnapshot = true;
     this.observer.onApplied();
-    this.environment.audit?.onSnapshotInstalled(snapshot.index);
+    this.environment.applyObserver?.onSnapshotInstalled(snapshot.index);
     this.reads.onApplied(snapshot.index);
     this.driver.backlog.onApplied(snapshot.index);
   }

@@ -150,7 +150,7 @@ export class Host {
           ...(plan.recovery === undefined ? { termsSkippedMax: 0 } : {}),
         },
       },
-      audit: {
+      applyObserver: {
         wantsBodies: plan.comparesBodies,
         onApplied: (entry, outcome) => recorder.applied(life, entry, outcome),
         onSnapshotInstalled: (index) => recorder.installed(life, index),
