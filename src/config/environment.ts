@@ -33,7 +33,7 @@ export interface Bounds {
   readonly watchFragmentBytes?: number;
   readonly leaseCheckpointIntervalMs?: number;
   /** The database size from which a member keeps the restart cache `keys.heads`. */
-  readonly keptHeadsBytes?: number;
+  readonly leafCacheBytes?: number;
   /** The number of keys from which a member saves its key index when it stops. */
   readonly keptIndexKeys?: number;
   /** The database size from which a leader keeps old entries in a file for members that lag. */

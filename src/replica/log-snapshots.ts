@@ -130,10 +130,10 @@ export class LogSnapshots {
    * between, the next start finishes the installation (server/boot).
    */
   async installSnapshot(snapshot: Snapshot, onReplaced: () => void): Promise<void> {
-    const { snapshotter, backend, keptHeads } = this.origin;
+    const { snapshotter, backend, leafCache } = this.origin;
     const install = (): Promise<void> =>
       installDatabaseSnapshot(snapshotter, backend, snapshot.index, onReplaced);
-    await keptHeads.useForSnapshot(backend, snapshotter.databasePath(snapshot.index), install);
+    await leafCache.useForSnapshot(backend, snapshotter.databasePath(snapshot.index), install);
     this.lastIndex = snapshot.index;
     this.bytesSince = 0;
     this.environment.logger.info("applied snapshot", { "snapshot-index": snapshot.index });

@@ -5,7 +5,7 @@ import type { Disk } from "#base";
 import { type Environment, lowered } from "#config";
 import { type ConfState, HardState, type MemberId, type Snapshot } from "#proto";
 import { type BootstrapPeer, type LogStorage, MemoryLogStorage, RawNode } from "#raft";
-import type { KeptHeads, Snapshotter, StorageBackend, Wal, WalContents } from "#storage";
+import type { LeafCache, Snapshotter, StorageBackend, Wal, WalContents } from "#storage";
 import { INFLIGHT_BYTES_MAX, TERMS_SKIPPED_MAX } from "./limits.js";
 import type { StateMachine } from "./ports.js";
 import type { ReplicaStatistics } from "./statistics.js";
@@ -16,7 +16,7 @@ export interface Origin {
   readonly localId: MemberId;
   readonly disk: Disk;
   readonly backend: StorageBackend;
-  readonly keptHeads: KeptHeads;
+  readonly leafCache: LeafCache;
   readonly snapshotter: Snapshotter;
   readonly wal: Wal;
   /** The recovered contents of the WAL; undefined if it has just been created. */

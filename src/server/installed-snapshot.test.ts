@@ -116,7 +116,7 @@ async function behindLargeSnapshot(): Promise<{
   const backend = await BboltBackend.open({ disk: ahead, path: "/d/member/snap/db", inProcess: true });
   message.snapshot = new Snapshot(replica.appliedIndex, replica.term, readConfState(backend), utf8("{}"));
   const { chunks } = await (await backend.openView()).exportSnapshot();
-  const life = await Life.begin(disk, { keptHeadsBytes: 100_000 });
+  const life = await Life.begin(disk, { leafCacheBytes: 100_000 });
   const install = async (): Promise<void> => {
     await life.server.replica.receiveSnapshot(message, chunks);
     await until(() => life.server.replica.appliedIndex === replica.appliedIndex, "the installation");

@@ -223,7 +223,7 @@ export async function openServer(
   try {
     const keptIndex = await booted.keptIndex.consume();
     const make = () => new Server(booted, others, authentication, environment, keptIndex);
-    const server = await booted.origin.keptHeads.use(booted.origin.backend, make);
+    const server = await booted.origin.leafCache.use(booted.origin.backend, make);
     await server.history.open();
     await booted.keptTokens.consume(server.state.auth);
     return server;

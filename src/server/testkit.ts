@@ -32,7 +32,7 @@ const NO_PEERS: PeerLinks = {
 
 export interface LifeOptions {
   readonly segmentBytes?: number;
-  readonly keptHeadsBytes?: number;
+  readonly leafCacheBytes?: number;
   readonly config?: Partial<EtcdConfig>;
   readonly clock?: Clock;
 }
@@ -57,7 +57,7 @@ export class Life {
       failure,
       bounds: {
         walSegmentBytes: options.segmentBytes ?? 1 << 20,
-        keptHeadsBytes: options.keptHeadsBytes,
+        leafCacheBytes: options.leafCacheBytes,
       },
     };
     const ask = new Ask(new PeerHttpClient(), SILENT);

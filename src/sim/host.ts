@@ -37,7 +37,7 @@ const RESTART_MS = 1000;
 /** Committed entries are applied in one batch, even when messages are small. */
 const APPLYING_BYTES_MAX = 1024 * 1024;
 /** This is so small that most members use the `keys.heads` file when they start. */
-const KEPT_HEADS_BYTES = 32 * 1024;
+const LEAF_CACHE_BYTES = 32 * 1024;
 
 export interface HostParts {
   readonly world: World;
@@ -136,7 +136,7 @@ export class Host {
         watchFragmentBytes: plan.watchFragmentBytes,
         leaseCheckpointIntervalMs: plan.leaseCheckpointIntervalMs,
         // A worker thread writes that file. The simulation has none, so the write would block the member.
-        keptHeadsBytes: plan.latencyMaxMs > 0 ? undefined : KEPT_HEADS_BYTES,
+        leafCacheBytes: plan.latencyMaxMs > 0 ? undefined : LEAF_CACHE_BYTES,
         keptIndexKeys: 1,
         // In these runs requests queue at the fair gates all the time.
         ...(plan.seed % 3 === 0 ? { windowMax: 4096 } : {}),

@@ -10,8 +10,8 @@ import { type Origin, ReplicaStatistics } from "#replica";
 import {
   databasePaths,
   KeptFile,
-  KeptHeads,
   KeptIndex,
+  LeafCache,
   openDataDir,
   Snapshotter,
   type StorageBackend,
@@ -88,13 +88,13 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
   const { clusterId, localId, learned } = log;
   const { bbolt } = databasePaths(snapDirectory);
   const keptIndex = new KeptIndex(disk, `${memberDirectory}/keys.index`, bbolt, logger);
-  const keptHeads = new KeptHeads(
+  const leafCache = new LeafCache(
     disk,
     `${memberDirectory}/keys.heads`,
     logger,
-    options.bounds?.keptHeadsBytes,
+    options.bounds?.leafCacheBytes,
   );
-  const origin = { ...log, disk, backend, keptHeads, snapshotter, statistics };
+  const origin = { ...log, disk, backend, leafCache, snapshotter, statistics };
   const tokensFile = new KeptFile(disk, `${memberDirectory}/tokens.json`, logger);
   const keptTokens = new KeptTokens(tokensFile, clock, logger);
   return { clusterId, localId, learned, files, origin, keptIndex, keptTokens, historyFile };

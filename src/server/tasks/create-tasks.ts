@@ -20,13 +20,13 @@ import { CorruptionCheck } from "./corruption-check.js";
 import { Defragment } from "./defragment.js";
 import { followMembers } from "./follow-members.js";
 import { FullDisk } from "./full-disk.js";
-import { KeepHeads } from "./keep-heads.js";
 import { NoSpace } from "./no-space.js";
 import { PlaceLeader } from "./place-leader.js";
 import { Readiness } from "./readiness.js";
 import { stopWhenRemoved } from "./removal.js";
 import { reportStalls } from "./report-stalls.js";
 import { RevokeLeases } from "./revoke-leases.js";
+import { SaveLeafCache } from "./save-leaf-cache.js";
 import { TransferLeadership } from "./transfer-leadership.js";
 import { VotingRight } from "./voting-right.js";
 
@@ -61,7 +61,7 @@ export function createBackgroundTasks(
   environment: Environment & Audited,
 ): BackgroundTasks {
   const { auth, leases, members, store } = state;
-  const { backend, keptHeads, wal } = booted.origin;
+  const { backend, leafCache, wal } = booted.origin;
   const statistics = new MaintenanceStatistics();
   const hashKv = hasherOf(store, environment.clock);
   const compact = new Compact(store, environment);
@@ -94,7 +94,7 @@ export function createBackgroundTasks(
     compact,
     autoCompact(store, replica, environment),
     defragment,
-    new KeepHeads(keptHeads, backend),
+    new SaveLeafCache(leafCache, backend),
     fullDisk,
     noSpace,
     transferLeadership,

@@ -42,7 +42,7 @@ export interface StorageBackend extends Backend {
    * An open file written by `saveHeads`. While it is set, `walkRevisions` reads records without their values
    * from there, and only the rest from the database.
    */
-  keptHeads: DiskFile | undefined;
+  leafCache: DiskFile | undefined;
   /** The number of operations since the last call of `commit`. */
   readonly pendingWrites: number;
   /** The memory that those operations use, in bytes. */
@@ -97,7 +97,7 @@ export interface BackendView {
   /** Computes etcd's Hash, a CRC-32C of all bucket names, keys and values (tree-hash.ts). */
   hash(): Promise<number>;
   /**
-   * Writes or updates the file for `keptHeads`.
+   * Writes or updates the file for `leafCache`.
    * @param signal aborts the work, which then rejects
    */
   saveHeads(disk: Disk, path: string, signal?: AbortSignal): Promise<void>;

@@ -54,7 +54,7 @@ export interface BboltBackendOptions extends TreeOptions {
 
 export class BboltBackend implements StorageBackend {
   beforeCommit: () => Promise<void> | undefined = () => undefined;
-  keptHeads: DiskFile | undefined;
+  leafCache: DiskFile | undefined;
   /** Started by the first commit. */
   private committer: TreeCommitter | undefined;
   private isCommitterHere = false;
@@ -137,11 +137,11 @@ export class BboltBackend implements StorageBackend {
   }
 
   walkRevisions(visit: RevisionWalker): void {
-    const { keptHeads } = this;
+    const { leafCache } = this;
     const each = (...record: Parameters<RevisionWalker>): void => {
       visit(...record);
     };
-    this.walk(0, 0, each, keptHeads && new LeafHeads(keptHeads));
+    this.walk(0, 0, each, leafCache && new LeafHeads(leafCache));
   }
 
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined {

@@ -1,5 +1,5 @@
 // The entry point of the worker thread that reads a whole database: to compute its hash, to verify a snapshot
-// from another member, or to write the file that speeds up restarts (kept-heads.ts). It runs at a low CPU
+// from another member, or to write the file that speeds up restarts (leaf-cache.ts). It runs at a low CPU
 // priority, so that requests come first.
 
 import { parentPort } from "node:worker_threads";

@@ -5,7 +5,8 @@
 //
 // A release writes its restart caches only for large databases. To get them in a small archive, lower two
 // thresholds before the build, where the release has them: `KEPT_INDEX_KEYS_MIN` in src/server/limits.ts to
-// 1, and `BYTES_MIN` in src/storage/kept-heads.ts to 32 KiB. Neither affects a file format.
+// 1, and `BYTES_MIN` in src/storage/leaf-cache.ts (kept-heads.ts up to 97b6ed83) to 32 KiB. Neither
+// affects a file format.
 //
 // An archive contains:
 //
@@ -185,7 +186,7 @@ for (const [cluster, names, signal] of clusters) {
   answers[cluster] = questions(members[0].clientUrl);
   // Each member has applied everything before it answers.
   for (const { clientUrl } of members) ctl(clientUrl, answers[cluster][0].args);
-  if (existsSync(join(release, "src/storage/kept-heads.ts")))
+  if (["leaf-cache.ts", "kept-heads.ts"].some((name) => existsSync(join(release, "src/storage", name))))
     while (!names.every((name) => existsSync(join(folder, name, "member/keys.heads")))) await sleep(100);
   for (const member of members) await member.stop(signal);
 }

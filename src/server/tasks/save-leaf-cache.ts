@@ -3,7 +3,7 @@
 // crash. A worker thread rewrites the file once after startup, because it may be stale. It does so again
 // whenever enough has been written to make a restart take a second longer.
 
-import type { KeptHeads, StorageBackend } from "#storage";
+import type { LeafCache, StorageBackend } from "#storage";
 import type { BackgroundTask } from "./background-task.js";
 
 /**
@@ -11,23 +11,23 @@ import type { BackgroundTask } from "./background-task.js";
  */
 const FILES_MIN = 4;
 
-export class KeepHeads implements BackgroundTask {
+export class SaveLeafCache implements BackgroundTask {
   private readonly stopped = new AbortController();
   /** The file is due once the backend has written this many bytes. */
   private dueAt = 0;
 
   constructor(
-    private readonly heads: Pick<KeptHeads, "bytesMin" | "save">,
+    private readonly cache: Pick<LeafCache, "bytesMin" | "save">,
     private readonly backend: Pick<StorageBackend, "bytesWritten" | "openView" | "sizeInUse">,
   ) {}
 
   onTick(): void {
     const { backend } = this;
-    const { bytesMin } = this.heads;
+    const { bytesMin } = this.cache;
     const written = backend.bytesWritten();
     if (written < this.dueAt || backend.sizeInUse() < bytesMin) return;
     this.dueAt = Number.POSITIVE_INFINITY;
-    void this.heads.save(backend, this.stopped.signal).then((fileBytes) => {
+    void this.cache.save(backend, this.stopped.signal).then((fileBytes) => {
       this.dueAt = written + Math.max(bytesMin, FILES_MIN * fileBytes);
     });
   }

@@ -18,7 +18,7 @@ const FREE_SHARE_MIN = 1 / 4;
 /** A database of this size takes about a second to read. */
 const BYTES_MIN = 1024 * 1024 * 1024;
 
-export class KeptHeads {
+export class LeafCache {
   /** Writes run one at a time, because they share the name of the temporary file. */
   private readonly turns = new WorkQueue();
 
@@ -31,13 +31,13 @@ export class KeptHeads {
   ) {}
 
   /** Calls `read`, during which the backend uses the file to speed up walks over all revisions. */
-  async use<T>(backend: Pick<StorageBackend, "keptHeads">, read: () => T | Promise<T>): Promise<T> {
+  async use<T>(backend: Pick<StorageBackend, "leafCache">, read: () => T | Promise<T>): Promise<T> {
     const file = await this.open();
-    backend.keptHeads = file;
+    backend.leafCache = file;
     try {
       return await read();
     } finally {
-      backend.keptHeads = undefined;
+      backend.leafCache = undefined;
       await file?.close();
     }
   }
@@ -47,7 +47,7 @@ export class KeptHeads {
    * for it first, because the member cannot serve requests while it walks over all revisions itself.
    */
   async useForSnapshot(
-    backend: Pick<StorageBackend, "keptHeads">,
+    backend: Pick<StorageBackend, "leafCache">,
     snapshotPath: string,
     install: () => Promise<void>,
   ): Promise<void> {

@@ -16,7 +16,7 @@ import {
   Operation,
   rpcpb,
 } from "#proto";
-import { BboltBackend, KeptHeads, NodeDisk, type StorageBackend } from "#storage";
+import { BboltBackend, LeafCache, NodeDisk, type StorageBackend } from "#storage";
 import { seeds, until } from "#testing";
 import { RandomRequests } from "../mvcc/testing/random-requests.js";
 import { TestLeases } from "../mvcc/testing/session.js";
@@ -63,7 +63,7 @@ class Member {
     this.backend = await BboltBackend.open({ disk, path: "/db", inProcess: true });
     const { backend } = this;
     this.store = newStore(backend);
-    const heads = new KeptHeads(disk, "/heads", SILENT);
+    const heads = new LeafCache(disk, "/heads", SILENT);
     await heads.use(backend, () => this.store.restore());
     const twin = newStore(backend);
     twin.restore();
@@ -80,7 +80,7 @@ class Member {
     else if (kind < 83) store.compact(1 + random.below(store.currentRevision));
     else if (kind < 90) store.compactionStep(1 + random.below(60));
     else if (kind < 95) await backend.commit();
-    else if (kind < 98) await new KeptHeads(this.disk, "/heads", SILENT).save(backend, RUNNING);
+    else if (kind < 98) await new LeafCache(this.disk, "/heads", SILENT).save(backend, RUNNING);
     else {
       this.disk = random.below(2) === 0 ? this.disk.kill() : this.disk.crash(random);
       await this.start();
@@ -143,14 +143,14 @@ async function filled(disk: Disk, path = "/db", first = 0): Promise<BboltBackend
 test("a corrupt file, a truncated one and one of another database do no harm", async () => {
   const disk = new FaultyDisk();
   const backend = await filled(disk);
-  const heads = new KeptHeads(disk, "/heads", SILENT);
+  const heads = new LeafCache(disk, "/heads", SILENT);
   const size = await heads.save(backend, RUNNING);
   expect(await heads.use(backend, () => countFound(backend))).toBe(100);
   const whole = newStore(backend);
   whole.restore();
   const expectWhole = async (other: FaultyDisk, what: string): Promise<void> => {
     const store = newStore(backend);
-    await new KeptHeads(other, "/heads", SILENT).use(backend, () => store.restore());
+    await new LeafCache(other, "/heads", SILENT).use(backend, () => store.restore());
     expect(indexOf(store).equals(indexOf(whole)), what).toBe(true);
   };
   for (const position of [0, 4, 7, 8, 12, 40, size - 1]) {
@@ -170,14 +170,14 @@ test("a corrupt file, a truncated one and one of another database do no harm", a
   await (await forged.open("/heads", "r+")).write(0, bytes);
   await expectWhole(forged, "a leaf that begins with another record");
   const elsewhere = new FaultyDisk();
-  await new KeptHeads(elsewhere, "/heads", SILENT).save(await filled(elsewhere, "/db", 1), RUNNING);
+  await new LeafCache(elsewhere, "/heads", SILENT).save(await filled(elsewhere, "/db", 1), RUNNING);
   await expectWhole(elsewhere, "another database with the same pages and revisions");
 });
 
 test("on a full disk the existing file stays, and no partial new one does", async () => {
   const disk = new FaultyDisk();
   const backend = await filled(disk);
-  const heads = new KeptHeads(disk, "/heads", SILENT);
+  const heads = new LeafCache(disk, "/heads", SILENT);
   await heads.save(backend, RUNNING);
   disk.plan = ({ kind, path }) => (kind === "write" && path === "/heads.new" ? { fail: "ENOSPC" } : {});
   expect(await heads.save(backend, RUNNING)).toBe(0);
@@ -192,7 +192,7 @@ test("a thread writes the file, and a member that stops does not wait for it", a
   const directory = mkdtempSync(join(tmpdir(), "heads-"));
   const disk = new NodeDisk();
   const backend = await filled(disk, join(directory, "db"));
-  const heads = new KeptHeads(disk, join(directory, "heads"), SILENT);
+  const heads = new LeafCache(disk, join(directory, "heads"), SILENT);
   const stopping = new AbortController();
   const saving = heads.save(backend, stopping.signal);
   // `until` might look again only when the thread is done.
@@ -208,16 +208,16 @@ test("a thread writes the file, and a member that stops does not wait for it", a
 
 test("a member maintains the file while it runs, and starts from it after a crash", async () => {
   let disk = new FaultyDisk();
-  let life = await Life.begin(disk, { keptHeadsBytes: 100_000 });
+  let life = await Life.begin(disk, { leafCacheBytes: 100_000 });
   for (let i = 0; i < 60; i++) {
     const put = { key: utf8(`k${i % 50}`), value: VALUES[3] };
     await life.propose(Operation.Put, messageBytes(rpcpb.PutRequestSchema, put));
   }
   await until(async () => (await disk.stat(FILE)) !== undefined);
   disk = disk.kill();
-  life = await Life.begin(disk, { keptHeadsBytes: 100_000 });
+  life = await Life.begin(disk, { leafCacheBytes: 100_000 });
   const { backend } = life;
-  const found = await new KeptHeads(disk, FILE, SILENT).use(backend, () => countFound(backend));
+  const found = await new LeafCache(disk, FILE, SILENT).use(backend, () => countFound(backend));
   expect(found).toBeGreaterThan(0);
   for (let i = 0; i < 50; i++) expect(life.has(`k${i}`), `key ${i}`).toBe(true);
   expect(life.server.state.store.currentRevision).toBe(61);
