@@ -8,14 +8,14 @@ import { EMPTY_BYTES, type Logger, utf8, utf8Text } from "#base";
 import { ErrTimeout, leasepb, type MemberId, messageBytes, type Outcome, rpcpb } from "#proto";
 import type { PeerHttpClient, PeerRequest, PeerResponse } from "./http-client.js";
 import { parseMemberId } from "./identity.js";
-import { ASK_MS_MAX, PROBED_STANDING_MS_MAX, STANDING_MS_MAX } from "./limits.js";
+import { ASK_MS_MAX, PEER_STATUS_MS_MAX, PROBED_PEER_STATUS_MS_MAX } from "./limits.js";
 import {
   AUTO_JOIN_PATH,
   type HashKv,
   type LeaseTimeToLive,
+  type PeerStatus,
   type PeerVersions,
   type ReportResponse,
-  type Standing,
 } from "./ports.js";
 import { errorFrom } from "./rejections.js";
 import { decoded } from "./request-handlers.js";
@@ -50,29 +50,29 @@ export class Ask {
    * polls this, so failures are not logged.
    * @param probesDisk the peer first tests its disk with a write. Earlier releases ignore that.
    */
-  async standing(
+  async peerStatus(
     urls: readonly string[],
     clusterId: bigint,
     id: MemberId,
     probesDisk = false,
-  ): Promise<Standing | "unsupported" | undefined> {
+  ): Promise<PeerStatus | "unsupported" | undefined> {
     const path = `/members/standing/${id.toString(16)}${probesDisk ? "?probe" : ""}`;
     for (const url of urls) {
       const response = await this.client.exchange(
         url,
-        { method: "GET", path, silenceMs: probesDisk ? PROBED_STANDING_MS_MAX : STANDING_MS_MAX },
+        { method: "GET", path, silenceMs: probesDisk ? PROBED_PEER_STATUS_MS_MAX : PEER_STATUS_MS_MAX },
         EMPTY_BYTES,
       );
       if (response.status === 404) return "unsupported";
       if (response.status === 200 && parseMemberId(response.clusterId) === clusterId)
-        return decoded(() => standingIn(response.body));
+        return decoded(() => peerStatusIn(response.body));
     }
     return undefined;
   }
 
   /** Fetches a member's --auto-join report. It is polled, so failures are returned instead of logged. */
   async autoJoinReport(urls: readonly string[]): Promise<ReportResponse> {
-    const request = { method: "GET", path: AUTO_JOIN_PATH, silenceMs: STANDING_MS_MAX } as const;
+    const request = { method: "GET", path: AUTO_JOIN_PATH, silenceMs: PEER_STATUS_MS_MAX } as const;
     let reason = "it has no URL";
     for (const url of urls) {
       const { status, body, text } = await this.client.exchange(url, request, EMPTY_BYTES);
@@ -170,7 +170,7 @@ export class Ask {
   }
 }
 
-function standingIn(body: Uint8Array): Standing | undefined {
+function peerStatusIn(body: Uint8Array): PeerStatus | undefined {
   const fields = objectIn(body);
   const { term, last, lastTerm, commit, commitTerm, acknowledged } = fields;
   const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;

@@ -74,10 +74,10 @@ export const DIAL_MS_MAX = 2000;
 export const POST_MS_MAX = 7000;
 /** The timeout for a query to a peer, which may have to wait for a linearizable read. */
 export const ASK_MS_MAX = 7000;
-/** The timeout for a standing query at startup. It is short because the query is retried. */
-export const STANDING_MS_MAX = 1000;
+/** The timeout for a peer status query at startup. It is short because the query is retried. */
+export const PEER_STATUS_MS_MAX = 1000;
 /** The timeout if the peer probes its disk first, which takes up to 2 s. */
-export const PROBED_STANDING_MS_MAX = 3000;
+export const PROBED_PEER_STATUS_MS_MAX = 3000;
 /**
  * The number of link heartbeats per round-trip probe. Probes are frequent enough to reuse one keep-alive
  * connection.

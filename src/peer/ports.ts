@@ -48,7 +48,7 @@ export interface HashKv {
 }
 
 /** A member's log position, and what it knows about the past of a requesting member that has just started. */
-export interface Standing {
+export interface PeerStatus {
   readonly term: number;
   /** The index and term of the last entry in the responder's log, or 0 if the log is empty. */
   readonly last: number;
@@ -113,9 +113,9 @@ export interface PeerHost {
   members(): Iterable<PeerAddress>;
   isRemoved(id: MemberId): boolean;
   /** @param claim the requester's history claim, or empty */
-  standingOf(id: MemberId, claim?: string): Standing;
-  /** Like `standingOf`, after a write that tests the disk. */
-  probedStandingOf(id: MemberId, claim: string): Promise<Standing>;
+  peerStatusOf(id: MemberId, claim?: string): PeerStatus;
+  /** Like `peerStatusOf`, after a write that tests the disk. */
+  probedPeerStatusOf(id: MemberId, claim: string): Promise<PeerStatus>;
   /**
    * Returns true if the sender's data has another history than this member's.
    * @param claim what the sender says about its history. The transport does not interpret it.

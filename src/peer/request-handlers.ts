@@ -32,7 +32,7 @@ export function version(host: PeerHost): Reply {
 }
 
 /** `path` is the part after `/members/standing/`: the requesting member's ID in hexadecimal. */
-export async function standing(
+export async function peerStatus(
   host: PeerHost,
   request: IncomingMessage,
   path: string,
@@ -41,8 +41,8 @@ export async function standing(
   const id = parseMemberId(path);
   if (id === undefined) return textReply(404, "invalid member ID");
   const found = request.url?.endsWith("?probe")
-    ? await host.probedStandingOf(id, claim)
-    : host.standingOf(id, claim);
+    ? await host.probedPeerStatusOf(id, claim)
+    : host.peerStatusOf(id, claim);
   return okReply(JSON_TYPE, JSON.stringify(found));
 }
 

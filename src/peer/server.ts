@@ -46,7 +46,7 @@ const ROUTES: readonly Route[] = [
   [
     "GET",
     "/members/standing/",
-    ({ host }, { request, rest, claim }) => handlers.standing(host, request, rest, claim),
+    ({ host }, { request, rest, claim }) => handlers.peerStatus(host, request, rest, claim),
   ],
   ["GET", AUTO_JOIN_PATH, ({ host }) => reportReply(host.autoJoinReport?.())],
   ["POST", "/members/promote/", ({ host }, { request, rest }) => handlers.promote(host, request, rest)],

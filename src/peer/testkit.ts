@@ -15,7 +15,7 @@ import { RpcListener, type ServerTls } from "#rpc";
 import { freePort, until } from "#testing";
 import { PeerHttpClient, type PeerTls } from "./http-client.js";
 import { Peers } from "./peers.js";
-import type { HashKv, LeaseTimeToLive, PeerAddress, PeerHost, PeerVersions, Standing } from "./ports.js";
+import type { HashKv, LeaseTimeToLive, PeerAddress, PeerHost, PeerStatus, PeerVersions } from "./ports.js";
 import type { CheckClient } from "./server.js";
 
 export const CLUSTER_ID = 0x82dc13abcaaf0745n;
@@ -53,11 +53,11 @@ export class TestHost implements PeerHost {
     this.unreachable.push(id);
   }
 
-  async probedStandingOf(id: MemberId): Promise<Standing> {
-    return { ...this.standingOf(id), isDiskHung: true };
+  async probedPeerStatusOf(id: MemberId): Promise<PeerStatus> {
+    return { ...this.peerStatusOf(id), isDiskHung: true };
   }
 
-  standingOf(id: MemberId): Standing {
+  peerStatusOf(id: MemberId): PeerStatus {
     return {
       term: 7,
       last: 140,

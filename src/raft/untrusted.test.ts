@@ -114,9 +114,9 @@ const ROLES: Record<string, (isAsync: boolean) => Member> = {
     member.receive(MessageType.Heartbeat, 2n, 1);
     return member;
   },
-  "pre-candidate": (isAsync) => standing(Role.PreCandidate, isAsync),
-  candidate: (isAsync) => standing(Role.Candidate, isAsync),
-  leader: (isAsync) => standing(Role.Leader, isAsync),
+  "pre-candidate": (isAsync) => memberInRole(Role.PreCandidate, isAsync),
+  candidate: (isAsync) => memberInRole(Role.Candidate, isAsync),
+  leader: (isAsync) => memberInRole(Role.Leader, isAsync),
   learner: (isAsync) => new Member(new ConfState([2n, 3n], [SELF]), isAsync),
   "member of a joint configuration": (isAsync) =>
     new Member(new ConfState([1n, 2n], [], [1n, 3n], [3n], true), isAsync),
@@ -129,7 +129,7 @@ const ROLES: Record<string, (isAsync: boolean) => Member> = {
   },
 };
 
-function standing(role: Role, isAsync: boolean): Member {
+function memberInRole(role: Role, isAsync: boolean): Member {
   const member = new Member(VOTERS, isAsync);
   member.node.campaign();
   member.settle();

@@ -35,4 +35,4 @@ export { RemovedError } from "./tasks/removal.js";
 export { type Mark, Timeline } from "./timeline.js";
 export { findV2Keys, mayServeV2, v2KeysProblem } from "./v2-keys.js";
 export { type AtStart, judge, PROOF_TIMEOUTS } from "./voting/judge.js";
-export { standingOf } from "./voting/standing.js";
+export { peerStatusOf } from "./voting/peer-status.js";

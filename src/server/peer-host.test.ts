@@ -36,7 +36,7 @@ function hostOf(storage: MemoryLogStorage, isLearner: boolean): PeerHost {
   const replica = { appliedIndex: 1, node, driver: { storage } } as unknown as Replica;
   const state = { members: { member: () => undefined } } as unknown as State;
   const unused = undefined as never;
-  const history = { standingFor: () => ({}) } as never;
+  const history = { peerStatusFor: () => ({}) } as never;
   return createPeerHost(
     state,
     replica,
@@ -53,13 +53,13 @@ test.each([
   const storage = new MemoryLogStorage();
   storage.append([new Entry(2, 1), new Entry(2, 2, EntryType.Normal, data)]);
   const host = hostOf(storage, false);
-  expect(host.standingOf(PUBLISHING).isPublished).toBe(true);
-  expect(host.standingOf(SILENT).isPublished).toBe(false);
+  expect(host.peerStatusOf(PUBLISHING).isPublished).toBe(true);
+  expect(host.peerStatusOf(SILENT).isPublished).toBe(false);
 });
 
 test("a learner does not report entries that it does not know to be committed", () => {
   const storage = new MemoryLogStorage();
   storage.append([new Entry(2, 1), new Entry(2, 2)]);
-  expect(hostOf(storage, false).standingOf(SILENT).last).toBe(2);
-  expect(hostOf(storage, true).standingOf(SILENT).last).toBe(1);
+  expect(hostOf(storage, false).peerStatusOf(SILENT).last).toBe(2);
+  expect(hostOf(storage, true).peerStatusOf(SILENT).last).toBe(1);
 });

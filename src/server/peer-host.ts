@@ -5,7 +5,7 @@
 import { panic } from "#base";
 import { hexId, memberJson } from "#cluster";
 import type { Environment } from "#config";
-import type { PeerHost, Standing } from "#peer";
+import type { PeerHost, PeerStatus } from "#peer";
 import { BUILD, ETCD_VERSION, type MemberId } from "#proto";
 import type { Replica } from "#replica";
 import { publisherIn, type State } from "#state";
@@ -16,7 +16,7 @@ import { confirmed } from "./own-requests.js";
 import type { BackgroundTasks } from "./tasks/create-tasks.js";
 import { RemovedError } from "./tasks/removal.js";
 import { findV2Keys, v2KeysProblem } from "./v2-keys.js";
-import { standingOf } from "./voting/standing.js";
+import { peerStatusOf } from "./voting/peer-status.js";
 
 export function createPeerHost(
   state: State,
@@ -27,12 +27,12 @@ export function createPeerHost(
   reconciler?: Pick<Reconciler, "report">,
 ): PeerHost {
   const { members } = state;
-  const ownStanding = (id: MemberId, claim = ""): Standing => {
+  const ownPeerStatus = (id: MemberId, claim = ""): PeerStatus => {
     const member = members.member(id);
     const isPublished = (member?.clientUrls.length ?? 0) > 0 || isPublishing(id, replica);
     return {
-      ...standingOf(id, replica.node, member !== undefined, isPublished),
-      ...tasks.history.standingFor(claim),
+      ...peerStatusOf(id, replica.node, member !== undefined, isPublished),
+      ...tasks.history.peerStatusFor(claim),
       ...tasks.archive,
       leaderPriority: config.leaderPriority ?? 0,
       isDiskFull: tasks.fullDisk.problem !== undefined,
@@ -64,13 +64,13 @@ export function createPeerHost(
 
     autoJoinReport: () => reconciler?.report(),
     rejectsHistory: (claim) => tasks.history.rejects(claim),
-    standingOf: ownStanding,
-    probedStandingOf: async (id, claim) => {
+    peerStatusOf: ownPeerStatus,
+    probedPeerStatusOf: async (id, claim) => {
       const isDiskHung = !(await replica.probeDisk());
       const others = members.list().filter((other) => other.id !== replica.localId);
       const disconnected = others.filter((other) => replica.links.activeSince(other.id) === undefined);
       return {
-        ...ownStanding(id, claim),
+        ...ownPeerStatus(id, claim),
         isDiskHung,
         isDatabaseStalled: replica.isDatabaseStalled,
         disconnectedFrom: disconnected.map((other) => hexId(other.id)),

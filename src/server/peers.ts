@@ -16,8 +16,8 @@ export interface PeerLinks extends Links {
 /** The requests that a server can send to another member outside of Raft. */
 export type Questions = Pick<Ask, keyof Ask>;
 
-/** `Questions.standing`, for a member of this cluster. */
-export type AskStanding = (id: MemberId, probesDisk?: boolean) => ReturnType<Ask["standing"]>;
+/** `Questions.peerStatus`, for a member of this cluster. */
+export type AskPeerStatus = (id: MemberId, probesDisk?: boolean) => ReturnType<Ask["peerStatus"]>;
 
 export interface OtherMembers {
   readonly links: PeerLinks;

@@ -31,7 +31,7 @@ import {
 import { OutcomeCallbacks, REQUEST_TIMEOUT_MS, type Replica } from "#replica";
 import type { MaintenanceStatistics } from "./metrics/maintenance-statistics.js";
 import { confirmed } from "./own-requests.js";
-import type { AskStanding } from "./peers.js";
+import type { AskPeerStatus } from "./peers.js";
 import { sha1 } from "./sha1.js";
 
 /** Resolves once a change is applied, or to the reason why it was rejected. */
@@ -46,7 +46,7 @@ export class Reconfigure {
     private readonly members: Membership,
     private readonly replica: Replica,
     private readonly statistics: MaintenanceStatistics,
-    private readonly askStanding: AskStanding,
+    private readonly askPeerStatus: AskPeerStatus,
     private readonly environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {}
 
@@ -201,8 +201,8 @@ export class Reconfigure {
     const { replica } = this;
     if (id === replica.localId) return !(await replica.probeDisk());
     if (replica.links.activeSince(id) === undefined) return false;
-    const standing = await this.askStanding(id, true);
-    return standing === undefined || (standing !== "unsupported" && standing.isDiskHung === true);
+    const peerStatus = await this.askPeerStatus(id, true);
+    return peerStatus === undefined || (peerStatus !== "unsupported" && peerStatus.isDiskHung === true);
   }
 }
 

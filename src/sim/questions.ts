@@ -69,12 +69,12 @@ export function questionsOf(world: World, network: Network, life: Life, hosts: r
     },
     members: (urls) =>
       ask(urls, async (host, clusterId) => ({ ok: true, value: { clusterId, json: host.membersJson() } })),
-    standing: async (urls, wanted, id, probesDisk) => {
-      const standingAt = (host: PeerHost) =>
-        probesDisk ? host.probedStandingOf(id, claim()) : host.standingOf(id, claim());
+    peerStatus: async (urls, wanted, id, probesDisk) => {
+      const peerStatusAt = (host: PeerHost) =>
+        probesDisk ? host.probedPeerStatusOf(id, claim()) : host.peerStatusOf(id, claim());
       const outcome = await ask(urls, async (host, clusterId) => ({
         ok: true,
-        value: clusterId === wanted ? await standingAt(host) : undefined,
+        value: clusterId === wanted ? await peerStatusAt(host) : undefined,
       }));
       return outcome.ok ? outcome.value : undefined;
     },

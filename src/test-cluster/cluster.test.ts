@@ -359,7 +359,7 @@ test("a member that has lost data is rejected, and so is a new cluster beside th
   await client.kv.put("k", "v");
   // A member serves before its own disk has the entries. The leader knows only what it has acknowledged.
   const { localId, appliedIndex } = again["server"].replica;
-  const acknowledged = (member: Etcd): number => member["server"].peerHost.standingOf(localId).acknowledged;
+  const acknowledged = (member: Etcd): number => member["server"].peerHost.peerStatusOf(localId).acknowledged;
   await expect
     .poll(() => Math.max(...[first, second].map(acknowledged)))
     .toBeGreaterThanOrEqual(appliedIndex);

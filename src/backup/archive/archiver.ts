@@ -27,10 +27,10 @@ import {
   type SegmentFile,
 } from "./names.js";
 import {
+  type ArchiverState,
   HISTORY_ID_WAIT_MS,
   isDue,
   mayBegin,
-  type Standing,
   UNTIDY_SEGMENTS,
   WRITER_WAIT_MS,
 } from "./schedule.js";
@@ -118,7 +118,7 @@ export class Archiver {
 
   /** How long ago this member applied the oldest entry that it has not seen in the archive. */
   get lagMs(): number {
-    return this.standing().lagMs ?? 0;
+    return this.currentState().lagMs ?? 0;
   }
 
   /** The time up to which the archive is complete, as far as this member knows; 0 without a directory. */
@@ -143,7 +143,7 @@ export class Archiver {
       await this.running;
       log.timeline.mark();
       this.isUrgent = true;
-      isFinished = this.standing().lagMs === undefined || (await this.tryRound());
+      isFinished = this.currentState().lagMs === undefined || (await this.tryRound());
     };
     if (this.directory !== undefined) await withDeadline(finish(), clock, FINISH_MS);
     store.close();
@@ -199,10 +199,10 @@ export class Archiver {
   private wantsToWrite(): boolean {
     if (this.tip === undefined) return true;
     if (!this.isClosing && this.shortcuts?.mustWait(this.tip)) return false;
-    return this.isUrgent || isDue(this.standing());
+    return this.isUrgent || isDue(this.currentState());
   }
 
-  private standing(): Standing {
+  private currentState(): ArchiverState {
     const { clock, log } = this.options;
     return {
       ...log.place(),
@@ -337,7 +337,7 @@ export class Archiver {
     this.see(tip);
     if (!this.wantsToWrite()) return "done";
     const writer = new HistoryWriter(log, store, encoding, directory, tip);
-    const isComplete = await writer.append(applied, completeMs, this.standing().isUntidy);
+    const isComplete = await writer.append(applied, completeMs, this.currentState().isUntidy);
     if (writer.tip !== tip) this.shortcuts?.onWritten(writer.tip);
     this.see(writer.tip);
     if (!isComplete) return "unreadable";
@@ -371,7 +371,7 @@ export class Archiver {
       // advances the archive's time, nothing is missing.
       this.see(unreadable);
       this.covered = applied.index;
-      if (!isDue(this.standing())) return true;
+      if (!isDue(this.currentState())) return true;
     }
     this.blockedSinceMs ??= clock.now();
     const [entry] = await log.read(applied.index, applied.index, 1);

@@ -97,8 +97,8 @@ export function memberLogOf(
     },
     async announcementOf(memberId) {
       let file: string | undefined;
-      const asking = tasks.askStanding(BigInt(`0x${memberId}`)).then((standing) => {
-        if (typeof standing === "object") file = standing.lastSegment;
+      const asking = tasks.askPeerStatus(BigInt(`0x${memberId}`)).then((peerStatus) => {
+        if (typeof peerStatus === "object") file = peerStatus.lastSegment;
       });
       await withDeadline(asking, clock, ASK_MS);
       return file;

@@ -27,7 +27,7 @@ export const HISTORY_ID_WAIT_MS = 5000;
 export const GAP_WAIT_MS = 10_000;
 
 /** What a member knows about itself and the end of the archive. */
-export interface Standing {
+export interface ArchiverState {
   /** The number of members with a lower ID. */
   readonly rank: number;
   readonly isOnlyMember: boolean;
@@ -40,7 +40,7 @@ export interface Standing {
   readonly isUntidy: boolean;
 }
 
-export function isDue({ rank, wroteLast, lagMs, idleMs, isUntidy }: Standing): boolean {
+export function isDue({ rank, wroteLast, lagMs, idleMs, isUntidy }: ArchiverState): boolean {
   const extraMs = wroteLast ? 0 : STANDBY_WAIT_MS + Math.min(rank, RANK_MAX) * RANK_WAIT_MS;
   const idleWaitMs = isUntidy ? UNTIDY_IDLE_WAIT_MS : IDLE_WAIT_MS;
   return (lagMs ?? 0) >= WRITER_WAIT_MS + extraMs || idleMs >= idleWaitMs + extraMs;
@@ -52,7 +52,7 @@ export function isDue({ rank, wroteLast, lagMs, idleMs, isUntidy }: Standing): b
  * @param blockedMs how long this has been so, while the destination and a quorum were available
  */
 export function mayBegin(
-  { rank, isOnlyMember }: Pick<Standing, "rank" | "isOnlyMember">,
+  { rank, isOnlyMember }: Pick<ArchiverState, "rank" | "isOnlyMember">,
   isGap: boolean,
   blockedMs: number,
 ): boolean {

@@ -17,14 +17,14 @@ export class ClusterService {
   constructor(
     private readonly members: Membership,
     private readonly responder: Responder,
-    private readonly tasks: Pick<BackgroundTasks, "askStanding" | "leader" | "statistics">,
+    private readonly tasks: Pick<BackgroundTasks, "askPeerStatus" | "leader" | "statistics">,
     environment: Pick<Environment, "clock" | "config" | "logger">,
   ) {
     this.reconfigure = new Reconfigure(
       members,
       responder.replica,
       tasks.statistics,
-      tasks.askStanding,
+      tasks.askPeerStatus,
       environment,
     );
   }

@@ -5,7 +5,7 @@
 import { type Backoff, backoffMs, crc32c, DiskError, utf8 } from "#base";
 import { type History, hexId, type Member, type Membership } from "#cluster";
 import type { Environment } from "#config";
-import type { Standing } from "#peer";
+import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
 import { BOOTSTRAP_TERM } from "#raft";
 import { type Replica, readApplied } from "#replica";
@@ -51,7 +51,7 @@ export class MemberHistory implements BackgroundTask {
     private readonly booted: Pick<Booted, "clusterId" | "localId" | "historyFile" | "origin">,
     private readonly state: Pick<State, "auth" | "leases" | "members" | "store">,
     private readonly replica: Replica,
-    private readonly ask: Pick<Questions, "standing">,
+    private readonly ask: Pick<Questions, "peerStatus">,
     private readonly environment: Environment,
   ) {
     const { clusterId, localId: memberId } = booted;
@@ -94,7 +94,7 @@ export class MemberHistory implements BackgroundTask {
   }
 
   /** Returns the part of the response to a peer's poll that concerns the history. */
-  standingFor(claim: string): Pick<Standing, "history" | "isOtherHistory"> {
+  peerStatusFor(claim: string): Pick<PeerStatus, "history" | "isOtherHistory"> {
     // "No history" would be untrue if the pending write turns out to be durable.
     const history = this.unwritten === undefined ? this.claim : undefined;
     return { history, isOtherHistory: this.rejects(claim) };
@@ -162,10 +162,10 @@ export class MemberHistory implements BackgroundTask {
 
   private async askMember({ peerUrls }: Member): Promise<Response | undefined> {
     const { clusterId, localId } = this.booted;
-    const standing = await this.ask.standing(peerUrls, clusterId, localId);
-    if (typeof standing !== "object") return undefined;
-    const record = parseRecord(standing.history ?? "");
-    return record?.clusterId === clusterId ? { record, term: standing.term } : undefined;
+    const peerStatus = await this.ask.peerStatus(peerUrls, clusterId, localId);
+    if (typeof peerStatus !== "object") return undefined;
+    const record = parseRecord(peerStatus.history ?? "");
+    return record?.clusterId === clusterId ? { record, term: peerStatus.term } : undefined;
   }
 
   /** Without a leader, and with a majority of the voters in another history, this member cannot serve again. */

@@ -2,11 +2,11 @@
 // up so far, and neither its database nor its links to the other members.
 
 import { hexId } from "#cluster";
-import type { Standing } from "#peer";
+import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
 
 /** A voter's response to a probe: "unsupported" from the Go etcd, and undefined if none came in time. */
-export type Report = Partial<Standing> | "unsupported" | undefined;
+export type Report = Partial<PeerStatus> | "unsupported" | undefined;
 
 /**
  * Returns why the voter should not lead, or undefined if nothing is known against it.

@@ -9,7 +9,7 @@ import type { Booted } from "../boot/boot.js";
 import { MemberHistory } from "../history/member-history.js";
 import { Leader } from "../leader.js";
 import { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
-import type { AskStanding, OtherMembers } from "../peers.js";
+import type { AskPeerStatus, OtherMembers } from "../peers.js";
 import { type HashKvOf, hasherOf } from "../store-hashes.js";
 import { Timeline } from "../timeline.js";
 import { autoCompact } from "./auto-compact.js";
@@ -34,9 +34,9 @@ import { VotingRight } from "./voting-right.js";
 export interface BackgroundTasks {
   /** Passes each event to every task. */
   readonly all: Required<BackgroundTask>;
-  /** What the backup module reports to the other members, in `Standing`. */
+  /** What the backup module reports to the other members, in `PeerStatus`. */
   readonly archive: { lastSegment?: string };
-  readonly askStanding: AskStanding;
+  readonly askPeerStatus: AskPeerStatus;
   readonly compact: Compact;
   readonly defragment: Defragment;
   readonly fullDisk: FullDisk;
@@ -68,10 +68,17 @@ export function createBackgroundTasks(
   const corruptionCheck = new CorruptionCheck(state, replica, ask, hashKv, environment);
   const leader = new Leader(replica, members, ask, environment.clock, requestTimeoutMs(environment.config));
   const transferLeadership = new TransferLeadership(replica, environment);
-  const askStanding: AskStanding = (id, probesDisk) =>
-    ask.standing(members.member(id)?.peerUrls ?? [], booted.origin.clusterId, replica.localId, probesDisk);
-  const placeLeader = new PlaceLeader(members, leases, replica, transferLeadership, askStanding, environment);
-  const fullDisk = new FullDisk(replica, wal, placeLeader, askStanding, environment);
+  const askPeerStatus: AskPeerStatus = (id, probesDisk) =>
+    ask.peerStatus(members.member(id)?.peerUrls ?? [], booted.origin.clusterId, replica.localId, probesDisk);
+  const placeLeader = new PlaceLeader(
+    members,
+    leases,
+    replica,
+    transferLeadership,
+    askPeerStatus,
+    environment,
+  );
+  const fullDisk = new FullDisk(replica, wal, placeLeader, askPeerStatus, environment);
   const noSpace = new NoSpace(state, replica, wal, fullDisk, environment.logger, environment.auditLog);
   const defragment = new Defragment(store, backend, noSpace, statistics, environment);
   const revokeLeases = new RevokeLeases(leases, auth, replica, environment);
@@ -107,7 +114,7 @@ export function createBackgroundTasks(
   return {
     all,
     archive: {},
-    askStanding,
+    askPeerStatus,
     compact,
     defragment,
     fullDisk,

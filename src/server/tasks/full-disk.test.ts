@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { DiskError } from "#base";
-import type { Standing } from "#peer";
+import type { PeerStatus } from "#peer";
 import { ConfState, type MemberId } from "#proto";
 import type { Replica } from "#replica";
 import { ManualClock, turns } from "#testing";
@@ -27,13 +27,13 @@ class PlayedMember {
     this.confState = new ConfState([1n, ...others.map((_, i) => BigInt(i + 2))]);
     this.isOnlyVoter = others.length === 0;
     const handOver = async (reason: string) => void this.transfers.push(reason);
-    const standing = async (id: MemberId) => {
+    const peerStatus = async (id: MemberId) => {
       const other = this.other(id);
       if (other === "silent") return undefined;
-      return other === "go" ? "unsupported" : ({ isDiskFull: other === "full" } as Standing);
+      return other === "go" ? "unsupported" : ({ isDiskFull: other === "full" } as PeerStatus);
     };
     const environment = environmentOf(new ManualClock());
-    this.task = new FullDisk(this as unknown as Replica, this.wal, { handOver }, standing, environment);
+    this.task = new FullDisk(this as unknown as Replica, this.wal, { handOver }, peerStatus, environment);
   }
 
   async afterOneSecond(): Promise<Verdict> {

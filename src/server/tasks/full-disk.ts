@@ -10,7 +10,7 @@ import { type DiskError, isFullDisk } from "#base";
 import type { Environment } from "#config";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
-import type { AskStanding } from "../peers.js";
+import type { AskPeerStatus } from "../peers.js";
 import type { BackgroundTask } from "./background-task.js";
 import type { PlaceLeader } from "./place-leader.js";
 
@@ -34,7 +34,7 @@ export class FullDisk implements BackgroundTask {
     private readonly replica: Replica,
     private readonly wal: { readonly spaceProblem: unknown },
     private readonly placeLeader: Pick<PlaceLeader, "handOver">,
-    private readonly askStanding: AskStanding,
+    private readonly askPeerStatus: AskPeerStatus,
     private readonly environment: Pick<Environment, "failure" | "logger">,
   ) {}
 
@@ -82,8 +82,8 @@ export class FullDisk implements BackgroundTask {
 
   private async hasSpace(id: MemberId): Promise<boolean> {
     if (!this.replica.links.reaches(id)) return false;
-    const standing = await this.askStanding(id);
-    return standing === "unsupported" || (standing !== undefined && standing.isDiskFull !== true);
+    const peerStatus = await this.askPeerStatus(id);
+    return peerStatus === "unsupported" || (peerStatus !== undefined && peerStatus.isDiskFull !== true);
   }
 }
 

@@ -1,7 +1,7 @@
 // Tests how a leader chooses the target of a transfer from what the other voters report.
 
 import { expect, test } from "vitest";
-import type { Standing } from "#peer";
+import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
 import { ManualClock, turns } from "#testing";
@@ -9,7 +9,7 @@ import { environmentOf } from "../../replica/testkit.js";
 import { PlaceLeader } from "./place-leader.js";
 import { TransferLeadership } from "./transfer-leadership.js";
 
-type Other = Partial<Standing> | "go" | "silent";
+type Other = Partial<PeerStatus> | "go" | "silent";
 
 /** Member 1 leads an idle cluster. The other voters have the IDs from 2 on, and never take over. */
 function leaderOf(others: Other[]) {
@@ -33,7 +33,7 @@ function leaderOf(others: Other[]) {
   const ask = async (id: MemberId) => {
     const other = others[Number(id) - 2];
     if (other === "silent") return new Promise<never>(() => {});
-    return other === "go" ? "unsupported" : (other as Standing);
+    return other === "go" ? "unsupported" : (other as PeerStatus);
   };
   const members = { list: () => ids.map((id) => ({ id })) as never };
   const transfers = new TransferLeadership(replica, environment);

@@ -8,7 +8,7 @@ import { hexId, type Membership } from "#cluster";
 import type { Environment } from "#config";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
-import type { AskStanding } from "../peers.js";
+import type { AskPeerStatus } from "../peers.js";
 import { objectionTo, type Report } from "../placement/objection.js";
 import { type Follower, type Leases, type Move, Placement } from "../placement/placement.js";
 import type { BackgroundTask } from "./background-task.js";
@@ -39,7 +39,7 @@ export class PlaceLeader implements BackgroundTask {
     leases: Leases,
     private readonly replica: Replica,
     private readonly transfers: Pick<TransferLeadership, "transfer">,
-    private readonly askStanding: AskStanding,
+    private readonly askPeerStatus: AskPeerStatus,
     private readonly environment: Pick<Environment, "clock" | "config" | "failure" | "logger">,
   ) {
     this.placement = new Placement(environment.config.leaderPriority ?? 0, leases);
@@ -131,7 +131,7 @@ export class PlaceLeader implements BackgroundTask {
     const { clock, config } = this.environment;
     return new Promise((resolve, reject) => {
       const timer = clock.setTimer(config.electionTimeoutMs, () => resolve(undefined));
-      this.askStanding(id, true)
+      this.askPeerStatus(id, true)
         .then(resolve, reject)
         .finally(() => clock.clearTimer(timer));
     });
@@ -167,10 +167,10 @@ export class PlaceLeader implements BackgroundTask {
   }
 
   private askPriority(id: MemberId, voter: Voter): void {
-    this.askStanding(id).then(
-      (standing) => {
-        if (standing === undefined) return;
-        voter.priority = standing === "unsupported" ? 0 : (standing.leaderPriority ?? 0);
+    this.askPeerStatus(id).then(
+      (peerStatus) => {
+        if (peerStatus === undefined) return;
+        voter.priority = peerStatus === "unsupported" ? 0 : (peerStatus.leaderPriority ?? 0);
       },
       (error: unknown) => this.environment.failure.report(error),
     );

@@ -4,14 +4,14 @@
 
 import { hexId, type Member, type Membership, parseMembers } from "#cluster";
 import type { Environment } from "#config";
-import type { PeerAddress, Standing } from "#peer";
+import type { PeerAddress, PeerStatus } from "#peer";
 import { EntryType, type MemberId } from "#proto";
 import { BOOTSTRAP_TERM, type LogPosition } from "#raft";
 import type { Replica } from "#replica";
 import type { Booted } from "../boot/boot.js";
 import { rejectionError } from "../lost-data.js";
 import { knownMembers, type Questions } from "../peers.js";
-import { askStanding } from "../voting/ask-standing.js";
+import { askPeerStatus } from "../voting/ask-peer-status.js";
 import {
   type AtStart,
   type Evidence,
@@ -40,7 +40,7 @@ const WHOLE_LOG_TIMEOUTS = 10;
 const SENDERS_MAX = 16;
 
 export class VotingRight implements BackgroundTask {
-  private readonly responses = new Map<MemberId, Standing>();
+  private readonly responses = new Map<MemberId, PeerStatus>();
   /** The peer URLs that other members have announced for themselves. */
   private readonly senders = new Map<MemberId, readonly string[]>();
   private isDecided = false;
@@ -148,12 +148,12 @@ export class VotingRight implements BackgroundTask {
 
   private async askStranger({ id, peerUrls }: PeerAddress): Promise<void> {
     const { ask, booted, replica } = this;
-    const [standing, list] = await Promise.all([
-      ask.standing(peerUrls, booted.clusterId, replica.localId),
+    const [peerStatus, list] = await Promise.all([
+      ask.peerStatus(peerUrls, booted.clusterId, replica.localId),
       ask.members(peerUrls),
     ]);
-    if (standing === undefined || standing === "unsupported" || !this.isStranger(id)) return;
-    const decision = judge(this.evidence, new Map([[id, standing]]), this.timeouts);
+    if (peerStatus === undefined || peerStatus === "unsupported" || !this.isStranger(id)) return;
+    const decision = judge(this.evidence, new Map([[id, peerStatus]]), this.timeouts);
     if (decision.do !== "refuse") return;
     const all = list.ok ? (parseMembers(list.value.json) ?? []) : [];
     // Otherwise each restart would serve again until the others have reconnected.
@@ -198,7 +198,7 @@ export class VotingRight implements BackgroundTask {
   private askMember(member: PeerAddress): void {
     const { clusterId } = this.booted;
     const { hadPublished } = this.atStart;
-    askStanding(this.ask, member, { clusterId, id: this.replica.localId, hadPublished }).then(
+    askPeerStatus(this.ask, member, { clusterId, id: this.replica.localId, hadPublished }).then(
       (response) => {
         if (response === undefined || this.isDecided || !isRelevant(response, this.replica.node.last)) return;
         this.responses.set(member.id, response);

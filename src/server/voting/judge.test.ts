@@ -3,7 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import type { Standing } from "#peer";
+import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
 import type { LogPosition } from "#raft";
 import { type Decision, type Evidence, judge } from "./judge.js";
@@ -17,7 +17,7 @@ interface Case {
   /** Of member 1; what is missing is as in `OWN`. */
   readonly own?: Partial<Evidence>;
   /** By member; what is missing is as in `answer`. */
-  readonly answers: Readonly<Record<number, Partial<Standing>>>;
+  readonly answers: Readonly<Record<number, Partial<PeerStatus>>>;
   /** Election timeouts since the start. */
   readonly after: number;
   readonly decision: string;
@@ -42,15 +42,15 @@ const BLANK = { lastAtStart: at(1, 3), committedAtStart: at(1, 3), last: at(1, 3
 const ONLY_VOTER = { isOnlyVoter: true, voters: [[1n]] };
 
 /** A member that has just started too, and whose log ends with a committed entry of term 5. */
-function answer(last: number, more: Partial<Standing> = {}): Standing {
+function answer(last: number, more: Partial<PeerStatus> = {}): PeerStatus {
   const { term = 5 } = more;
   const known = { acknowledged: 0, isPublished: true, isUnstarted: false, hasLeader: false };
   return { term, last, lastTerm: term, commit: last, commitTerm: term, ...known, ...more };
 }
 
-const NEW: Partial<Standing> = { ...answer(3, { term: 1 }), isPublished: false, isUnstarted: true };
+const NEW: Partial<PeerStatus> = { ...answer(3, { term: 1 }), isPublished: false, isUnstarted: true };
 
-const FOLLOWING: Partial<Standing> = { isVoter: true, hasLeader: true };
+const FOLLOWING: Partial<PeerStatus> = { isVoter: true, hasLeader: true };
 
 const CASES: readonly Case[] = [
   {
@@ -244,7 +244,7 @@ const CASES: readonly Case[] = [
 ];
 
 function decide({ own, answers, after }: Case): Decision {
-  const given = Object.entries(answers).map(([id, one]) => [BigInt(id), one as Standing] as const);
+  const given = Object.entries(answers).map(([id, one]) => [BigInt(id), one as PeerStatus] as const);
   return judge({ ...OWN, ...own }, new Map(given), after);
 }
 

@@ -6,7 +6,7 @@
 // tasks/voting-right.ts polls the peers and carries out the decision.
 
 import { hexId } from "#cluster";
-import type { Standing } from "#peer";
+import type { PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
 import { BOOTSTRAP_TERM, isUpToDate, type LogPosition } from "#raft";
 
@@ -82,7 +82,7 @@ export interface Vote {
 
 export type Decision = { readonly do: "wait" } | Vote | Rejection;
 
-export type Responses = ReadonlyMap<MemberId, Standing>;
+export type Responses = ReadonlyMap<MemberId, PeerStatus>;
 
 /**
  * Decides whether to wait, vote or refuse to start. `timeouts` is the time since startup in election
@@ -99,7 +99,7 @@ export function judge(own: Evidence, responses: Responses, timeouts: number): De
  * Returns true if a peer has committed as much as this member had, but does not know that it has published.
  * It then has another log, such as an old copy that has led alone, and no candidate could ever match that.
  */
-function hasDiverged(own: Evidence, { isPublished, commit, commitTerm }: Standing): boolean {
+function hasDiverged(own: Evidence, { isPublished, commit, commitTerm }: PeerStatus): boolean {
   return own.hadPublished && !isPublished && isUpToDate({ index: commit, term: commitTerm }, own.lastAtStart);
 }
 
@@ -107,7 +107,7 @@ function hasDiverged(own: Evidence, { isPublished, commit, commitTerm }: Standin
  * A member of another history describes another log, so it counts as silent. Only a member with a blank log,
  * which has nothing to lose, takes its word that it has served before.
  */
-export function isRelevant({ isOtherHistory, isPublished }: Standing, last: LogPosition): boolean {
+export function isRelevant({ isOtherHistory, isPublished }: PeerStatus, last: LogPosition): boolean {
   return isOtherHistory !== true || (isPublished && last.term <= BOOTSTRAP_TERM);
 }
 
@@ -138,7 +138,7 @@ function rejectionOf(own: Evidence, responses: Responses, timeouts: number): Rej
 
 const LOST_DISK = "its disk was lost, or an old copy of its data was put back";
 
-function lostAcknowledged({ id, last }: Evidence, { acknowledged }: Standing): string | undefined {
+function lostAcknowledged({ id, last }: Evidence, { acknowledged }: PeerStatus): string | undefined {
   if (acknowledged <= last.index) return undefined;
   return `member ${hexId(id)} has acknowledged the log up to entry ${acknowledged}, but its log ends at ${last.index}: ${LOST_DISK}`;
 }
@@ -150,7 +150,7 @@ function lostAcknowledged({ id, last }: Evidence, { acknowledged }: Standing): s
  */
 function lostAsOnlyVoter(
   { id, lastAtStart }: Evidence,
-  { commit, commitTerm }: Standing,
+  { commit, commitTerm }: PeerStatus,
   isLeftover: boolean,
 ): string | undefined {
   if (isLeftover || isUpToDate(lastAtStart, { index: commit, term: commitTerm })) return undefined;
@@ -161,7 +161,10 @@ function lostAsOnlyVoter(
  * A member publishes its URLs only after applying entries from a leader, so its log cannot be blank
  * afterwards.
  */
-function lostEverything({ id, last, wasRestored }: Evidence, { isPublished }: Standing): string | undefined {
+function lostEverything(
+  { id, last, wasRestored }: Evidence,
+  { isPublished }: PeerStatus,
+): string | undefined {
   if (!isPublished || last.term > BOOTSTRAP_TERM) return undefined;
   return wasRestored
     ? `member ${hexId(id)} was restored from a snapshot, but the others know that it has served before`
@@ -172,7 +175,7 @@ function lostEverything({ id, last, wasRestored }: Evidence, { isPublished }: St
  * Returns true if a peer has followed a leader but does not know that this member ever published. If that is
  * so for a majority, it has a different history under the same cluster ID.
  */
-function hasStartedOver({ isUnstarted, commitTerm }: Standing): boolean {
+function hasStartedOver({ isUnstarted, commitTerm }: PeerStatus): boolean {
   return isUnstarted && commitTerm > BOOTSTRAP_TERM;
 }
 
@@ -180,7 +183,10 @@ function hasStartedOver({ isUnstarted, commitTerm }: Standing): boolean {
  * Returns true if a voter lacks an entry that this member knows to be committed, and has gone on. One such
  * voter may only lag, but a majority had that entry. Voters that have not gone on elect this member instead.
  */
-function hasForgotten({ committedAtStart: committed, lastAtStart, last }: Evidence, peer: Standing): boolean {
+function hasForgotten(
+  { committedAtStart: committed, lastAtStart, last }: Evidence,
+  peer: PeerStatus,
+): boolean {
   // A leader that has extended this member's log has all of its committed entries.
   if (peer.isVoter !== true || last.index !== lastAtStart.index) return false;
   const lacksIt = peer.last < committed.index || peer.lastTerm < committed.term;
@@ -190,7 +196,7 @@ function hasForgotten({ committedAtStart: committed, lastAtStart, last }: Eviden
 function isMajority(
   voters: readonly MemberId[],
   responses: Responses,
-  holds: (response: Standing) => boolean,
+  holds: (response: PeerStatus) => boolean,
 ): boolean {
   return (
     [...responses].filter(([id, response]) => voters.includes(id) && holds(response)).length >
@@ -261,7 +267,7 @@ function rankIn(
   return rank;
 }
 
-function lastOf({ last, lastTerm }: Standing): LogPosition {
+function lastOf({ last, lastTerm }: PeerStatus): LogPosition {
   return { index: last, term: lastTerm };
 }
 

@@ -16,10 +16,10 @@ export function responseFor(cluster: Cluster, state: State, place: number): Act 
   const responses = machine.process?.question?.responses;
   if (responses === undefined) return undefined;
   const other = othersOf(cluster, state, place).find(({ isUp, id: from }) => isUp && !responses.has(from));
-  const standing = other?.machine.standingOf(id);
-  if (other === undefined || standing === undefined) return undefined;
-  const name = `hear ${other.id} ${Object.values(standing)}`;
-  return cluster.act(name, { do: "hear", from: other.id, standing });
+  const peerStatus = other?.machine.peerStatusOf(id);
+  if (other === undefined || peerStatus === undefined) return undefined;
+  const name = `hear ${other.id} ${Object.values(peerStatus)}`;
+  return cluster.act(name, { do: "hear", from: other.id, peerStatus });
 }
 
 /** What may happen when time passes. */

@@ -3,7 +3,7 @@
 // loop and the background tasks around them, and runs them one step at a time.
 
 import { Panic, utf8, utf8Text } from "#base";
-import type { Standing } from "#peer";
+import type { PeerStatus } from "#peer";
 import {
   ConfChange,
   ConfChangeType,
@@ -16,7 +16,7 @@ import {
   type RaftMessage,
 } from "#proto";
 import { confChangeOf, isUpToDate, type LogPosition, RawNode } from "#raft";
-import { type AtStart, judge, standingOf } from "#server";
+import { type AtStart, judge, peerStatusOf } from "#server";
 import { appended, type Content, DiskLog } from "./disk-log.js";
 import { NO_CHANCE } from "./portrait.js";
 
@@ -45,7 +45,7 @@ export type Input =
   | { readonly do: "change"; readonly kind: "add" | "promote" | "remove"; readonly id: MemberId }
   | { readonly do: "transfer"; readonly to: MemberId }
   /** Another member responds to this one's poll. */
-  | { readonly do: "hear"; readonly from: MemberId; readonly standing: Standing }
+  | { readonly do: "hear"; readonly from: MemberId; readonly peerStatus: PeerStatus }
   /** This many election timeouts have passed since the start. */
   | { readonly do: "wait"; readonly timeouts: number }
   /** There was no leader for a long time. */
@@ -79,7 +79,7 @@ class PowerFailure extends Error {}
 /** The state of a process's poll of the others, until it may vote. */
 interface Question {
   readonly atStart: AtStart;
-  readonly responses: Map<MemberId, Standing>;
+  readonly responses: Map<MemberId, PeerStatus>;
   timeouts: number;
 }
 
@@ -207,7 +207,7 @@ export class Machine {
         const { question } = process;
         if (question === undefined) return;
         if (input.do === "wait") question.timeouts = input.timeouts;
-        else question.responses.set(input.from, input.standing);
+        else question.responses.set(input.from, input.peerStatus);
         return this.decide(process, question);
       }
       case "relax":
@@ -372,10 +372,10 @@ export class Machine {
   }
 
   /** This member's response to another one's poll. */
-  standingOf(id: MemberId): Standing | undefined {
+  peerStatusOf(id: MemberId): PeerStatus | undefined {
     const node = this.process?.node;
     if (node === undefined) return undefined;
-    return standingOf(id, node, node.configuration.has(id), this.hasPublished(id, NEVER));
+    return peerStatusOf(id, node, node.configuration.has(id), this.hasPublished(id, NEVER));
   }
 }
 

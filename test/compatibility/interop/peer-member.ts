@@ -3,7 +3,7 @@
 
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { type Panic, SeededRandom, SILENT, utf8 } from "#base";
-import { type PeerAddress, type PeerHost, PeerHttpClient, Peers, type Standing } from "#peer";
+import { type PeerAddress, type PeerHost, PeerHttpClient, type PeerStatus, Peers } from "#peer";
 import {
   ConfChange,
   ConfChangeType,
@@ -151,11 +151,11 @@ export class PeerMember implements PeerHost {
     this.peers.sendSnapshot({ message, open, close: async () => {} });
   }
 
-  async probedStandingOf(): Promise<Standing> {
-    return this.standingOf();
+  async probedPeerStatusOf(): Promise<PeerStatus> {
+    return this.peerStatusOf();
   }
 
-  standingOf(): Standing {
+  peerStatusOf(): PeerStatus {
     const { index, term } = this.node.committed;
     const known = { acknowledged: 0, isPublished: false, isUnstarted: false, hasLeader: true };
     return { term: this.node.term, last: index, lastTerm: term, commit: index, commitTerm: term, ...known };

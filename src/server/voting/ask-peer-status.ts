@@ -1,9 +1,9 @@
-// Asks a peer for its "standing": its term, its log position, and what it knows about this member. A member
+// Asks a peer for its status: its term, its log position, and what it knows about this member. A member
 // that has just started uses this to check that it has lost no data before it votes (see DESIGN.md). Go etcd
-// members do not support the query, so their standing is approximated from `/members` and `/version`.
+// members do not support the query, so their status is approximated from `/members` and `/version`.
 
 import { parseMembers } from "#cluster";
-import type { PeerAddress, Standing } from "#peer";
+import type { PeerAddress, PeerStatus } from "#peer";
 import type { MemberId } from "#proto";
 import { BOOTSTRAP_TERM } from "#raft";
 import type { Questions } from "../peers.js";
@@ -16,25 +16,25 @@ export interface Asking {
 }
 
 /** Resolves to undefined if the peer does not respond, or if it belongs to another cluster. */
-export async function askStanding(
+export async function askPeerStatus(
   ask: Questions,
   { peerUrls }: Pick<PeerAddress, "peerUrls">,
   asking: Asking,
-): Promise<Standing | undefined> {
-  const response = await ask.standing(peerUrls, asking.clusterId, asking.id);
-  return response === "unsupported" ? inferStanding(ask, peerUrls, asking, false) : response;
+): Promise<PeerStatus | undefined> {
+  const response = await ask.peerStatus(peerUrls, asking.clusterId, asking.id);
+  return response === "unsupported" ? inferPeerStatus(ask, peerUrls, asking, false) : response;
 }
 
 /**
- * Approximates the standing of a Go etcd member. `isCurrent` is true once that member is known to have
+ * Approximates the status of a Go etcd member. `isCurrent` is true once that member is known to have
  * applied all committed entries.
  */
-async function inferStanding(
+async function inferPeerStatus(
   ask: Questions,
   peerUrls: readonly string[],
   asking: Asking,
   isCurrent: boolean,
-): Promise<Standing | undefined> {
+): Promise<PeerStatus | undefined> {
   const [list, versions] = await Promise.all([ask.members(peerUrls), ask.version(peerUrls)]);
   if (!list.ok || !versions.ok || list.value.clusterId !== asking.clusterId) return undefined;
   const own = parseMembers(list.value.json)?.find(({ id }) => id === asking.id);
@@ -44,7 +44,7 @@ async function inferStanding(
   // response to the downgrade query shows that it has, so ask again after that.
   const mayBeOutdated = isUnstarted && !isNew && !isCurrent && asking.hadPublished;
   if (mayBeOutdated && (await ask.isDowngradeEnabled(peerUrls)).ok)
-    return inferStanding(ask, peerUrls, asking, true);
+    return inferPeerStatus(ask, peerUrls, asking, true);
   return {
     term: 0,
     last: 0,

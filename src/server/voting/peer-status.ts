@@ -1,16 +1,21 @@
-// Builds this member's response (its "standing") to a peer that has just started and is checking whether it
+// Builds this member's status for a peer that has just started and is checking whether it
 // has lost data. The response has this member's term and log position, and what it knows about the peer's
 // past. From it, the peer decides whether it may vote (judge.ts).
 
-import type { Standing } from "#peer";
+import type { PeerStatus } from "#peer";
 import { type MemberId, NO_MEMBER } from "#proto";
 import type { RawNode } from "#raft";
 
 /**
- * Returns the standing for the peer `id`.
+ * Returns the status for the peer `id`.
  * @param isPublished true if an entry in this member's log, applied or not, publishes the URLs of `id`
  */
-export function standingOf(id: MemberId, node: RawNode, isMember: boolean, isPublished: boolean): Standing {
+export function peerStatusOf(
+  id: MemberId,
+  node: RawNode,
+  isMember: boolean,
+  isPublished: boolean,
+): PeerStatus {
   const { id: self, configuration, isLearner, members } = node.status();
   // A learner may have uncommitted entries that no voter has. If the peer required them, no voter could be
   // elected.
