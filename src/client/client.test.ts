@@ -96,14 +96,14 @@ describe("retries", () => {
 
   test("moves on from an endpoint that is a learner", async () => {
     const { cluster, client } = start([1, 2]);
-    const refusal = new CallFailure(ErrNotSupportedForLearner.code, ErrNotSupportedForLearner.message);
-    cluster.handler = (port) => (port === 1 ? refusal : new Uint8Array(0));
+    const rejection = new CallFailure(ErrNotSupportedForLearner.code, ErrNotSupportedForLearner.message);
+    cluster.handler = (port) => (port === 1 ? rejection : new Uint8Array(0));
     for (let i = 0; i < 4; i++) await client.kv.put("a", "b");
     expect(cluster.calls.filter((call) => call === "2 Put")).toHaveLength(4);
-    await expect(client.kv.get("a", { endpoint: "127.0.0.1:1" })).rejects.toThrow(refusal.detail);
+    await expect(client.kv.get("a", { endpoint: "127.0.0.1:1" })).rejects.toThrow(rejection.detail);
 
     const { stream } = await opened(client, cluster);
-    stream.observer.onEnd(refusal);
+    stream.observer.onEnd(rejection);
     await until(() => cluster.streams.length === 2 && cluster.streams[1].creations.length === 1);
     expect(cluster.streams[1].port).not.toBe(stream.port);
   });
@@ -304,7 +304,7 @@ describe("a cluster that cannot be reached", () => {
   test("fails a new watch, and keeps one that was created before", async () => {
     const { cluster, client } = start([1], { unreachableAfterMs: 30 });
     const { watcher, stream } = await opened(client, cluster);
-    stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 1n } });
     cluster.down.add(1);
     cluster.lost.get(1)?.();
     stream.observer.onEnd(unavailable);
@@ -408,7 +408,7 @@ describe("tokens", () => {
     const { client, cluster } = guarded(() => "t2");
     const { stream } = await opened(client, cluster);
     expect(stream.metadata["token"]).toBe("t1");
-    stream.answer({
+    stream.respond({
       created: true,
       canceled: true,
       watchId: -1n,
@@ -421,7 +421,7 @@ describe("tokens", () => {
   test("keeps a watch when the login for its next stream comes too late", async () => {
     const { client, cluster } = guarded(() => "t1");
     const { watcher, stream } = await opened(client, cluster);
-    stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 1n } });
     let logins = 0;
     cluster.handler = () =>
       ++logins === 1
@@ -536,8 +536,8 @@ describe("watch", () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster, { filters: ["delete"], prevKv: true });
     const responses = watcher[Symbol.asyncIterator]();
-    stream.answer({ created: true, watchId: 0n, header: { revision: 10n } });
-    stream.answer({ watchId: 0n, header: { revision: 12n }, events: [event("k1", 11n), event("k2", 12n)] });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 10n } });
+    stream.respond({ watchId: 0n, header: { revision: 12n }, events: [event("k1", 11n), event("k2", 12n)] });
     expect(await next(responses)).toEqual(["k1@11", "k2@12"]);
     stream.observer.onEnd(unavailable);
     await until(() => cluster.streams.length === 2 && cluster.streams[1].creations.length === 1);
@@ -547,8 +547,8 @@ describe("watch", () => {
       prevKv: true,
       filters: [rpcpb.WatchCreateRequest_FilterType.NODELETE],
     });
-    cluster.streams[1].answer({ created: true, watchId: 7n, header: { revision: 15n } });
-    cluster.streams[1].answer({ watchId: 7n, header: { revision: 15n }, events: [event("k3", 15n)] });
+    cluster.streams[1].respond({ created: true, watchId: 7n, header: { revision: 15n } });
+    cluster.streams[1].respond({ watchId: 7n, header: { revision: 15n }, events: [event("k3", 15n)] });
     expect(await next(responses)).toEqual(["k3@15"]);
   });
 
@@ -572,7 +572,7 @@ describe("watch", () => {
   test("resumes from its creation revision if it has had no events", async () => {
     const { cluster, client } = start();
     const { stream } = await opened(client, cluster);
-    stream.answer({ created: true, watchId: 0n, header: { revision: 10n } });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 10n } });
     stream.observer.onEnd(unavailable);
     await until(() => cluster.streams.length === 2 && cluster.streams[1].creations.length === 1);
     expect(cluster.streams[1].creations[0].startRevision).toBe(11n);
@@ -582,28 +582,28 @@ describe("watch", () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster, { fragment: true });
     const responses = watcher[Symbol.asyncIterator]();
-    stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
-    stream.answer({ watchId: 0n, fragment: true, events: [event("a", 2n)] });
-    stream.answer({ watchId: 0n, header: { revision: 2n }, events: [event("b", 2n)] });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 1n } });
+    stream.respond({ watchId: 0n, fragment: true, events: [event("a", 2n)] });
+    stream.respond({ watchId: 0n, header: { revision: 2n }, events: [event("b", 2n)] });
     expect(await next(responses)).toEqual(["a@2", "b@2"]);
-    stream.answer({ watchId: 0n, fragment: true, events: [event("c", 3n)] });
+    stream.respond({ watchId: 0n, fragment: true, events: [event("c", 3n)] });
     stream.observer.onEnd(unavailable);
     await until(() => cluster.streams.length === 2 && cluster.streams[1].creations.length === 1);
     const second = cluster.streams[1];
     expect(second.creations[0].startRevision).toBe(3n);
-    second.answer({ created: true, watchId: 0n, header: { revision: 3n } });
-    second.answer({ watchId: 0n, header: { revision: 3n }, events: [event("c", 3n), event("d", 3n)] });
+    second.respond({ created: true, watchId: 0n, header: { revision: 3n } });
+    second.respond({ watchId: 0n, header: { revision: 3n }, events: [event("c", 3n), event("d", 3n)] });
     expect(await next(responses)).toEqual(["c@3", "d@3"]);
   });
 
   test("fails when its history has been compacted", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster);
-    stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 1n } });
     stream.observer.onEnd(unavailable);
     await until(() => cluster.streams.length === 2 && cluster.streams[1].creations.length === 1);
-    cluster.streams[1].answer({ created: true, watchId: 0n, header: { revision: 90n } });
-    cluster.streams[1].answer({
+    cluster.streams[1].respond({ created: true, watchId: 0n, header: { revision: 90n } });
+    cluster.streams[1].respond({
       watchId: 0n,
       canceled: true,
       compactRevision: 50n,
@@ -619,14 +619,14 @@ describe("watch", () => {
     const { watcher: first, stream } = await opened(client, cluster);
     const second = client.watch.create("z");
     await until(() => stream.creations.length === 2);
-    stream.answer({
+    stream.respond({
       created: true,
       canceled: true,
       watchId: -1n,
       cancelReason: "mvcc: watcher range is empty",
     });
-    stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
-    stream.answer({ watchId: 0n, header: { revision: 2n }, events: [event("z", 2n)] });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 1n } });
+    stream.respond({ watchId: 0n, header: { revision: 2n }, events: [event("z", 2n)] });
     await expect(next(first[Symbol.asyncIterator]())).rejects.toThrow("mvcc: watcher range is empty");
     expect(await next(second[Symbol.asyncIterator]())).toEqual(["z@2"]);
   });
@@ -644,10 +644,10 @@ describe("watch", () => {
   test("cancels a closed watch on the server, and closes the stream with the last watch", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster);
-    stream.answer({ created: true, watchId: 4n, header: { revision: 1n } });
+    stream.respond({ created: true, watchId: 4n, header: { revision: 1n } });
     const other = client.watch.create("other");
     await until(() => stream.creations.length === 2);
-    stream.answer({ created: true, watchId: 5n, header: { revision: 1n } });
+    stream.respond({ created: true, watchId: 5n, header: { revision: 1n } });
     watcher.close();
     expect(stream.sent.at(-1)?.requestUnion).toMatchObject({ case: "cancelRequest", value: { watchId: 4n } });
     other.close();
@@ -657,10 +657,10 @@ describe("watch", () => {
   test("applies backpressure to the server while a reader does not read", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster);
-    stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 1n } });
     let revision = 2n;
     while (!stream.paused && revision < 5000n) {
-      stream.answer({ watchId: 0n, header: { revision }, events: [event("k", revision++)] });
+      stream.respond({ watchId: 0n, header: { revision }, events: [event("k", revision++)] });
     }
     expect(stream.paused).toBe(true);
     let read = 2n;
@@ -674,31 +674,31 @@ describe("watch", () => {
   test("delivers no part of a response twice to a reader that was behind", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster, { fragment: true });
-    stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 1n } });
     let revision = 2n;
     while (!stream.paused)
-      stream.answer({ watchId: 0n, header: { revision }, events: [event("k", revision++)] });
+      stream.respond({ watchId: 0n, header: { revision }, events: [event("k", revision++)] });
     // This was on its way when the stream was paused; the rest of the response comes after the watch has
     // ended.
-    stream.answer({ watchId: 0n, fragment: true, events: [event("a", revision)] });
+    stream.respond({ watchId: 0n, fragment: true, events: [event("a", revision)] });
     client.watch.create("other");
     const responses = watcher[Symbol.asyncIterator]();
     for (let read = 2n; read < revision; read++) await next(responses);
-    for (const watchId of [1n, 2n]) stream.answer({ created: true, watchId, header: { revision } });
-    stream.answer({ watchId: 2n, fragment: true, events: [event("a", revision)] });
-    stream.answer({ watchId: 2n, header: { revision }, events: [event("b", revision)] });
+    for (const watchId of [1n, 2n]) stream.respond({ created: true, watchId, header: { revision } });
+    stream.respond({ watchId: 2n, fragment: true, events: [event("a", revision)] });
+    stream.respond({ watchId: 2n, header: { revision }, events: [event("b", revision)] });
     expect(await next(responses)).toEqual([`a@${revision}`, `b@${revision}`]);
   });
 
   test("does not let a reader that is behind hold up the other watches", async () => {
     const { cluster, client } = start();
     const { watcher, stream } = await opened(client, cluster);
-    stream.answer({ created: true, watchId: 0n, header: { revision: 1n } });
+    stream.respond({ created: true, watchId: 0n, header: { revision: 1n } });
     let revision = 2n;
     const flood = (watchId: bigint): void => {
       const sent = stream.sent.length;
       while (!stream.paused && stream.sent.length === sent && revision < 5000n)
-        stream.answer({ watchId, header: { revision }, events: [event("k", revision++)] });
+        stream.respond({ watchId, header: { revision }, events: [event("k", revision++)] });
     };
     flood(0n);
     expect(stream.paused).toBe(true);
@@ -707,8 +707,8 @@ describe("watch", () => {
     expect(stream.paused).toBe(false);
     const last = (count: number) => stream.sent.slice(-count).map(({ requestUnion }) => requestUnion);
     expect(last(2)).toMatchObject([{ value: { watchId: 0n } }, { case: "createRequest" }]);
-    stream.answer({ created: true, watchId: 1n, header: { revision } });
-    stream.answer({ watchId: 1n, header: { revision }, events: [event("other", revision)] });
+    stream.respond({ created: true, watchId: 1n, header: { revision } });
+    stream.respond({ watchId: 1n, header: { revision }, events: [event("other", revision)] });
     expect(await next(other[Symbol.asyncIterator]())).toEqual([`other@${revision}`]);
 
     // Once it reads, its watch goes on from where it was, as often as it falls behind.
@@ -717,7 +717,7 @@ describe("watch", () => {
       const end = revision;
       while (read < end) expect(await next(responses)).toEqual([`k@${read++}`]);
       expect(last(1)).toMatchObject([{ case: "createRequest", value: { startRevision: end } }]);
-      stream.answer({ created: true, watchId: id, header: { revision } });
+      stream.respond({ created: true, watchId: id, header: { revision } });
       flood(id);
       expect(stream.paused).toBe(false);
       expect(last(1)).toMatchObject([{ case: "cancelRequest", value: { watchId: id } }]);

@@ -48,8 +48,8 @@ test("a single lease renewal replaces an expired token", async () => {
   const client = cluster.client([1], { credentials: () => ({ token: `t${++tokens}` }) });
   const renewal = client.lease.keepAliveOnce(7n);
   await until(() => cluster.streams.length === 1);
-  const refusal = new CallFailure(StatusCode.Unauthenticated, "etcdserver: invalid auth token");
-  cluster.streams[0].observer.onEnd(refusal);
+  const rejection = new CallFailure(StatusCode.Unauthenticated, "etcdserver: invalid auth token");
+  cluster.streams[0].observer.onEnd(rejection);
   await until(() => cluster.streams.length === 2);
   const { metadata, observer } = cluster.streams[1];
   expect(metadata["token"]).toBe("t2");

@@ -119,7 +119,7 @@ test("a watch moves away from a member that has lost its leader", async () => {
   client.watch.create("a");
   await vi.advanceTimersByTimeAsync(0);
   const [stream] = cluster.streams;
-  stream.answer({ created: true, watchId: 0n, header: { revision: 10n } });
+  stream.respond({ created: true, watchId: 0n, header: { revision: 10n } });
   leaderless.add(stream.port);
   await vi.advanceTimersByTimeAsync(2600);
   expect(stream.canceled).toBe(true);

@@ -73,7 +73,7 @@ test("watches move away from a frozen member", async () => {
   client.watch.create("a");
   await vi.advanceTimersByTimeAsync(0);
   const [stream] = cluster.streams;
-  stream.answer({ created: true, watchId: 0n, header: { revision: 10n } });
+  stream.respond({ created: true, watchId: 0n, header: { revision: 10n } });
   cluster.frozen.add(stream.port);
   await vi.advanceTimersByTimeAsync(2600);
   expect(stream.canceled).toBe(true);

@@ -21,11 +21,11 @@ async function resumed(latest: bigint): Promise<{ watcher: Watcher; stream: Fake
   };
   const watcher = cluster.client().watch.create("k");
   await until(() => cluster.streams[0]?.creations.length === 1);
-  cluster.streams[0].answer({ created: true, watchId: 0n, header: { revision: 50n } });
+  cluster.streams[0].respond({ created: true, watchId: 0n, header: { revision: 50n } });
   cluster.streams[0].observer.onEnd(new CallFailure(StatusCode.Unavailable, "gone"));
   await until(() => cluster.streams[1]?.creations.length === 1);
   const stream = cluster.streams[1];
-  stream.answer({ created: true, watchId: 0n, header: { revision: 20n } });
+  stream.respond({ created: true, watchId: 0n, header: { revision: 20n } });
   await until(() => cluster.calls.includes("1 Range"));
   return { watcher, stream };
 }
@@ -40,7 +40,7 @@ test("a watch fails on a server with older data, and says where a new one can st
 
 test("a watch on a member that merely lags continues", async () => {
   const { watcher, stream } = await resumed(50n);
-  stream.answer({ watchId: 0n, header: { revision: 51n }, events: [{ kv: { modRevision: 51n } }] });
+  stream.respond({ watchId: 0n, header: { revision: 51n }, events: [{ kv: { modRevision: 51n } }] });
   const { value } = await watcher[Symbol.asyncIterator]().next();
   expect(value?.header.revision).toBe(51);
 });

@@ -59,7 +59,7 @@ export class FakeStream implements ClientStream {
     this.paused = false;
   }
 
-  answer(init: Parameters<typeof create<typeof rpcpb.WatchResponseSchema>>[1]): void {
+  respond(init: Parameters<typeof create<typeof rpcpb.WatchResponseSchema>>[1]): void {
     this.observer.onMessage(toBinary(rpcpb.WatchResponseSchema, create(rpcpb.WatchResponseSchema, init)));
   }
 

@@ -278,12 +278,12 @@ test("a member with an unknown endpoint is not reported while its peers are conn
 });
 
 test("without a member list, a member that was removed is not reported", () => {
-  const answers = [1, 2, 3, 4].map((id) => {
+  const responses = [1, 2, 3, 4].map((id) => {
     const { endpoint, failure, metrics, clockAheadMs } = id === 4 ? silent(4) : member(id);
     return { id: String(id), endpoint, failure, metrics, clockAheadMs };
   });
-  expect(names(cluster(...unlistedMembers(answers)))).toEqual([]);
-  expect(names(cluster(...unlistedMembers(answers.toSpliced(2, 1))))).toEqual([]);
+  expect(names(cluster(...unlistedMembers(responses)))).toEqual([]);
+  expect(names(cluster(...unlistedMembers(responses.toSpliced(2, 1))))).toEqual([]);
 });
 
 test("every fault is covered, except those that only Prometheus sees", () => {

@@ -35,10 +35,10 @@ export function txnPartsMax(opsMax: number): number {
 
 export interface WriteLimits {
   readonly keys: number;
-  readonly answerBytes: number;
+  readonly responseBytes: number;
 }
 
-export const WRITE_LIMITS: WriteLimits = { keys: WRITE_KEYS_MAX, answerBytes: WRITE_RESPONSE_BYTES_MAX };
+export const WRITE_LIMITS: WriteLimits = { keys: WRITE_KEYS_MAX, responseBytes: WRITE_RESPONSE_BYTES_MAX };
 
 assert(
   UNMEASURED_OPS * RECORD_COST < WRITE_KEYS_MAX,

@@ -74,7 +74,7 @@ class Differential {
   readonly member = new Member();
   /** Applies the same entries, with no request waiting for the results. */
   readonly silent = new Member();
-  refusals = 0;
+  rejections = 0;
   private events = 0;
 
   private readonly requests: RandomRequests;
@@ -182,10 +182,10 @@ class Differential {
 
   private compare(request: RequestOp, error: RpcError | undefined, out: WireWriter): void {
     const op = kvOp(request);
-    const refusal = op.type === "range" ? this.refusalOf(op) : undefined;
-    const expected = refusal === undefined ? this.apply(op) : { result: undefined, error: refusal };
+    const rejection = op.type === "range" ? this.refusalOf(op) : undefined;
+    const expected = rejection === undefined ? this.apply(op) : { result: undefined, error: rejection };
     expect(error?.message).toBe(expected.error);
-    if (error !== undefined) this.refusals++;
+    if (error !== undefined) this.rejections++;
     // The server adds the header.
     else expect(decodeResult(op, out.view())).toEqual({ ...expected.result, revision: 0 });
     expect(this.member.store.currentRevision).toBe(this.model.revision);
@@ -244,6 +244,6 @@ describe("the store matches the model", () => {
     const both = new Differential(new SeededRandom(seed));
     for (let n = 0; n < 1500; n++) both.step();
     both.finish();
-    expect(both.refusals).toBeGreaterThan(20);
+    expect(both.rejections).toBeGreaterThan(20);
   });
 });

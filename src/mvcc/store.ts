@@ -71,7 +71,7 @@ export class Store implements History {
     this.state = new StoreState(backend);
     this.leases = options.leases;
     const limits = options.limits ?? WRITE_LIMITS;
-    this.write = new WriteTxn(this.state, this.leases, limits.answerBytes);
+    this.write = new WriteTxn(this.state, this.leases, limits.responseBytes);
     this.txns = new TxnRunner(this.state, this.leases, this.write);
     this.reader = new RangeReader(this.state);
     this.size = new WriteSize(this.state, limits);
@@ -165,7 +165,7 @@ export class Store implements History {
   applyPut(req: PutRequest, out: WireWriter | undefined): ApplyResult {
     const found = this.state.index.find(req.key);
     const error = this.txns.putRejection(req, found);
-    if (error !== undefined) return this.refused(error);
+    if (error !== undefined) return this.rejected(error);
     this.write.begin(out);
     this.write.put(req, found, out);
     this.write.end();
@@ -189,7 +189,7 @@ export class Store implements History {
     const error = this.txns.run(req, out);
     this.write.end();
     this.state.counters.txns++;
-    if (error !== undefined) return this.refused(error);
+    if (error !== undefined) return this.rejected(error);
     const result = this.applied();
     result.error = this.write.tooLong(out);
     result.succeeded = this.txns.succeeded;
@@ -301,7 +301,7 @@ export class Store implements History {
     return result;
   }
 
-  private refused(error: RpcError): ApplyResult {
+  private rejected(error: RpcError): ApplyResult {
     const result = this.applied();
     result.error = error;
     return result;

@@ -25,9 +25,9 @@ test.each([
   ],
   ["a sampled read of too many keys is rejected", [LIST], KEYS, 1e6, false, "TooManyOps"],
   ["a write is always measured", [LIST, putOf("x")], 1e6, 1e6, true, undefined],
-])("%s", (_title, success, keys, answerBytes, readsAll, error) => {
+])("%s", (_title, success, keys, responseBytes, readsAll, error) => {
   const backend = new TestBackend();
-  const store = new Store(backend, { leases: new TestLeases(), limits: { keys, answerBytes } });
+  const store = new Store(backend, { leases: new TestLeases(), limits: { keys, responseBytes } });
   for (let i = 0; i < KEYS; i++) store.applyPut(putOf(`k${i}`), undefined);
   const reads = vi.spyOn(backend, "readRevision");
   expect(store.writeRefusal(Object.assign(new TxnRequest(), { success }))?.name).toBe(error);

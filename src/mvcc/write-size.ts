@@ -65,11 +65,11 @@ export class WriteSize {
     this.puts = 0;
     if (isSmall(req)) return undefined;
     const isReadOnly = req instanceof TxnRequest && isTxnReadOnly(req);
-    this.estimableBytes = isReadOnly ? ESTIMATED_PART * this.limits.answerBytes : 0;
+    this.estimableBytes = isReadOnly ? ESTIMATED_PART * this.limits.responseBytes : 0;
     const bytes = req instanceof TxnRequest ? this.txnBytes(req) : this.opBytes(req);
     this.out.resetWithin(SLICE_BYTES);
     if (this.keys > this.limits.keys) return ErrTooManyOps;
-    return bytes > this.limits.answerBytes ? messageTooLarge(bytes, this.limits.answerBytes) : undefined;
+    return bytes > this.limits.responseBytes ? messageTooLarge(bytes, this.limits.responseBytes) : undefined;
   }
 
   private txnBytes(req: TxnRequest): number {
@@ -83,7 +83,7 @@ export class WriteSize {
   private branchBytes(ops: readonly RequestOp[]): number {
     let bytes = 0;
     for (const op of ops) {
-      if (this.keys > this.limits.keys || bytes > this.limits.answerBytes) break;
+      if (this.keys > this.limits.keys || bytes > this.limits.responseBytes) break;
       bytes += this.opBytes(op);
     }
     return bytes;
@@ -125,7 +125,7 @@ export class WriteSize {
     if (reader.open(req, out, this.state.currentRevision) !== undefined) return 0;
     const cost = costOfKey(req);
     let bytes = 0;
-    for (let isDone = false; !isDone && this.keys <= limits.keys && bytes <= limits.answerBytes; ) {
+    for (let isDone = false; !isDone && this.keys <= limits.keys && bytes <= limits.responseBytes; ) {
       isDone = reader.step(Math.ceil((limits.keys - this.keys + 1) / cost), SLICE_BYTES);
       this.keys += reader.visited * cost;
       bytes += out.length;

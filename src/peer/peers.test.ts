@@ -366,9 +366,9 @@ test.each([
   const clock = new ManualClock();
   for (const name of ["now", "setTimer", "clearTimer"] as const)
     vi.spyOn(NODE_CLOCK, name).mockImplementation(clock[name].bind(clock));
-  const answers: ServerResponse[] = [];
+  const responses: ServerResponse[] = [];
   const other = createServer((request, response) => {
-    if (request.url?.startsWith("/raft/stream/message")) answers.push(response);
+    if (request.url?.startsWith("/raft/stream/message")) responses.push(response);
     response.flushHeaders();
   });
   await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
@@ -383,7 +383,7 @@ test.each([
 
   // One stream brings a byte, the other one never does.
   clock.advance(1000);
-  answers[0].write("\0");
+  responses[0].write("\0");
   await until(() => counters.receivedBytes === 1);
   clock.advance(effective - 1001);
   expect(counters.receivedFailures).toBe(0);

@@ -78,19 +78,19 @@ export class StreamReader {
 
   /** Handles received bytes, which are valid only during the call. */
   private onRead(bytes: Uint8Array, length: number): void {
-    const { response: answer, socket } = this;
-    const hadStatus = answer.status !== 0;
+    const { response, socket } = this;
+    const hadStatus = response.status !== 0;
     let count: number;
     try {
-      count = answer.extractBody(bytes, length);
+      count = response.extractBody(bytes, length);
     } catch (error) {
       return this.onEnd(error as Error);
     }
     this.heardMs = this.parts.clock.now();
-    if (!hadStatus && answer.status !== 0) this.onStatus(answer.status);
+    if (!hadStatus && response.status !== 0) this.onStatus(response.status);
     // Copy the bytes, because the read buffer is reused and Raft retains entries for a long time.
     if (count > 0 && this.socket === socket) this.onBody(copyBytes(bytes.subarray(0, count)));
-    if (answer.hasEnded && this.socket === socket) this.onEnd(undefined);
+    if (response.hasEnded && this.socket === socket) this.onEnd(undefined);
   }
 
   private onStatus(status: number): void {
@@ -132,7 +132,7 @@ export class StreamReader {
 
   /** Handles a failed dial or the end of the stream, and schedules the next dial. */
   private onEnd(error: Error | undefined): void {
-    const { reader, rejection: refusal, url } = this;
+    const { reader, rejection, url } = this;
     this.endRequest();
     this.reader = undefined;
     this.rejection = "";
@@ -142,7 +142,7 @@ export class StreamReader {
     } else {
       this.urls.failed(url);
       const isRefused = errorCode(error) === "ECONNREFUSED";
-      this.listener.onDialFailed(this.kind, refusal.trimEnd() || reasonOf(error), isRefused);
+      this.listener.onDialFailed(this.kind, rejection.trimEnd() || reasonOf(error), isRefused);
     }
     this.dialLater();
   }

@@ -3,15 +3,15 @@ import { StreamResponse } from "./stream-response.js";
 
 /** What a response comes to when its bytes arrive `step` at a time. */
 function read(text: string, step: number) {
-  const answer = new StreamResponse();
+  const response = new StreamResponse();
   let body = "";
   for (let at = 0; at < text.length; at += step) {
     const piece = text.slice(at, at + step);
     // A buffer that is read into has old bytes behind the new ones.
     const bytes = Buffer.from(`${piece}\r\n\r\nold`, "latin1");
-    body += bytes.toString("latin1", 0, answer.extractBody(bytes, piece.length));
+    body += bytes.toString("latin1", 0, response.extractBody(bytes, piece.length));
   }
-  return { status: answer.status, body, hasEnded: answer.hasEnded };
+  return { status: response.status, body, hasEnded: response.hasEnded };
 }
 
 const CHUNKED = "HTTP/1.1 200 OK\r\nX-Server-Version: 3.7.1\r\nTransfer-Encoding: chunked\r\n\r\n";

@@ -50,8 +50,8 @@ test("both sides present certificates, renewed ones are used, and others are rej
   // The log of the one that is shut out has this text.
   const client = new PeerHttpClient(() => ({ ...foreign, ca }));
   const probe = { method: "GET", path: "/raft/probing", silenceMs: 10_000 } as const;
-  const answer = await client.exchange(one.address.peerUrls[0], probe, new Uint8Array(0));
-  expect([answer.status, answer.text]).toEqual([401, expect.stringContaining("certificate")]);
+  const response = await client.exchange(one.address.peerUrls[0], probe, new Uint8Array(0));
+  expect([response.status, response.text]).toEqual([401, expect.stringContaining("certificate")]);
   client.close();
   for (const member of [...members, stranger]) await member.stop();
 });

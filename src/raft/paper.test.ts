@@ -116,10 +116,15 @@ describe("§5.1 Raft basics", () => {
 
   test("if a server receives a request with a stale term number, it rejects the request", () => {
     const lone = new Lone(3, { terms: [1, 4], term: 4 });
-    const answers = lone.get(2n, MessageType.App, { term: 3, index: 1, logTerm: 1, entries: [entry(3, 2)] });
+    const responses = lone.get(2n, MessageType.App, {
+      term: 3,
+      index: 1,
+      logTerm: 1,
+      entries: [entry(3, 2)],
+    });
     expect(lone.logTerms()).toEqual([1, 4]);
     // The response carries the newer term and acknowledges nothing.
-    expect(answers).toMatchObject([{ type: MessageType.AppResp, term: 4, index: 0 }]);
+    expect(responses).toMatchObject([{ type: MessageType.AppResp, term: 4, index: 0 }]);
   });
 
   test("votes and terms are on stable storage before the server responds", () => {
@@ -210,8 +215,8 @@ describe("§5.2 Leader election", () => {
     (voted, candidate, granted) => {
       const lone = new Lone();
       if (voted !== 0n) lone.get(voted, MessageType.Vote, { term: 1 });
-      const answers = lone.get(candidate, MessageType.Vote, { term: 1 });
-      expect(answers).toMatchObject([{ type: MessageType.VoteResp, to: candidate, reject: !granted }]);
+      const responses = lone.get(candidate, MessageType.Vote, { term: 1 });
+      expect(responses).toMatchObject([{ type: MessageType.VoteResp, to: candidate, reject: !granted }]);
     },
   );
 
@@ -342,8 +347,8 @@ describe("§5.3 Log replication", () => {
     "a follower rejects entries unless it has the one before them: index %i, term %i",
     (index, logTerm, accepted) => {
       const lone = new Lone(3, { terms: [1, 2], term: 2 });
-      const [answer] = lone.get(2n, MessageType.App, { term: 2, index, logTerm });
-      expect(answer).toMatchObject({ type: MessageType.AppResp, reject: !accepted });
+      const [response] = lone.get(2n, MessageType.App, { term: 2, index, logTerm });
+      expect(response).toMatchObject({ type: MessageType.AppResp, reject: !accepted });
     },
   );
 
@@ -404,8 +409,8 @@ describe("§5.4 Safety", () => {
     "§5.4.1 a voter denies its vote if its own log is more up-to-date: log %j, candidate ends at %i in term %i",
     (terms, index, logTerm, granted) => {
       const lone = new Lone(3, { terms, term: 2 });
-      const [answer] = lone.get(2n, MessageType.Vote, { term: 3, index, logTerm });
-      expect(answer).toMatchObject({ type: MessageType.VoteResp, reject: !granted });
+      const [response] = lone.get(2n, MessageType.Vote, { term: 3, index, logTerm });
+      expect(response).toMatchObject({ type: MessageType.VoteResp, reject: !granted });
     },
   );
 

@@ -17,10 +17,10 @@ function ackedBy(indexes: readonly number[]) {
   return { ackedIndex: (id: MemberId) => indexes[Number(id)] };
 }
 
-function votesOf(answers: readonly (boolean | undefined)[]): Map<MemberId, boolean> {
+function votesOf(responses: readonly (boolean | undefined)[]): Map<MemberId, boolean> {
   const map = new Map<MemberId, boolean>();
-  answers.forEach((answer, id) => {
-    if (answer !== undefined) map.set(BigInt(id), answer);
+  responses.forEach((response, id) => {
+    if (response !== undefined) map.set(BigInt(id), response);
   });
   return map;
 }
@@ -63,8 +63,8 @@ describe("one majority", () => {
 
   test("decides an election exactly when no missing vote can change it", () => {
     fc.assert(
-      fc.property(ids, votes, (voters, answers) => {
-        const given = votesOf(answers);
+      fc.property(ids, votes, (voters, responses) => {
+        const given = votesOf(responses);
         expect(Majority.of(voters).voteResult(given)).toBe(voteByTrying([voters], given));
       }),
     );
@@ -89,9 +89,9 @@ describe("a joint quorum", () => {
 
   test("elects the candidate that both halves elect", () => {
     fc.assert(
-      fc.property(ids, ids, votes, (incoming, outgoing, answers) => {
+      fc.property(ids, ids, votes, (incoming, outgoing, responses) => {
         const joint = new JointQuorum(Majority.of(incoming), Majority.of(outgoing));
-        const given = votesOf(answers);
+        const given = votesOf(responses);
         const result = joint.voteResult(given);
         // A lost half settles it, but two halves may also exclude each other without either being lost by
         // itself.
@@ -104,11 +104,11 @@ describe("a joint quorum", () => {
 
   test("is the same as one half when the other is empty", () => {
     fc.assert(
-      fc.property(ids, acks, votes, (voters, indexes, answers) => {
+      fc.property(ids, acks, votes, (voters, indexes, responses) => {
         const alone = Majority.of(voters);
         const joint = new JointQuorum(alone);
         expect(joint.committedIndex(ackedBy(indexes))).toBe(alone.committedIndex(ackedBy(indexes)));
-        expect(joint.voteResult(votesOf(answers))).toBe(alone.voteResult(votesOf(answers)));
+        expect(joint.voteResult(votesOf(responses))).toBe(alone.voteResult(votesOf(responses)));
         expect(joint.ids()).toEqual(alone.ids);
       }),
     );

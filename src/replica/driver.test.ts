@@ -116,9 +116,9 @@ describe("RaftDriver", () => {
     const member = new PlayedReplica([]);
     member.driver.receive(message(MessageType.Heartbeat));
     member.driver.receive(message(MessageType.ReadIndexResp));
-    expect(member.refusals).toEqual([]);
+    expect(member.rejections).toEqual([]);
     member.driver.receive(Object.assign(message(MessageType.ReadIndexResp), { from: 3n }));
-    expect(member.refusals).toMatchObject([{ "remote-peer-id": "3" }]);
+    expect(member.rejections).toMatchObject([{ "remote-peer-id": "3" }]);
   });
 
   test("does not propose a request that timed out while there was no leader", async () => {
@@ -169,7 +169,7 @@ describe("RaftDriver", () => {
     await propose(count, "a");
     expect(log.saved).toEqual([1, count / 2, count / 2]);
     await log.endSave(1);
-    expect(member.answered).toEqual(expect.arrayContaining([1, 2, 3, 4].map((n) => n * RESPONSES_TOGETHER)));
+    expect(member.responded).toEqual(expect.arrayContaining([1, 2, 3, 4].map((n) => n * RESPONSES_TOGETHER)));
     expect(member.applied).toHaveLength(count / 2);
   });
 
@@ -334,7 +334,7 @@ describe("RaftDriver", () => {
       "message-term": 2,
       error,
     });
-    expect(member.refusals).toEqual([
+    expect(member.rejections).toEqual([
       refusal("2", "MsgAppResp", "raft: cannot step as peer not found"),
       refusal("2", "MsgHup", "raft: cannot step raft local message"),
       refusal("0", "MsgHeartbeat", "raft: malformed message"),

@@ -82,8 +82,8 @@ describe("a member that is partitioned from the quorum", () => {
   function propose(member: Follower, text: string, requiresLeader: boolean): { cancelled: boolean } {
     const call = { cancelled: false };
     const waiter = Object.assign(member.waiter(text), { requiresLeader, call });
-    const refusal = member.proposals.propose(Operation.Put, utf8(text), waiter, EMPTY_BYTES, false);
-    if (refusal !== undefined) waiter.onFailed(refusal);
+    const rejection = member.proposals.propose(Operation.Put, utf8(text), waiter, EMPTY_BYTES, false);
+    if (rejection !== undefined) waiter.onFailed(rejection);
     return call;
   }
 

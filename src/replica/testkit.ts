@@ -73,12 +73,12 @@ export class PlayedReplica implements DriverHost {
   /** The requests that were applied. */
   readonly applied: string[] = [];
   /** How many requests had been applied at each flush of responses. */
-  readonly answered: number[] = [];
+  readonly responded: number[] = [];
   /** What became of this member's own requests. */
   readonly outcomes: string[] = [];
   readonly sent: RaftMessage[] = [];
   /** The log fields of the messages that Raft rejected. */
-  readonly refusals: unknown[] = [];
+  readonly rejections: unknown[] = [];
 
   readonly committer = { appliedIndex: 0, keepsUp: true, bytes: 0, pendingMs: 0 };
   readonly reads = new LinearizableReads(this.clock, 7000, new SeededRandom(1));
@@ -98,7 +98,7 @@ export class PlayedReplica implements DriverHost {
     const environment = environmentOf(
       this.clock,
       {},
-      { failure, logger: { ...SILENT, warn: (_, fields) => this.refusals.push(fields) } },
+      { failure, logger: { ...SILENT, warn: (_, fields) => this.rejections.push(fields) } },
     );
     this.storage.setConfState(new ConfState(voters));
     this.node = new RawNode({
@@ -116,8 +116,8 @@ export class PlayedReplica implements DriverHost {
   propose(...texts: readonly string[]): Promise<void> {
     for (const text of texts) {
       const waiter = this.waiter(text);
-      const refusal = this.proposals.propose(Operation.Put, utf8(text), waiter, EMPTY_BYTES, false);
-      if (refusal !== undefined) waiter.onFailed(refusal);
+      const rejection = this.proposals.propose(Operation.Put, utf8(text), waiter, EMPTY_BYTES, false);
+      if (rejection !== undefined) waiter.onFailed(rejection);
     }
     this.driver.schedule();
     return turn();
@@ -148,7 +148,7 @@ export class PlayedReplica implements DriverHost {
   sendSnapshot(): void {}
   onLeadership(): void {}
   onFirstTurn(): void {}
-  readonly observer = { onTurnEnd: (): void => void this.answered.push(this.applied.length) };
+  readonly observer = { onTurnEnd: (): void => void this.responded.push(this.applied.length) };
 }
 
 /** The payload of an entry that another member proposed. */

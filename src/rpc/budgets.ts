@@ -140,7 +140,7 @@ export const BUDGETS = {
   /** The timeout from the first byte of a frame or header block to its last. */
   partialFrameMs: 10_000,
   /** How long after the end of an HTTP response a request that is still sending its body is reset. */
-  answeredBodyMs: 10_000,
+  bodyAfterResponseMs: 10_000,
   /** The timeout from the headers of a unary request to the end of its message. */
   halfSentCallMs: 60_000,
   /** How long a socket may accept no data while output is waiting. */

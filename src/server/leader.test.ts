@@ -29,14 +29,14 @@ function asking(requiresLeader = false) {
     get: (name) => (name === "hasleader" ? String(requiresLeader) : undefined),
   });
   const asked: string[] = [];
-  const answers: ((outcome: Outcome<string>) => void)[] = [];
+  const responses: ((outcome: Outcome<string>) => void)[] = [];
   const there = (_ask: unknown, [url]: readonly string[]): Promise<Outcome<string>> => {
     asked.push(url);
-    return new Promise((resolve) => answers.push(resolve));
+    return new Promise((resolve) => responses.push(resolve));
   };
   const outcome = leader.ask(() => expect.fail("this member does not lead"), there, call);
   return {
-    ...{ answers, asked, outcome, replica },
+    ...{ responses, asked, outcome, replica },
     lead: async (id: MemberId, ms = 250) => {
       replica.leader = id;
       leader.onLeadership();
@@ -48,13 +48,13 @@ function asking(requiresLeader = false) {
 }
 
 test("asks the next leader as soon as there is one, although the last one is silent", async () => {
-  const { answers, asked, lead, outcome } = asking();
+  const { responses, asked, lead, outcome } = asking();
   await lead(NO_MEMBER);
   expect(asked).toEqual(["m2"]);
   await lead(3n);
   expect(asked).toEqual(["m2", "m3"]);
-  answers[0]({ ok: true, value: "late" });
-  answers[1]({ ok: true, value: "right" });
+  responses[0]({ ok: true, value: "late" });
+  responses[1]({ ok: true, value: "right" });
   expect(await outcome).toEqual({ ok: true, value: "right" });
 });
 
@@ -65,7 +65,7 @@ test("waits for a leader while this member is partitioned, until the request tim
     await lead(NO_MEMBER, 6500);
   }
   await healed.lead(3n, 0);
-  healed.answers[1]({ ok: true, value: "right" });
+  healed.responses[1]({ ok: true, value: "right" });
   expect(await healed.outcome).toEqual({ ok: true, value: "right" });
   await never.lead(NO_MEMBER, 500);
   await never.lead(NO_MEMBER);

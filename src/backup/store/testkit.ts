@@ -40,13 +40,13 @@ export class FakeBucket {
 
   get library(): S3Library {
     const { objects, uploads } = this;
-    const answered = (signal: AbortSignal): Promise<unknown> | undefined =>
+    const untilResponse = (signal: AbortSignal): Promise<unknown> | undefined =>
       this.isSilent ? once(signal, "abort").then(() => Promise.reject(signal.reason)) : undefined;
     const command = (run: (input: S3Fields) => S3Fields) =>
       class {
-        readonly answer: () => S3Fields;
+        readonly respond: () => S3Fields;
         constructor(input: S3Fields) {
-          this.answer = () => run(input);
+          this.respond = () => run(input);
         }
       };
     const keep = (config: object): void => {
@@ -58,8 +58,8 @@ export class FakeBucket {
           keep(config);
         }
         async send(command: object, { abortSignal }: { abortSignal: AbortSignal }): Promise<S3Fields> {
-          await answered(abortSignal);
-          return (command as { answer: () => S3Fields }).answer();
+          await untilResponse(abortSignal);
+          return (command as { respond: () => S3Fields }).respond();
         }
         destroy(): void {}
       },

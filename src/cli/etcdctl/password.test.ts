@@ -10,9 +10,9 @@ test.each([
 ])("%j at the terminal is the password %j", async (typed, password) => {
   const terminal = new PassThrough();
   const host = { streams: { out: () => {}, err: () => {} }, terminal } as unknown as Host;
-  const answer = askPassword(host, "Password: ");
+  const response = askPassword(host, "Password: ");
   terminal.write(typed);
-  expect(await answer).toBe(password);
+  expect(await response).toBe(password);
 });
 
 test("a password from a file is the whole trimmed line, and must be UTF-8", () => {

@@ -47,7 +47,7 @@ export class Context {
     const printer = await printerFor(this.flags.text("write-out"), false);
     const cells = columns.map(({ value, text }) => text ?? String(value));
     const response = {
-      kind: "answer",
+      kind: "custom",
       table: { header: columns.map(({ header }) => header), rows: [cells] },
       fields: columns.map((one) => field(one.field, one.value)),
       json: () => Object.fromEntries(columns.map(({ json, value }) => [json, value])),

@@ -61,7 +61,7 @@ export function fieldsPrinter(hex: boolean): Printer {
         return txn(fromBinary(rpcpb.TxnResponseSchema, output.bytes));
       case "watch":
         return watch(output.response);
-      case "answer": {
+      case "custom": {
         const { message, fields } = output;
         if (fields === undefined) throw unsupported("fields");
         return message === undefined ? fields : [...header(message), ...fields];

@@ -14,7 +14,7 @@ export function printJson(output: Output, streams: Streams): void {
 
 function jsonOf(output: Output): JsonValue {
   if (output.kind === "watch") return watchJson(output.response);
-  if (output.kind === "answer" && output.json !== undefined) return output.json();
+  if (output.kind === "custom" && output.json !== undefined) return output.json();
   const found = messageOf(output);
   if (found === undefined) throw unsupported("json");
   return messageJson(found.schema, found.message);

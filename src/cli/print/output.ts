@@ -13,11 +13,11 @@ export type Output =
   | { readonly kind: "put" | "del" | "txn"; readonly bytes: Uint8Array }
   /** The response as applications see it, without watch ids or fragments. */
   | { readonly kind: "watch"; readonly response: rpcpb.WatchResponse }
-  | Answer;
+  | CustomOutput;
 
 /** A result with its own representations. As in etcd, requesting a format that it lacks is an error. */
-export interface Answer {
-  readonly kind: "answer";
+export interface CustomOutput {
+  readonly kind: "custom";
   /** The server's response, if the result is a single message. */
   readonly message?: Message & { header?: rpcpb.ResponseHeader };
   readonly schema?: DescMessage;

@@ -4,7 +4,7 @@
 import { type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
 import { ExitCode, ExitError } from "../command/command.js";
-import type { Answer, Output, Streams } from "./output.js";
+import type { CustomOutput, Output, Streams } from "./output.js";
 import { unsupported } from "./unsupported.js";
 
 const SCHEMAS = {
@@ -14,12 +14,12 @@ const SCHEMAS = {
   txn: rpcpb.TxnResponseSchema,
 } as const;
 
-type ResponseMessage = NonNullable<Answer["message"]>;
+type ResponseMessage = NonNullable<CustomOutput["message"]>;
 
 /** Returns a result's message and its schema, or undefined if the result is not a single message. */
 export function messageOf(output: Output): { schema: DescMessage; message: ResponseMessage } | undefined {
   if (output.kind === "watch") return { schema: rpcpb.WatchResponseSchema, message: output.response };
-  if (output.kind !== "answer") {
+  if (output.kind !== "custom") {
     const schema = SCHEMAS[output.kind];
     return { schema, message: fromBinary(schema, output.bytes) };
   }

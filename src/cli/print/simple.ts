@@ -11,7 +11,7 @@ import {
   type TxnResponse,
 } from "#client";
 import { hexBytes } from "./go-format.js";
-import type { Answer, Printer, Streams } from "./output.js";
+import type { CustomOutput, Printer, Streams } from "./output.js";
 
 const NEWLINE = Buffer.from("\n");
 /** The event type names by number. Using the generated enum would load the schemas of all services. */
@@ -71,12 +71,12 @@ export function simplePrinter(hex: boolean): Printer {
         }
         return;
       default:
-        return printAnswer(output, to);
+        return printCustom(output, to);
     }
   };
 }
 
-function printAnswer({ text, table, complaint = "" }: Answer, to: Streams): void {
+function printCustom({ text, table, complaint = "" }: CustomOutput, to: Streams): void {
   if (complaint !== "") to.err(complaint);
   to.out(text ?? (table?.rows ?? []).map((row) => `${row.join(", ")}\n`).join(""));
 }

@@ -6,7 +6,7 @@ import type { Cells, Output, Streams } from "./output.js";
 import { unsupported } from "./unsupported.js";
 
 export function printTable(output: Output, streams: Streams): void {
-  if (output.kind !== "answer" || output.table === undefined) throw unsupported("table");
+  if (output.kind !== "custom" || output.table === undefined) throw unsupported("table");
   streams.out(draw(output.table));
 }
 

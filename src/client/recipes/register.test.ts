@@ -44,8 +44,8 @@ test("restoring a lost key does not undo an update that overtook it", async () =
   const streamOfWatch = () => cluster.streams.find(({ messages }) => messages[0]?.length > 2);
   await until(() => streamOfWatch() !== undefined);
   const watch = streamOfWatch()!;
-  watch.answer({ created: true, watchId: 0n, header: { revision: 5n } });
-  watch.answer({
+  watch.respond({ created: true, watchId: 0n, header: { revision: 5n } });
+  watch.respond({
     watchId: 0n,
     header: { revision: 6n },
     events: [{ type: 1, kv: { key: Buffer.from("k"), modRevision: 6n } }],
@@ -156,9 +156,9 @@ test("an old lease is revoked only after the key is attached to a new one", asyn
   const registration = await client.register("k", "v", { ttl: 60 });
   const streamOfWatch = () => cluster.streams.find(({ messages }) => messages[0]?.length > 2);
   await until(() => streamOfWatch() !== undefined);
-  streamOfWatch()!.answer({ created: true, watchId: 0n, header: { revision: 5n } });
+  streamOfWatch()!.respond({ created: true, watchId: 0n, header: { revision: 5n } });
   const kv = { key: Buffer.from("k"), modRevision: 6n };
-  streamOfWatch()!.answer({ watchId: 0n, header: { revision: 6n }, events: [{ type: 1, kv }] });
+  streamOfWatch()!.respond({ watchId: 0n, header: { revision: 6n }, events: [{ type: 1, kv }] });
   await until(() => steps.includes("revoke 7"));
   await registration.close();
   client.close();

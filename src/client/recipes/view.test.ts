@@ -15,7 +15,7 @@ test("a view shows the data that a restore with bumped revisions has brought bac
   const client = cluster.client();
   const opening = client.view("k");
   await until(() => cluster.streams[0]?.creations.length === 1);
-  cluster.streams[0].answer({ created: true, watchId: 0n, header: { revision: latest } });
+  cluster.streams[0].respond({ created: true, watchId: 0n, header: { revision: latest } });
   const view = await opening;
   expect(view.get("k")).toBe("lost");
 
@@ -23,7 +23,7 @@ test("a view shows the data that a restore with bumped revisions has brought bac
   latest = 1_000_000_020n;
   kv = { key: Buffer.from("k"), value: Buffer.from("kept"), modRevision: 20n };
   const header = { revision: latest };
-  cluster.streams[0].answer({ watchId: 0n, canceled: true, compactRevision: latest, header });
+  cluster.streams[0].respond({ watchId: 0n, canceled: true, compactRevision: latest, header });
   await until(() => cluster.streams[1]?.creations.length === 1);
   expect(view.get("k")).toBe("kept");
   client.close();

@@ -104,13 +104,13 @@ async function leases(client: original.Etcd3, library: Library) {
   const gone = client.lease(10, { autoKeepAlive: false });
   const lost = once(gone, "lost");
   await client.leaseClient.leaseRevoke({ ID: await gone.grant() });
-  const refusal = await gone
+  const rejection = await gone
     .put("leased")
     .value("v")
     .catch((error) => error);
   const told = [
-    (await lost)[0] === refusal,
-    refusal instanceof library.EtcdLeaseInvalidError,
+    (await lost)[0] === rejection,
+    rejection instanceof library.EtcdLeaseInvalidError,
     gone.revoked(),
   ];
   const released = client.lease(10);
@@ -338,9 +338,9 @@ test("a lock is free when the response to its request was lost", async () => {
   await using server = await Etcd.start(LISTEN, { memory: true });
   let calls = 0;
   const execute = async (call: () => Promise<unknown>) => {
-    const answer = await call();
+    const response = await call();
     if (++calls === 2) throw new Error("the answer was lost");
-    return answer;
+    return response;
   };
   const hosts = `127.0.0.1:${server.clientPort()}`;
   const client = new ours.Etcd3({ hosts, faultHandling: { global: { execute } as never } });
@@ -473,12 +473,12 @@ test("an election observer keeps the latest leader when responses arrive out of 
   let deliver: (() => void) | undefined;
   // The response to the first read stays on its way.
   calls.exec = async <T>(...call: Parameters<typeof exec>) => {
-    const answer = await exec<T>(...call);
+    const response = await exec<T>(...call);
     if (call[1] === "range" && deliver === undefined)
       await new Promise<void>((resolve) => {
         deliver = resolve;
       });
-    return answer;
+    return response;
   };
   await campaign.proclaim("two");
   await until(() => deliver !== undefined);
@@ -548,8 +548,8 @@ test("a watch that was reading old events resumes from the last one after a comp
 
 test("mocked responses may have strings in place of buffers", async () => {
   const client = new ours.Etcd3();
-  const answer = { kvs: [{ key: "k", value: "v" }], count: "1" };
-  client.mock({ exec: async <T>() => answer as T });
+  const response = { kvs: [{ key: "k", value: "v" }], count: "1" };
+  client.mock({ exec: async <T>() => response as T });
   expect(await client.getAll().strings()).toEqual({ k: "v" });
   expect(await client.getAll().keys()).toEqual(["k"]);
   client.mock({ exec: async <T>() => ({ count: "0" }) as T });

@@ -164,9 +164,9 @@ test("a watch reports the data that a restore with bumped revisions has brought 
   const { kv } = inside.calls.client;
   const get = kv.get.bind(kv);
   kv.get = async (...args) => {
-    const answer = await get(...args);
-    Object.assign(answer.kvs[0], { value: Buffer.from("kept"), modRevision: 1 });
-    return answer;
+    const response = await get(...args);
+    Object.assign(response.kvs[0], { value: Buffer.from("kept"), modRevision: 1 });
+    return response;
   };
   inside.watch.finish(new WatchCanceledError(11, "compacted", 1, undefined));
   await until(() => seen.length === 2);

@@ -69,7 +69,7 @@ export class Session implements EventSink {
       `${what === "put" ? putCost(parsePut(args)) : txnCost(parseTxn(below))}\n`,
     check: ([what, ...args], below) => this.check(what, args, below),
     ops: ([max]) => this.limitOps(Number(max)),
-    limits: ([keys, answerBytes]) => this.limitWrites(Number(keys), Number(answerBytes)),
+    limits: ([keys, responseBytes]) => this.limitWrites(Number(keys), Number(responseBytes)),
     lease: ([id]) => this.grant(BigInt(id)),
     revoke: ([id]) => this.revoke(BigInt(id)),
     leases: () => this.leasesText(),
@@ -174,8 +174,8 @@ export class Session implements EventSink {
   }
 
   /** Restarts the store with smaller limits on a single write. */
-  private limitWrites(keys: number, answerBytes: number): string {
-    this.limits = { keys, answerBytes };
+  private limitWrites(keys: number, responseBytes: number): string {
+    this.limits = { keys, responseBytes };
     this.start();
     return "";
   }

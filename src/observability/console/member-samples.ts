@@ -53,7 +53,7 @@ interface MemberRecord {
   /**
    * The result of the last scrape. After a failure it keeps the earlier metrics, which identify the member.
    */
-  answer: EndpointResponse;
+  response: EndpointResponse;
   /** The result of the last read that has finished; see `MemberFacts.readFailure`. */
   readFailure?: string | undefined;
   /** The read in flight. */
@@ -92,8 +92,8 @@ export class MemberSamples {
     const round = this.refresh();
     await this.first;
     await withDeadline(round, this.clock, WAIT_MS);
-    const members = [...this.records.values()].map(({ answer, readFailure, samples }) => ({
-      ...answer,
+    const members = [...this.records.values()].map(({ response, readFailure, samples }) => ({
+      ...response,
       readFailure,
       samples: samples.filter(({ at }) => at > after),
     }));
@@ -122,9 +122,9 @@ export class MemberSamples {
     const known = this.records;
     const records = sources.map(
       ({ endpoint }): MemberRecord =>
-        known.get(endpoint) ?? { answer: noResponse(endpoint, "no response yet"), samples: [] },
+        known.get(endpoint) ?? { response: noResponse(endpoint, "no response yet"), samples: [] },
     );
-    this.records = new Map(records.map((record) => [record.answer.endpoint, record]));
+    this.records = new Map(records.map((record) => [record.response.endpoint, record]));
     // All samples of a round get the same time, so that the page can plot them on one axis.
     const at = Date.now();
     await Promise.all(sources.map((source, i) => this.poll(source, records[i], at)));
@@ -137,7 +137,7 @@ export class MemberSamples {
   private async poll(source: MetricsSource, record: MemberRecord, at: number): Promise<void> {
     record.reading ??= this.read(source, record);
     await Promise.all([withDeadline(record.reading, this.clock, WAIT_MS), this.scrape(source, record)]);
-    if (record.answer.failure === "") store(record, at);
+    if (record.response.failure === "") store(record, at);
   }
 
   private async read(source: MetricsSource, record: MemberRecord): Promise<void> {
@@ -155,9 +155,9 @@ export class MemberSamples {
       const metrics = metricsIn(text);
       const clockMs = 1000 * (metrics.etcd_clock_timestamp_seconds?.[0]?.value ?? 0);
       const clockAheadMs = clockMs === 0 ? 0 : clockAhead(clockMs, beganMs, Date.now());
-      record.answer = { endpoint: source.endpoint, failure: "", metrics, clockAheadMs, certificateEndsMs };
+      record.response = { endpoint: source.endpoint, failure: "", metrics, clockAheadMs, certificateEndsMs };
     } catch (error) {
-      record.answer = { ...record.answer, failure: errorText(error) };
+      record.response = { ...record.response, failure: errorText(error) };
     }
   }
 
@@ -168,9 +168,9 @@ export class MemberSamples {
   }
 }
 
-function store({ answer, samples }: MemberRecord, at: number): void {
+function store({ response, samples }: MemberRecord, at: number): void {
   if (at - (samples.at(-1)?.at ?? 0) < ROUND_MS - FRESH_MS) return;
-  const values = Object.entries(STORED).map(([name, metric]) => [name, figureOf(answer, metric) ?? null]);
+  const values = Object.entries(STORED).map(([name, metric]) => [name, figureOf(response, metric) ?? null]);
   samples.push({ at, ...Object.fromEntries(values) });
   if (samples.length > SAMPLES_MAX) samples.shift();
 }

@@ -36,11 +36,11 @@ beforeEach(() => {
 });
 
 test("concurrent callers share one lookup, and a later caller starts a new one", async () => {
-  const answers = [book.find("a"), book.find("a"), book.find("b")];
+  const responses = [book.find("a"), book.find("a"), book.find("b")];
   expect(asked.map(({ name }) => name)).toEqual(["a", "b"]);
   asked[0].answer(OLD);
   asked[1].answer(NEW);
-  expect(await Promise.all(answers)).toEqual([OLD, OLD, NEW]);
+  expect(await Promise.all(responses)).toEqual([OLD, OLD, NEW]);
   const next = book.find("a");
   asked[2].answer(NEW);
   expect(await next).toBe(NEW);

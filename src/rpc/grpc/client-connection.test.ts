@@ -262,10 +262,10 @@ test("the client disconnects at once from a server that violates the protocol", 
 
 test("a call that is rejected after GOAWAY may be retried", async () => {
   const goaway = frame(GOAWAY, 0, 0, Buffer.concat([uint32(0x7fff_ffff), uint32(0)]));
-  const refusal = Buffer.concat([goaway, rstStream(1, ErrorCode.RefusedStream)]);
+  const rejection = Buffer.concat([goaway, rstStream(1, ErrorCode.RefusedStream)]);
   const leaving = createServer((socket) => {
     socket.write(settings());
-    socket.once("data", () => turns().then(() => socket.write(refusal)));
+    socket.once("data", () => turns().then(() => socket.write(rejection)));
   });
   await new Promise<void>((resolve) => leaving.listen(0, "127.0.0.1", resolve));
   const { port } = leaving.address() as AddressInfo;
@@ -360,13 +360,13 @@ test("the client waits for a server that pauses during a large upload", async ()
     clock.advance(1_000);
     await turns();
   }
-  const answer = setInterval(() => {
+  const response = setInterval(() => {
     for (const call of open.splice(0)) call.reply(Buffer.alloc(0));
   });
   try {
     expect(await ended).toHaveLength(16);
   } finally {
-    clearInterval(answer);
+    clearInterval(response);
     client.close();
     slow.close();
     await port.close();

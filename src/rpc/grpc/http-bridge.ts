@@ -94,7 +94,7 @@ export class HttpBridgeStream extends Http2Stream {
     // The response ended before the request. Common versions of curl discard a response that comes with a
     // reset, so the rest of the request body gets some time to arrive first.
     const { deadlines, clock } = this.connection.group;
-    deadlines.arm(this, clock.now() + BUDGETS.answeredBodyMs);
+    deadlines.arm(this, clock.now() + BUDGETS.bodyAfterResponseMs);
     this.connection.replenishStreamWindow(this);
   }
 

@@ -165,9 +165,9 @@ test("chunked responses on one connection take turns", async () => {
 test("a response in a borrowed buffer arrives complete, and the buffer is returned", async () => {
   for (let round = 0; round < 5; round++) {
     const marks = [1, 2, 3, 4].map((n) => n + 10 * round);
-    const answers = await Promise.all(marks.map((mark) => connection.unary("/t.S/Lent", Buffer.of(mark))));
-    answers.forEach((answer, i) => {
-      expect(Buffer.alloc(5 * MIB, marks[i]).equals(answer)).toBe(true);
+    const responses = await Promise.all(marks.map((mark) => connection.unary("/t.S/Lent", Buffer.of(mark))));
+    responses.forEach((response, i) => {
+      expect(Buffer.alloc(5 * MIB, marks[i]).equals(response)).toBe(true);
     });
     expect(buffers.length).toBeGreaterThan(0);
   }

@@ -254,7 +254,7 @@ test("the response to a half-sent body is not followed by an immediate reset", a
   client.send(data(1, half, END_STREAM), ping());
   await client.until((f) => f.type === PING);
   expect(client.frames.filter((f) => f.type === RST_STREAM)).toEqual([]);
-  clock.advance(BUDGETS.answeredBodyMs + 5);
+  clock.advance(BUDGETS.bodyAfterResponseMs + 5);
   expect(await client.until((f) => f.type === RST_STREAM)).toMatchObject({ streamId: 3, payload: uint32(0) });
   client.destroy();
 });

@@ -85,8 +85,8 @@ test("after a pause of this process, the waiting requests are served first", asy
   clock.standStill(10 * BUDGETS.handshakeMs);
   const closed = new Promise((resolve) => socket.once("close", resolve));
   socket.write("GET / HTTP/1.1\r\n\r\n");
-  const answer = await new Promise((resolve) => socket.once("data", resolve));
-  expect(String(answer)).toContain("HTTP request to an HTTPS server");
+  const response = await new Promise((resolve) => socket.once("data", resolve));
+  expect(String(response)).toContain("HTTP request to an HTTPS server");
   await closed;
 });
 

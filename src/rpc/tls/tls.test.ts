@@ -347,10 +347,10 @@ test("only the allowed host names and addresses are accepted", async () => {
   const outcome = async (names: Parameters<Authority["issue"]>[0]) => call(await authority.issue(names));
   expect(await outcome({ dns: ["*.members.test"] })).toBe("hello test");
   expect(await outcome({ ips: ["10.0.0.1"] })).toBe("hello test");
-  const refusal = "client certificate authentication failed";
-  expect(await outcome({ commonName: "a.members.test" })).toContain(refusal);
-  expect(await outcome({ dns: ["b.members.test"], ips: ["10.0.0.2"] })).toContain(refusal);
-  expect(await outcome({ dns: ["*.a.members.test"] })).toContain(refusal);
+  const rejection = "client certificate authentication failed";
+  expect(await outcome({ commonName: "a.members.test" })).toContain(rejection);
+  expect(await outcome({ dns: ["b.members.test"], ips: ["10.0.0.2"] })).toContain(rejection);
+  expect(await outcome({ dns: ["*.a.members.test"] })).toContain(rejection);
 });
 
 test("a client's SANs must match the address that it connects from", async () => {

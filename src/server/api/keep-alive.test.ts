@@ -66,7 +66,7 @@ class PlayedServer {
 describe("KeepAliveStream", () => {
   let server: PlayedServer;
   let stream: KeepAliveStream;
-  let answers: string[];
+  let responses: string[];
   let forgotten: number;
   /** The store's, and those in the headers of the responses; 0 is the one of that moment. */
   let responder: { revision: number };
@@ -77,7 +77,7 @@ describe("KeepAliveStream", () => {
     server = new PlayedServer();
     server.lessor.promote(server.clock.now(), 0);
     server.lessor.grant(1n, 10, server.clock.now());
-    answers = [];
+    responses = [];
     forgotten = 0;
     shown = [];
     const begin = (revision = 0): WireWriter => {
@@ -92,11 +92,11 @@ describe("KeepAliveStream", () => {
       cancelled: false,
       send: (message) => {
         const { ID, TTL } = fromBinary(rpcpb.LeaseKeepAliveResponseSchema, message);
-        answers.push(`${ID}: ${TTL === 0n ? "gone" : TTL}`);
+        responses.push(`${ID}: ${TTL === 0n ? "gone" : TTL}`);
         return true;
       },
-      end: () => void answers.push("end"),
-      fail: (_code, text) => void answers.push(text),
+      end: () => void responses.push("end"),
+      fail: (_code, text) => void responses.push(text),
     };
     stream = new KeepAliveStream(
       call,
@@ -122,17 +122,17 @@ describe("KeepAliveStream", () => {
 
   test("renews at once while the member is certain to be the leader", async () => {
     ask(1);
-    expect([answers, server.reads.length]).toEqual([["1: 10"], 0]);
+    expect([responses, server.reads.length]).toEqual([["1: 10"], 0]);
   });
 
   test("has leadership confirmed first when it is not certain", async () => {
     server.leadsForCertain = false;
     ask(1);
-    expect([answers, server.reads.length, server.reads[0].wantsApplied]).toEqual([[], 1, false]);
+    expect([responses, server.reads.length, server.reads[0].wantsApplied]).toEqual([[], 1, false]);
     server.leadsForCertain = true;
     server.reads[0].onReady(0);
     await settled();
-    expect([answers, server.reads.length]).toEqual([["1: 10"], 1]);
+    expect([responses, server.reads.length]).toEqual([["1: 10"], 1]);
   });
 
   test("does not acknowledge a renewal if another member has become the leader", async () => {
@@ -142,11 +142,11 @@ describe("KeepAliveStream", () => {
     server.clock.advance(5000);
     server.reads[0].onFailed(ErrLeaderChanged);
     await settled();
-    expect(answers).toEqual(["etcdserver: leader changed"]);
+    expect(responses).toEqual(["etcdserver: leader changed"]);
     expect(server.lessor.lookup(1n)?.expiryMs).toBe(before);
     // Room for responses that comes late finds the stream ended.
     stream.onDrain();
-    expect([answers.length, forgotten > 0]).toEqual([1, true]);
+    expect([responses.length, forgotten > 0]).toEqual([1, true]);
   });
 
   test("gives up if the confirmation took so long that it is stale", async () => {
@@ -154,7 +154,7 @@ describe("KeepAliveStream", () => {
     ask(1);
     server.reads[0].onReady(0);
     await settled();
-    expect(answers).toEqual(["etcdserver: request timed out"]);
+    expect(responses).toEqual(["etcdserver: request timed out"]);
   });
 
   test("forwards to the leader if another member leads, and a slow response delays no other", async () => {
@@ -162,13 +162,13 @@ describe("KeepAliveStream", () => {
     server.leadsForCertain = false;
     ask(SLOW, 1, 2, 1);
     await settled();
-    expect([answers, server.reads.length]).toEqual([["1: 9", "2: gone", "1: 9"], 0]);
+    expect([responses, server.reads.length]).toEqual([["1: 9", "2: gone", "1: 9"], 0]);
     answerSlowly({ ok: true, value: 7 });
     await settled();
-    expect(answers.splice(3)).toEqual(["5: 7"]);
+    expect(responses.splice(3)).toEqual(["5: 7"]);
     ask(3);
     await settled();
-    expect(answers[3]).toBe("etcdserver: no leader");
+    expect(responses[3]).toBe("etcdserver: no leader");
   });
 
   test("responds to the renewals that precede a rejected one", async () => {
@@ -176,10 +176,10 @@ describe("KeepAliveStream", () => {
     server.leadsForCertain = false;
     ask(SLOW, DENIED, 1);
     await settled();
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     answerSlowly({ ok: true, value: 7 });
     await settled();
-    expect(answers).toEqual(["5: 7", "etcdserver: permission denied"]);
+    expect(responses).toEqual(["5: 7", "etcdserver: permission denied"]);
   });
 
   test("reports the revision from before it asked the leader, since the lease may be revoked at a later one", async () => {
@@ -190,36 +190,36 @@ describe("KeepAliveStream", () => {
     responder.revision = 4;
     answerSlowly({ ok: true, value: 7 });
     await settled();
-    expect([answers, shown]).toEqual([["5: 7"], [3]]);
+    expect([responses, shown]).toEqual([["5: 7"], [3]]);
   });
 
   test("waits for the entries of earlier leaders before it reports a lease as missing", async () => {
     ask(2);
-    expect([answers, server.reads.length, server.reads[0].wantsApplied]).toEqual([[], 1, true]);
+    expect([responses, server.reads.length, server.reads[0].wantsApplied]).toEqual([[], 1, true]);
     server.lessor.grant(2n, 30, server.clock.now());
     server.reads[0].onReady(0);
     await settled();
-    expect(answers).toEqual(["2: 30"]);
+    expect(responses).toEqual(["2: 30"]);
   });
 
   test("waits for a new leader to know its leases", async () => {
     server.lessor.demote();
     ask(1);
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     server.lessor.promote(server.clock.now(), 0);
     server.reads[0].onReady(0);
     await settled();
-    expect(answers).toEqual(["1: 10"]);
+    expect(responses).toEqual(["1: 10"]);
   });
 
   test("clears a checkpoint before it renews", async () => {
     server.lessor.checkpoint(1n, 5, server.clock.now());
     ask(1);
-    expect([answers, server.proposed.length]).toEqual([[], 1]);
+    expect([responses, server.proposed.length]).toEqual([[], 1]);
     server.lessor.checkpoint(1n, 0, server.clock.now());
     server.proposed[0].onApplied(new EntryOutcome(new WireWriter(16)));
     await settled();
-    expect(answers).toEqual(["1: 10"]);
+    expect(responses).toEqual(["1: 10"]);
   });
 
   test("renews other leases while an expired one waits for its revocation", async () => {
@@ -227,33 +227,33 @@ describe("KeepAliveStream", () => {
     server.lessor.grant(2n, 30, server.clock.now());
     server.clock.advance(10_000);
     ask(1, 2);
-    expect(answers).toEqual(["2: 30"]);
+    expect(responses).toEqual(["2: 30"]);
     server.revoke(1n);
     await settled();
-    expect(answers).toEqual(["2: 30", "1: gone"]);
+    expect(responses).toEqual(["2: 30", "1: gone"]);
   });
 
   test("responds to thousands of waiting requests", async () => {
     server.readableNow = true;
     server.clock.advance(10_000);
     ask(...new Array<number>(9_000).fill(1));
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     for (let i = 0; i < 3; i++) {
       server.revoke(1n);
       await settled();
     }
-    expect([answers.length, answers[0], answers[8999]]).toEqual([9000, "1: gone", "1: gone"]);
+    expect([responses.length, responses[0], responses[8999]]).toEqual([9000, "1: gone", "1: gone"]);
   });
 
   test("ends after the last response once the client has half-closed the stream", async () => {
     server.leadsForCertain = false;
     ask(1);
     stream.onHalfClose();
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     server.leadsForCertain = true;
     server.reads[0].onReady(0);
     await settled();
-    expect([answers, forgotten]).toEqual([["1: 10", "end"], 1]);
+    expect([responses, forgotten]).toEqual([["1: 10", "end"], 1]);
   });
 
   test("sends nothing after the client has gone", async () => {
@@ -262,6 +262,6 @@ describe("KeepAliveStream", () => {
     stream.onCancel();
     server.reads[0].onFailed(ErrLeaderChanged);
     await settled();
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
   });
 });

@@ -49,8 +49,8 @@ test("what is kept of a long password begins with the bytes that bcrypt uses", (
 
 test("a flood beyond the queue is rejected, and queued requests are served", async () => {
   const flooded = new PasswordHasher(4, 2);
-  const answers = Array.from({ length: PASSWORDS_WAITING_MAX + 5 }, () => flooded.hash(new Secret("x")));
-  const refused = (await Promise.all(answers)).filter((answer) => answer === ErrRequestTooManyRequests);
+  const responses = Array.from({ length: PASSWORDS_WAITING_MAX + 5 }, () => flooded.hash(new Secret("x")));
+  const refused = (await Promise.all(responses)).filter((response) => response === ErrRequestTooManyRequests);
   expect(refused).toHaveLength(3);
   expect(typeof (await flooded.hash(new Secret("x")))).toBe("string");
 });

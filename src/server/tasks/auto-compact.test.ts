@@ -21,7 +21,7 @@ class PlayedReplica {
   readonly compactions: string[] = [];
   /** What becomes of the next ones. */
   failure: RpcError | undefined;
-  refusal: RpcError | undefined;
+  rejection: RpcError | undefined;
   minute = 0;
   readonly messages: string[] = [];
 
@@ -38,7 +38,7 @@ class PlayedReplica {
     this.compactions.push(`${this.minute}: ${revision}`);
     if (this.failure !== undefined) return waiter.onFailed(this.failure);
     const outcome = new EntryOutcome(new WireWriter(16));
-    outcome.error = this.refusal;
+    outcome.error = this.rejection;
     waiter.onApplied(outcome);
   }
 
@@ -78,7 +78,7 @@ describe("mode periodic", () => {
     replica.failure = ErrTimeout;
     replica.pass(2);
     replica.failure = undefined;
-    replica.refusal = ErrCompacted;
+    replica.rejection = ErrCompacted;
     replica.pass(12);
     expect(replica.compactions).toEqual(["10: 1", "20: 9", "21: 10", "22: 11", "32: 21"]);
   });

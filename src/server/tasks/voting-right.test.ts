@@ -20,7 +20,7 @@ const PATIENCE_MS = PROOF_TIMEOUTS * ELECTION_TIMEOUT_MS;
 /** A member of three with a log up to entry 10 that another leader wrote. */
 class PlayedMember {
   /** Answers each question to a member; undefined leaves it without a response for ever. */
-  readonly answers = new Map<MemberId, PeerStatus | "unsupported">();
+  readonly responses = new Map<MemberId, PeerStatus | "unsupported">();
   /**
    * The client URLs of this member in the lists of etcd's members, until they have applied their logs, and
    * then.
@@ -75,8 +75,8 @@ class PlayedMember {
     };
     const ask = {
       peerStatus: (urls: readonly string[]) => {
-        const answer = this.answers.get(BigInt(urls.at(-1)!.slice("http://m".length)));
-        return answer === undefined ? new Promise(() => {}) : Promise.resolve(answer);
+        const response = this.responses.get(BigInt(urls.at(-1)!.slice("http://m".length)));
+        return response === undefined ? new Promise(() => {}) : Promise.resolve(response);
       },
       members: async () => {
         const clientURLs = this.listed[0];
@@ -126,17 +126,17 @@ const peerStatus = (commit: number, acknowledged = 0, last = commit): PeerStatus
 
 test("a member that boots a little later is heard from, although the first request to it hangs", async () => {
   const member = new PlayedMember();
-  member.answers.set(LAGGING, peerStatus(9));
+  member.responses.set(LAGGING, peerStatus(9));
   await member.pass(ELECTION_TIMEOUT_MS / 2);
   expect(member.required).toBeUndefined();
-  member.answers.set(KNOWING, peerStatus(20));
+  member.responses.set(KNOWING, peerStatus(20));
   await member.pass(ELECTION_TIMEOUT_MS / 2 - 50);
   expect(member.required).toEqual({ index: 20, term: 5 });
 });
 
 test("without the third member, a quorum is enough after an election timeout", async () => {
   const member = new PlayedMember();
-  member.answers.set(LAGGING, peerStatus(9));
+  member.responses.set(LAGGING, peerStatus(9));
   await member.pass(ELECTION_TIMEOUT_MS - 50);
   expect(member.required).toBeUndefined();
   await member.pass(50);
@@ -145,7 +145,7 @@ test("without the third member, a quorum is enough after an election timeout", a
 
 test("the tail of another log counts as possibly committed until the cluster has had time to elect its member", async () => {
   const member = new PlayedMember();
-  member.answers.set(KNOWING, peerStatus(20, 0, 21)).set(LAGGING, peerStatus(9));
+  member.responses.set(KNOWING, peerStatus(20, 0, 21)).set(LAGGING, peerStatus(9));
   await member.pass(250);
   expect(member.required).toEqual({ index: 21, term: 5 });
   await member.pass(9 * ELECTION_TIMEOUT_MS);
@@ -157,7 +157,7 @@ test("the tail of another log counts as possibly committed until the cluster has
 test("when all have started, the member with the longest log stands for election first, then the lower id", async () => {
   const rankAmong = async (knowing: PeerStatus, lagging: PeerStatus): Promise<number | undefined> => {
     const member = new PlayedMember();
-    member.answers.set(KNOWING, knowing).set(LAGGING, lagging);
+    member.responses.set(KNOWING, knowing).set(LAGGING, lagging);
     await member.pass(250);
     return member.rank;
   };
@@ -168,7 +168,7 @@ test("when all have started, the member with the longest log stands for election
 
 test("while there is a leader, the tail of another log counts as possibly committed without a time limit", async () => {
   const member = new PlayedMember();
-  member.answers.set(KNOWING, peerStatus(20, 0, 21)).set(LAGGING, peerStatus(9));
+  member.responses.set(KNOWING, peerStatus(20, 0, 21)).set(LAGGING, peerStatus(9));
   member.hasLeader = true;
   await member.pass(20 * ELECTION_TIMEOUT_MS);
   member.hasLeader = false;
@@ -180,7 +180,7 @@ test("while there is a leader, the tail of another log counts as possibly commit
 
 test("a log that the cluster has confirmed is enough, whatever members that have since gone had", async () => {
   const member = new PlayedMember();
-  member.answers.set(KNOWING, peerStatus(20, 0, 21)).set(LAGGING, peerStatus(9));
+  member.responses.set(KNOWING, peerStatus(20, 0, 21)).set(LAGGING, peerStatus(9));
   await member.pass(250);
   expect(member.required).toEqual({ index: 21, term: 5 });
   member.task.onConfirmed();
@@ -191,7 +191,7 @@ test("a log that the cluster has confirmed is enough, whatever members that have
 
 test("a member that has acknowledged more than it has is rejected", async () => {
   const member = new PlayedMember();
-  member.answers.set(KNOWING, peerStatus(20, 20));
+  member.responses.set(KNOWING, peerStatus(20, 20));
   await member.pass(250);
   expect(member.failures).toEqual([expect.stringContaining("acknowledged the log up to entry 20")]);
   expect(member.required).toBeUndefined();
@@ -200,11 +200,11 @@ test("a member that has acknowledged more than it has is rejected", async () => 
 test("a member with data does not join others that bootstrapped again under the same ids", async () => {
   const isNew = { isPublished: false, isUnstarted: true };
   const member = new PlayedMember();
-  member.answers.set(KNOWING, { ...peerStatus(9), ...isNew });
+  member.responses.set(KNOWING, { ...peerStatus(9), ...isNew });
   await member.pass(250);
   // One of them may have been added a moment ago.
   expect(member.failures).toEqual([]);
-  member.answers.set(LAGGING, { ...peerStatus(9), ...isNew });
+  member.responses.set(LAGGING, { ...peerStatus(9), ...isNew });
   await member.pass(250);
   expect(member.failures).toEqual([
     expect.stringContaining("restored from a snapshot, or have lost their disks"),
@@ -216,17 +216,21 @@ test("a member with data does not join others that bootstrapped again under the 
 test.each([
   {
     listed: [[], ["c"]],
-    refusals: 0,
+    rejections: 0,
     title: "Go members that are replaying their logs do not stop a member that has data",
   },
-  { listed: [[], []], refusals: 1, title: "Go members that bootstrapped again stop a member that has data" },
-] as const)("$title", async ({ listed: [before, after], refusals }) => {
+  {
+    listed: [[], []],
+    rejections: 1,
+    title: "Go members that bootstrapped again stop a member that has data",
+  },
+] as const)("$title", async ({ listed: [before, after], rejections }) => {
   const member = new PlayedMember();
   member.listed = [[...before], [...after]];
-  member.answers.set(KNOWING, "unsupported").set(LAGGING, "unsupported");
+  member.responses.set(KNOWING, "unsupported").set(LAGGING, "unsupported");
   await member.pass(500);
-  expect(member.failures).toHaveLength(refusals);
-  expect(member.required).toEqual(refusals > 0 ? undefined : { index: 0, term: 0 });
+  expect(member.failures).toHaveLength(rejections);
+  expect(member.required).toEqual(rejections > 0 ? undefined : { index: 0, term: 0 });
 });
 
 test("members without data do not stop the member that still has it", async () => {
@@ -234,14 +238,14 @@ test("members without data do not stop the member that still has it", async () =
   const log = { last: 3, lastTerm: 1, commit: 3, commitTerm: 1 };
   const known = { acknowledged: 0, isPublished: false, isUnstarted: true, hasLeader: false };
   const blank = { term: 1, ...log, ...known };
-  member.answers.set(KNOWING, blank).set(LAGGING, blank);
+  member.responses.set(KNOWING, blank).set(LAGGING, blank);
   await member.pass(250);
   expect(member.failures).toEqual([]);
 });
 
 test("a restored member that meets data from before the restore reports it", async () => {
   const member = new PlayedMember({ index: 3, term: 1 }, new Snapshot(3, 1));
-  member.answers.set(KNOWING, peerStatus(20));
+  member.responses.set(KNOWING, peerStatus(20));
   await member.pass(250);
   expect(member.failures).toEqual([expect.stringContaining("was restored from a snapshot")]);
   expect(member.failures[0]).toContain("if the others still have the data from before a restore: stop them");
@@ -252,7 +256,7 @@ test.each([
   { ids: [LOCAL, KNOWING, LAGGING], title: "a member whose peers were replaced while it was down" },
 ])("$title eventually votes, since the quorum may need it", async ({ ids }) => {
   const member = new PlayedMember(undefined, undefined, ids);
-  member.answers.set(4n, peerStatus(20));
+  member.responses.set(4n, peerStatus(20));
   member.task.onSender({ id: 4n, peerUrls: ["http://m4"] });
   await member.pass(PATIENCE_MS - ELECTION_TIMEOUT_MS);
   expect(member.required).toBeUndefined();
@@ -262,7 +266,7 @@ test.each([
 
 test("a member whose URLs have changed is queried at the URLs that it reports", async () => {
   const member = new PlayedMember();
-  member.answers.set(4n, peerStatus(20));
+  member.responses.set(4n, peerStatus(20));
   member.task.onSender({ id: KNOWING, peerUrls: ["http://m4"] });
   await member.pass(ELECTION_TIMEOUT_MS);
   expect(member.required).toEqual({ index: 20, term: 5 });
@@ -270,7 +274,7 @@ test("a member whose URLs have changed is queried at the URLs that it reports", 
 
 test("a removed member that still runs is ignored", async () => {
   const member = new PlayedMember();
-  member.answers.set(REMOVED, peerStatus(20));
+  member.responses.set(REMOVED, peerStatus(20));
   member.task.onSender({ id: REMOVED, peerUrls: ["http://m5"] });
   await member.pass(PATIENCE_MS + ELECTION_TIMEOUT_MS);
   expect(member.required).toBeUndefined();
@@ -280,8 +284,8 @@ test("a sole voter asks its learners first, and refuses to start if one of them 
   const [whole, old, alone] = [1, 2, 3].map(
     () => new PlayedMember(undefined, undefined, [LOCAL, LAGGING], true),
   );
-  whole.answers.set(LAGGING, peerStatus(10));
-  old.answers.set(LAGGING, peerStatus(20));
+  whole.responses.set(LAGGING, peerStatus(10));
+  old.responses.set(LAGGING, peerStatus(20));
   for (const member of [whole, old, alone]) await member.pass(ELECTION_TIMEOUT_MS - 50);
   expect([whole.rank, old.rank, alone.rank]).toEqual([0, undefined, undefined]);
   expect([whole.failures, alone.failures]).toEqual([[], []]);
@@ -293,7 +297,7 @@ test("a sole voter asks its learners first, and refuses to start if one of them 
 test("a cluster of one is an old copy if a member that it does not know has a longer log", async () => {
   const hear = async (id: MemberId, commit: number, afterMs = 0): Promise<string[]> => {
     const member = new PlayedMember(undefined, undefined, [LOCAL], true);
-    member.answers.set(id, peerStatus(commit));
+    member.responses.set(id, peerStatus(commit));
     await member.pass(afterMs);
     member.task.onSender({ id, peerUrls: [`http://m${id}`] });
     await member.pass(250);
@@ -310,7 +314,7 @@ test("a cluster of one is an old copy if a member that it does not know has a lo
 
 test("before a cluster of one stops, it records the unknown member for its next start", async () => {
   const member = new PlayedMember(undefined, undefined, [LOCAL], true);
-  member.answers.set(KNOWING, peerStatus(20));
+  member.responses.set(KNOWING, peerStatus(20));
   member.task.onSender({ id: KNOWING, peerUrls: ["http://m2"] });
   await member.pass(250);
   expect([member.rivals, member.failures.length]).toEqual([["http://m2"], 1]);

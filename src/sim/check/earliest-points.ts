@@ -84,22 +84,22 @@ class Points {
   times(endedAt: number): Map<number, number> {
     let pass = this.fromFirst();
     while (this.fromLast(pass.times)) pass = this.fromFirst();
-    const { times, lastAnswered } = pass;
-    const lastSeen = Math.max(this.lastSeen, lastAnswered);
+    const { times, lastSettled } = pass;
+    const lastSeen = Math.max(this.lastSeen, lastSettled);
     for (const [index, at] of times) if (index > lastSeen) times.set(index, Math.max(at, endedAt));
     return times;
   }
 
-  private fromFirst(): { times: Map<number, number>; lastAnswered: number } {
+  private fromFirst(): { times: Map<number, number>; lastSettled: number } {
     const free = new Map<string, OperationRecord[]>();
     for (const call of this.calls) addTo(free, textOfCall(call), call);
     const times = new Map<number, number>();
     let time = 0;
-    let lastAnswered = 0;
+    let lastSettled = 0;
     for (const step of this.replay.steps) {
       time = Math.max(time, this.neededAt.get(step) ?? 0);
       const call = removeCallOf(free.get(step.text) ?? [], step, time, this.equals.get(step));
-      if (call !== undefined && isSettled(call.outcome)) lastAnswered = step.index;
+      if (call !== undefined && isSettled(call.outcome)) lastSettled = step.index;
       // A write that returned before the read began cannot move after it. The checker then blames the read.
       const unseenAt = Math.min(
         this.unseenAt.get(step) ?? 0,
@@ -108,7 +108,7 @@ class Points {
       time = Math.max(time, call?.calledAt ?? 0, unseenAt);
       times.set(step.index, time);
     }
-    return { times, lastAnswered };
+    return { times, lastSettled };
   }
 
   /**

@@ -129,9 +129,9 @@ test("make-mirror survives a lost connection, and fails when the source cancels 
   const mirror = runOurs({ args }, clusters);
   await expect.poll(() => clusters.streams.length).toBe(1);
   const [stream] = clusters.streams;
-  stream.answer({ created: true, header: { revision: 1n } });
+  stream.respond({ created: true, header: { revision: 1n } });
   const kv = { key: Buffer.from("k"), modRevision: 2n };
-  stream.answer({ header: { revision: 2n }, events: [{ kv }] });
+  stream.respond({ header: { revision: 2n }, events: [{ kv }] });
   await expect.poll(() => clusters.calls).toEqual(["2 Txn", "2 Txn"]);
   stream.observer.onEnd(new CallFailure(StatusCode.Canceled, "the watch was canceled"));
   expect((await mirror).code).toBe(1);

@@ -74,11 +74,11 @@ test("a watch that fails to be created while an earlier one is pending closes on
 test("a watch is cancelled once when its cluster has older data than before", async () => {
   const watcher = caller.watch.create("k");
   await until(() => starts().length === 1);
-  cluster.streams[0].answer({ created: true, watchId: 0n, header: { revision } });
+  cluster.streams[0].respond({ created: true, watchId: 0n, header: { revision } });
   revision = 20n;
   cluster.streams[0].observer.onEnd(new CallFailure(StatusCode.Unavailable, "gone"));
   await until(() => starts().length === 2);
-  cluster.streams[1].answer({ created: true, watchId: 0n, header: { revision } });
+  cluster.streams[1].respond({ created: true, watchId: 0n, header: { revision } });
   await expect(next(watcher)).rejects.toMatchObject({ row: ErrFutureRev });
   expect(starts()).toEqual([61n, 61n]);
 });
@@ -86,10 +86,10 @@ test("a watch is cancelled once when its cluster has older data than before", as
 test("watchers that survive a compaction keep sharing their watch", async () => {
   const early = caller.watch.create("k", { startRevision: 5 });
   await until(() => starts().length === 1);
-  cluster.streams[0].answer({ created: true, watchId: 0n, header: { revision } });
+  cluster.streams[0].respond({ created: true, watchId: 0n, header: { revision } });
   const late = caller.watch.create("k", { startRevision: 100 });
   await until(() => proxy.watchers === 2);
-  cluster.streams[0].answer({ watchId: 0n, canceled: true, compactRevision: 50n, header: { revision } });
+  cluster.streams[0].respond({ watchId: 0n, canceled: true, compactRevision: 50n, header: { revision } });
   await expect(next(early)).rejects.toMatchObject({ row: ErrCompacted });
   await until(() => starts().includes(100n));
   expect([late.isClosed, proxy.broadcasts]).toEqual([false, 1]);

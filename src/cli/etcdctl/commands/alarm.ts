@@ -19,7 +19,7 @@ export const ALARM: CtlCommand = {
 
 async function list(context: Context): Promise<Output> {
   context.exactly(0, "alarm list command accepts no arguments");
-  return answerOf(await context.call(await context.client(), METHOD, { action: ACTION.GET }), context);
+  return outputOf(await context.call(await context.client(), METHOD, { action: ACTION.GET }), context);
 }
 
 /** Disarms all active alarms, one by one, and prints them. */
@@ -33,16 +33,16 @@ async function disarm(context: Context): Promise<Output> {
     const request = { action: ACTION.DEACTIVATE, memberID, alarm };
     response.alarms.push(...(await context.call(client, METHOD, request)).alarms);
   }
-  return answerOf(response, context);
+  return outputOf(response, context);
 }
 
-function answerOf(message: rpcpb.AlarmResponse, { flags }: Context): Output {
+function outputOf(message: rpcpb.AlarmResponse, { flags }: Context): Output {
   const alarms = message.alarms.map(({ memberID, alarm }) => ({
     id: memberID,
     type: rpcpb.AlarmType[alarm],
   }));
   return {
-    kind: "answer",
+    kind: "custom",
     schema: METHOD.output,
     message,
     // A cluster-wide alarm has no member id.

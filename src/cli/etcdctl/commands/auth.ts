@@ -131,5 +131,5 @@ async function status(context: Context): Promise<Output> {
   rejectArgs(context, "status");
   const message = await context.call(await context.client(), METHOD.authStatus, {});
   const text = `Authentication Status: ${message.enabled}\nAuthRevision: ${message.authRevision}\n`;
-  return { kind: "answer", schema: METHOD.authStatus.output, message, text };
+  return { kind: "custom", schema: METHOD.authStatus.output, message, text };
 }

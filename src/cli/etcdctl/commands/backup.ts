@@ -64,7 +64,7 @@ async function list({ args, flags, host, streams }: Context): Promise<Output> {
   // Programs parse standard output as a list of files, so the spans go to standard error.
   if (periods.length > 0 && flags.text("write-out") !== "json") streams.err(periodLines(periods));
   return {
-    kind: "answer",
+    kind: "custom",
     table: {
       header: ["name", "time", "size", "cluster id"],
       rows: backups.map((one) => [one.name, timeOf(one), String(one.bytes), one.clusterId]),
@@ -89,7 +89,7 @@ function periodsOutput(periods: readonly Period[]): Output {
     clusterId,
   }));
   return {
-    kind: "answer",
+    kind: "custom",
     table: {
       header: ["kind", "from time", "to time", "from revision", "to revision", "history", "cluster id"],
       rows: rows.map((row) => Object.values(row).map(String)),

@@ -157,7 +157,7 @@ function outputOf(found: readonly Found[]): Output {
     names: (certificate.subjectAltName ?? "").replaceAll(/(DNS|IP Address):/g, "").replaceAll(", ", " "),
   }));
   return {
-    kind: "answer",
+    kind: "custom",
     text: rows
       .map(
         (row) =>

@@ -42,5 +42,5 @@ function targetOf({ args }: Context): string {
 async function downgrade(context: Context, action: rpcpb.DowngradeRequest_DowngradeAction, version: string) {
   const message = await context.call(await context.client(), METHOD, { action, version });
   const text = `Downgrade ${ACTION[action].toLowerCase()} success, cluster version ${message.version}\n`;
-  return { kind: "answer" as const, schema: METHOD.output, message, text };
+  return { kind: "custom" as const, schema: METHOD.output, message, text };
 }

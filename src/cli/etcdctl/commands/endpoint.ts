@@ -78,7 +78,7 @@ async function health(context: Context): Promise<undefined> {
   const [good, bad] = [endpoints.filter((one) => one.health), endpoints.filter((one) => !one.health)];
   const committed = "is healthy: successfully committed proposal: took =";
   await context.print({
-    kind: "answer",
+    kind: "custom",
     text: good.map(({ endpoint, took }) => `${endpoint} ${committed} ${took}\n`).join(""),
     complaint: bad
       .map(({ endpoint, error }) => `${endpoint} is unhealthy: failed to commit proposal: ${error}\n`)
@@ -144,7 +144,7 @@ async function status(context: Context): Promise<undefined> {
   const isJson = context.flags.text("write-out") === "json";
   const builds = isJson ? await Promise.all(responses.map(({ endpoint }) => buildAt(endpoint, context))) : [];
   await context.print({
-    kind: "answer",
+    kind: "custom",
     table: { header: STATUS_HEADER, rows: responses.map(statusCells) },
     fields: responses.flatMap((one) => statusFields(one, context.flags.bool("hex"))),
     json: () =>
@@ -242,7 +242,7 @@ async function hashKV(context: Context): Promise<undefined> {
     context.call(client, METHOD.hashKV, request),
   );
   await context.print({
-    kind: "answer",
+    kind: "custom",
     table: {
       header: ["endpoint", "hash", "hash_revision"],
       rows: responses.map(({ endpoint, response: { hash, hashRevision } }) => {

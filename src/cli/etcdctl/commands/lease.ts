@@ -52,7 +52,7 @@ async function grant(context: Context): Promise<Output> {
   const call = context.call(await context.client(), METHOD.leaseGrant, { TTL });
   const response = await exitOnFailure(ExitCode.Error, call, (text) => `failed to grant lease (${text})`);
   const text = `lease ${leaseHex(response.ID)} granted with TTL(${response.TTL}s)\n`;
-  return leaseAnswer(context, METHOD.leaseGrant.output, response, text, { Error: response.error });
+  return leaseOutput(context, METHOD.leaseGrant.output, response, text, { Error: response.error });
 }
 
 async function revoke(context: Context): Promise<Output> {
@@ -60,7 +60,7 @@ async function revoke(context: Context): Promise<Output> {
   const call = context.call(await context.client(), METHOD.leaseRevoke, { ID: id });
   const message = await exitOnFailure(ExitCode.Error, call, (text) => `failed to revoke lease (${text})`);
   const text = `lease ${leaseHex(id)} revoked\n`;
-  return { kind: "answer", schema: METHOD.leaseRevoke.output, message, text, fields: [] };
+  return { kind: "custom", schema: METHOD.leaseRevoke.output, message, text, fields: [] };
 }
 
 async function timeToLive(context: Context): Promise<Output> {
@@ -71,7 +71,7 @@ async function timeToLive(context: Context): Promise<Output> {
   const message = await exitOnFailure(ExitCode.BadConnection, call);
   const { header, ID, TTL, grantedTTL } = message;
   return {
-    kind: "answer",
+    kind: "custom",
     schema: METHOD.leaseTimeToLive.output,
     message,
     text: timeToLiveText(message, keys),
@@ -102,7 +102,7 @@ async function list(context: Context): Promise<Output> {
   const message = await exitOnFailure(ExitCode.BadConnection, call);
   const ids = message.leases.map(({ ID }) => ID);
   return {
-    kind: "answer",
+    kind: "custom",
     schema: METHOD.leaseLeases.output,
     message,
     text: [`found ${ids.length} leases`, ...ids.map(leaseHex), ""].join("\n"),
@@ -126,11 +126,11 @@ async function keepAlive(context: Context): Promise<Output | undefined> {
 function renewal(context: Context, { header, id, ttl }: KeepAliveResponse): Output {
   const schema = METHOD.leaseKeepAlive.output;
   const message = create(schema, { header: headerMessage(header), ID: id, TTL: BigInt(ttl) });
-  return leaseAnswer(context, schema, message, `lease ${leaseHex(id)} keepalived with TTL(${ttl})\n`);
+  return leaseOutput(context, schema, message, `lease ${leaseHex(id)} keepalived with TTL(${ttl})\n`);
 }
 
 /** Builds the output for a lease that was granted or renewed. */
-function leaseAnswer(
+function leaseOutput(
   { flags }: Context,
   schema: DescMessage,
   message: rpcpb.LeaseGrantResponse | rpcpb.LeaseKeepAliveResponse,
@@ -140,5 +140,5 @@ function leaseAnswer(
   const { header, ID, TTL } = message;
   const fields = [leaseField("ID", ID, flags.bool("hex")), field("TTL", TTL)];
   const json = () => flatJson(header, { ID, TTL, ...more });
-  return { kind: "answer", schema, message, text, fields, json };
+  return { kind: "custom", schema, message, text, fields, json };
 }

@@ -8,7 +8,7 @@ import { ErrUnhealthy, rpcpb } from "#proto";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { type Flag, flag } from "../../flags/index.js";
 import { messageJson, RawJson } from "../../print/go-json.js";
-import { type Answer, field, hexId, type Output, quoteText } from "../../print/index.js";
+import { type CustomOutput, field, hexId, type Output, quoteText } from "../../print/index.js";
 import type { Context, CtlCommand } from "../context.js";
 import { CONSISTENCY_FLAG, isSerializable } from "./get.js";
 import { parseMemberId } from "./ids.js";
@@ -95,7 +95,7 @@ async function list(context: Context): Promise<Output> {
     field("IsLearner", isLearner),
     "",
   ]);
-  return { ...answerOf(context, METHOD.memberList, message), table: { header, rows }, fields };
+  return { ...outputOf(context, METHOD.memberList, message), table: { header, rows }, fields };
 }
 
 async function add(context: Context): Promise<undefined> {
@@ -163,14 +163,14 @@ function changeOf(
   message: MembersResponse,
   id: bigint | undefined,
   change: string,
-): Answer {
+): CustomOutput {
   const [member, cluster] = [id, message.header?.clusterId].map((one = 0n) => hexId(one).padStart(16));
-  return { ...answerOf(context, method, message), text: `Member ${member} ${change} cluster ${cluster}\n` };
+  return { ...outputOf(context, method, message), text: `Member ${member} ${change} cluster ${cluster}\n` };
 }
 
 /** Builds the output for a response that lists the members. With --hex, the ids in JSON are hexadecimal. */
-function answerOf({ flags }: Context, { output }: DescMethod, message: MembersResponse): Answer {
-  const response: Answer = { kind: "answer", schema: output, message };
+function outputOf({ flags }: Context, { output }: DescMethod, message: MembersResponse): CustomOutput {
+  const response: CustomOutput = { kind: "custom", schema: output, message };
   if (!flags.bool("hex")) return response;
   const ids = /"(ID|cluster_id|member_id)":(\d+)/g;
   const inHex = (_: string, name: string, id: string): string => `"${name}":"${hexId(BigInt(id))}"`;

@@ -34,7 +34,7 @@ async function moveLeader(context: Context): Promise<Output> {
     if (status.header?.memberId !== from) continue;
     const message = await context.call(client, METHOD.moveLeader, { targetID: to });
     const text = `Leadership transferred from ${hexId(from)} to ${hexId(to)}\n`;
-    return { kind: "answer", schema: METHOD.moveLeader.output, message, text };
+    return { kind: "custom", schema: METHOD.moveLeader.output, message, text };
   }
   throw failure ?? badArgs(`no leader endpoint given at [${endpoints.join(" ")}]`);
 }

@@ -61,7 +61,7 @@ export async function change<I extends DescMessage, O extends DescMessage>(
   text: string,
 ): Promise<Output> {
   const message = await (await context.client()).call(method, fields);
-  return { kind: "answer", schema: method.output, message, text, fields: [] };
+  return { kind: "custom", schema: method.output, message, text, fields: [] };
 }
 
 async function add(context: Context): Promise<Output> {
@@ -88,7 +88,7 @@ export async function permissionsOf(client: Client, role: string): Promise<Outpu
     field("RangeEnd", quoteBytes(rangeEnd)),
   ]);
   const text = roleText(role, message.perm);
-  return { kind: "answer", schema: METHOD.roleGet.output, message, text, fields };
+  return { kind: "custom", schema: METHOD.roleGet.output, message, text, fields };
 }
 
 function roleText(role: string, permissions: readonly authpb.Permission[]): Uint8Array {
@@ -123,7 +123,7 @@ async function list(context: Context): Promise<Output> {
   const message = await (await context.client()).call(METHOD.roleList, {});
   const text = message.roles.map((role) => `${role}\n`).join("");
   const fields = [`"Roles" :${message.roles.map((role) => ` ${quoteText(role)}`).join("")}`];
-  return { kind: "answer", schema: METHOD.roleList.output, message, text, fields };
+  return { kind: "custom", schema: METHOD.roleList.output, message, text, fields };
 }
 
 async function grantPermission(context: Context): Promise<Output> {

@@ -105,7 +105,7 @@ async function get(context: Context): Promise<Output | undefined> {
   const message = await client.call(METHOD.userGet, { name });
   if (!context.flags.bool("detail")) {
     const text = `User: ${name}\nRoles:${message.roles.map((role) => ` ${role}`).join("")}\n`;
-    return { kind: "answer", schema: METHOD.userGet.output, message, text };
+    return { kind: "custom", schema: METHOD.userGet.output, message, text };
   }
   context.streams.out(`User: ${name}\n`);
   for (const role of message.roles) {
@@ -119,7 +119,7 @@ async function list(context: Context): Promise<Output> {
   context.exactly(0, "user list command requires no arguments");
   const message = await (await context.client()).call(METHOD.userList, {});
   const text = message.users.map((user) => `${user}\n`).join("");
-  return { kind: "answer", schema: METHOD.userList.output, message, text };
+  return { kind: "custom", schema: METHOD.userList.output, message, text };
 }
 
 async function changePassword(context: Context): Promise<Output> {

@@ -76,7 +76,7 @@ export async function withStatus(response: Probed, client: Client, options: Call
     const metricsFailure = response.metricsFailure ?? response.failure;
     return { ...response, failure: "", metricsFailure, metrics: metricsOf(status) };
   } catch (error) {
-    // The answer already records that this endpoint has no metrics, and why.
+    // The response already records that this endpoint has no metrics, and why.
     if (error instanceof EtcdError) return response;
     throw error;
   }

@@ -33,12 +33,12 @@ class SlowCall implements UnaryCall {
   cancelled = false;
   observer: CallObserver | undefined;
   readonly pieces: Uint8Array[] = [];
-  answer: Uint8Array | undefined;
+  response: Uint8Array | undefined;
   error = "";
   private bytesLeft = 0;
 
   reply(message: Uint8Array, start = 0, end = message.length): void {
-    this.answer = copyBytes(message.subarray(start, end));
+    this.response = copyBytes(message.subarray(start, end));
   }
 
   replyLent(message: Uint8Array, giveBack: () => void): void {
@@ -54,7 +54,7 @@ class SlowCall implements UnaryCall {
   writePiece(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     this.pieces.push(copyBytes(bytes.subarray(start, end)));
     this.bytesLeft -= end - start;
-    if (this.bytesLeft === 0) this.answer = concatBytes(this.pieces);
+    if (this.bytesLeft === 0) this.response = concatBytes(this.pieces);
     return this.pieces.length === 1;
   }
 
@@ -63,7 +63,7 @@ class SlowCall implements UnaryCall {
   }
 
   get isOver(): boolean {
-    return this.answer !== undefined || this.error !== "";
+    return this.response !== undefined || this.error !== "";
   }
 
   /** Takes everything that comes until the call is over. */
@@ -144,7 +144,7 @@ function askStream(
 
 function answerOf(call: SlowCall): rpcpb.RangeResponse {
   expect(call.error).toBe("");
-  return fromBinary(rpcpb.RangeResponseSchema, call.answer!);
+  return fromBinary(rpcpb.RangeResponseSchema, call.response!);
 }
 
 test("a response that is too large for memory is sent in chunks, all from one revision", async () => {
