@@ -132,6 +132,32 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect(Object.keys(spec.template.spec)).not.toContain("serviceAccountName");
   });
 
+  test("a cluster that only a password protects gets it from a Job that outlasts Helm's timeout", async () => {
+    const plainJobs = async (values: string) =>
+      Object.values(await render(`auth.rootPassword.secretName=p,${values}`)).filter(
+        ({ kind, metadata }) => kind === "Job" && metadata.annotations === undefined,
+      );
+    const [job] = await plainJobs("tls.client.source=none");
+    expect(job.spec.template.spec.containers[0].args).toContain("--dial-timeout=480h");
+    const [changed] = await plainJobs("tls.client.requireCertificate=false");
+    expect(changed.metadata.name).not.toBe(job.metadata.name);
+    expect(await plainJobs("tls.client.requireCertificate=true")).toEqual([]);
+  });
+
+  test.each([
+    ["requests.cpu=5,resources.requests.memory=16Gi", { requests: { cpu: "100m", memory: "256Mi" } }],
+    [
+      "requests=null,resources.limits.cpu=50m,resources.limits.memory=1G",
+      { requests: { memory: "256Mi" }, limits: { cpu: "50m", memory: "1G" } },
+    ],
+  ])("the Jobs fit beside members with the resources %s", async (values, expected) => {
+    const objects = await render(`auth.rootPassword.secretName=p,resources.${values}`);
+    const resourcesOf = (name: string): object => objects[name].spec.template.spec.containers[0].resources;
+    expect(resourcesOf("Job/db-etcd-auth")).toEqual(expected);
+    expect(resourcesOf("Job/db-etcd-check")).toEqual(expected);
+    expect(resourcesOf("StatefulSet/db-etcd")).not.toEqual(expected);
+  });
+
   test("the values of version 0.1.0, as --reuse-values passes them, give the same objects", async () => {
     const added =
       "survivor updateStrategy rolloutCheck service networkPolicy affinity podLabels serviceAccount " +

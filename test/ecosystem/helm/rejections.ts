@@ -40,6 +40,10 @@ async function changedNames(cluster: Cluster): Promise<void> {
     `${UPGRADE} --set updateStrategy=OnDelete; ${UPGRADE} --set updateStrategy=RollingUpdate`,
   );
   await release.rejects(`${UPGRADE} --set fullnameOverride=other`, /which has empty volumes/);
+  await release.rejects(
+    `${UPGRADE} --set fullnameOverride=other,selectorLabels.a=b`,
+    /which has empty volumes/,
+  );
   await release.rejects(`${UPGRADE} --set storage.size=2Gi`, /Set storage.size=1536Mi/);
   await release.rejects(`${UPGRADE} --set storage.className=fast`, /cannot change its StorageClass/);
 

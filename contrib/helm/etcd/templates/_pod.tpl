@@ -30,6 +30,23 @@ imagePullSecrets:
 {{ merge $own ($chart.Values.podLabels | default dict) | toYaml }}
 {{- end -}}
 
+{{/*
+A Job has the members' limits, which a ResourceQuota may require, but not their large requests. A node that is sized
+for one member would have no room for it.
+*/}}
+{{- define "etcd-ts.jobContainer" -}}
+{{- $resources := deepCopy (.Values.resources | default dict) }}
+{{- $requests := $resources.requests | default dict }}
+{{- range $name, $small := dict "cpu" "100m" "memory" "256Mi" }}
+  {{- $given := get $requests $name | default (get ($resources.limits | default dict) $name) | default 0 }}
+  {{- /* CPUs are rounded, so less than half of one stays as it is. */}}
+  {{- if gt (toJson $given | trimAll "\"" | include "etcd-ts.bytes" | float64) (include "etcd-ts.bytes" $small | float64) }}
+    {{- $_ := set $resources "requests" (set $requests $name $small) }}
+  {{- end }}
+{{- end }}
+{{- include "etcd-ts.container" (dict "Values" (dict "image" .Values.image "resources" $resources)) }}
+{{- end -}}
+
 {{- define "etcd-ts.container" -}}
 image: {{ quote .Values.image }}
 resources: {{ toJson .Values.resources }}

@@ -1,43 +1,29 @@
 {{- if .Values.auth.rootPassword.secretName }}
-{{- $hasTls := ne .Values.tls.client.source "none" }}
+{{- $name := include "etcd-ts.name" . }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "etcd-ts.name" . }}-auth
+  name: {{ $name }}-auth
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: post-install,post-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec:
-  template:
-    metadata:
-      labels: {{- include "etcd-ts.jobPodLabels" (list . "auth") | nindent 8 }}
-    spec:
-      serviceAccountName: {{ include "etcd-ts.name" . }}
-      {{- include "etcd-ts.pod" . | nindent 6 }}
-      restartPolicy: Never
-      containers:
-        - name: auth
-          {{- include "etcd-ts.container" . | nindent 10 }}
-          command: [etcdctl, auth, enable]
-          args:
-            - --root-password-file=/etc/etcd/password/{{ .Values.auth.rootPassword.key }}
-            - --dial-timeout=2m
-            - --command-timeout=2m
-          env:
-            - name: ETCDCTL_ENDPOINTS
-              value: {{ include "etcd-ts.scheme" .Values.tls.client }}://{{ include "etcd-ts.serviceHost" . }}:{{ include "etcd-ts.servicePort" . }}
-            {{- include "etcd-ts.etcdctlTls" . | nindent 12 }}
-          volumeMounts:
-            - {name: password, mountPath: /etc/etcd/password, readOnly: true}
-            {{- if $hasTls }}
-            - {name: server, mountPath: /etc/etcd/server, readOnly: true}
-            {{- end }}
-      volumes:
-        - name: password
-          secret: {secretName: {{ quote .Values.auth.rootPassword.secretName }}}
-        {{- if $hasTls }}
-        - name: server
-          secret: {secretName: {{ include "etcd-ts.serverSecret" . | quote }}}
-        {{- end }}
+spec: {{- include "etcd-ts.authJob" (list . "2m") | nindent 2 }}
+
+{{- /*
+Helm does not run that hook if it times out while it waits for the members. They would start later, and accept anyone.
+So until one is ready, a Job that is no hook waits for them. A Job cannot change, so its name follows its spec.
+*/}}
+{{- $needsCertificate := and (ne .Values.tls.client.source "none") .Values.tls.client.requireCertificate }}
+{{- $ready := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "status" "readyReplicas" 0 }}
+{{- if not (or $needsCertificate $ready) }}
+{{- $spec := include "etcd-ts.authJob" (list . "480h") }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-auth-{{ sha256sum $spec | trunc 5 }}
+  labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+spec: {{- $spec | nindent 2 }}
+{{- end }}
 {{- end }}

@@ -79,7 +79,9 @@
 {{- else }}
   {{- if .Release.IsUpgrade }}
     {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
-      {{- if deepEqual .spec.selector.matchLabels $selector }}
+      {{- /* In a parent chart, the release's other StatefulSets are no sign of a new name. */}}
+      {{- $isOfRelease := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}
+      {{- if or (deepEqual .spec.selector.matchLabels $selector) (and $.Chart.IsRoot $isOfRelease) }}
         {{- fail (printf "the StatefulSet %s would be replaced by %s, which has empty volumes. Set fullnameOverride=%s" .metadata.name $name .metadata.name) }}
       {{- end }}
     {{- end }}

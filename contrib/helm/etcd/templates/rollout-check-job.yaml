@@ -37,7 +37,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: check
-          {{- include "etcd-ts.container" . | nindent 10 }}
+          {{- include "etcd-ts.jobContainer" . | nindent 10 }}
           command: [etcdctl, check, rollout]
           args:
             - http://{{ $name }}-%d.{{ include "etcd-ts.domain" . }}.:2381
