@@ -26,12 +26,25 @@ test.each([
   },
 );
 
+test("sharing a subdirectory sets no setgid bit, which the systemd unit forbids", async () => {
+  chmodSync(root, 0o2770);
+  await new DirectoryStore(root).write("a/file", [Buffer.from("content")]);
+  expect((statSync(join(root, "a")).mode & 0o7777).toString(8)).toBe("770");
+});
+
 test("the target of a symlink in a shared directory stays private", async () => {
   chmodSync(root, 0o2770);
   writeFileSync(join(root, "private"), "", { mode: 0o600 });
   symlinkSync("private", join(root, "link"));
   await shareWithGroup(root, join(root, "link"));
   expect(modeOf("private")).toBe("600");
+});
+
+test.runIf(process.getuid?.() === 0)("the shared group reaches every level of subdirectories", async () => {
+  chownSync(root, 0, 4000);
+  chmodSync(root, 0o2770);
+  await new DirectoryStore(root).write("a/b/file", [Buffer.from("content")]);
+  expect(["a", "a/b", "a/b/file"].map((name) => statSync(join(root, name)).gid)).toEqual([4000, 4000, 4000]);
 });
 
 test.runIf(process.getuid?.() === 0)(

@@ -6,7 +6,8 @@ import { open, stat } from "node:fs/promises";
 import { errorCode } from "#base";
 
 const SHARED = 0o2020;
-const SHARED_DIRECTORY = 0o2770;
+/** Without the setgid bit, because systemd's RestrictSUIDSGID rejects every chmod that has it. */
+const SHARED_DIRECTORY = 0o770;
 const SHARED_FILE = 0o640;
 const UNCHANGED = -1;
 
@@ -22,10 +23,10 @@ export async function shareWithGroup(root: string, path: string): Promise<void> 
     const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
       const found = await handle.stat();
-      // A subdirectory from before the root was shared is not setgid, and gives files their writer's group.
+      // A subdirectory that is not setgid gives files their writer's group.
       if (found.gid !== gid) await handle.chown(UNCHANGED, gid);
       const wanted = found.isDirectory() ? SHARED_DIRECTORY : SHARED_FILE;
-      if ((found.mode & wanted) !== wanted) await handle.chmod((found.mode & 0o7777) | wanted);
+      if ((found.mode & wanted) !== wanted) await handle.chmod((found.mode & 0o777) | wanted);
     } finally {
       await handle.close();
     }
