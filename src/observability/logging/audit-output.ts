@@ -2,7 +2,7 @@
 // outputs, they report how much they have written, so that the caller can retry the rest, and a running member
 // never opens or closes a file on the main thread.
 
-import { fstatSync, writeSync } from "node:fs";
+import { writeSync } from "node:fs";
 import { lstat, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { BACKGROUND_CLOCK, type Clock, errorText, type Logger, type Timer, WorkQueue } from "#base";
@@ -10,9 +10,9 @@ import { ConfigError } from "#config";
 import type { AuditOutput } from "#server";
 import type { DataReserve } from "#storage";
 import { runAsync, runSync } from "./file-steps.js";
-import { FileWriter, type Written, wholeLines } from "./file-writer.js";
+import { FileWriter, type Written } from "./file-writer.js";
 import type { Rotation } from "./rotated-files.js";
-import { writeToStream } from "./standard-output.js";
+import { streamTo, writeToStream } from "./standard-output.js";
 
 /** The values of --audit-log that are not files, and their file descriptors. */
 export const AUDIT_STREAMS: ReadonlyMap<string, 1 | 2> = new Map([
@@ -65,19 +65,12 @@ export async function openAuditOutput(
 export async function linkedStream(path: string): Promise<1 | 2 | undefined> {
   // Opening the path reports whatever is wrong with it.
   const [link, target] = await Promise.all([lstat(path), stat(path)]).catch(() => []);
-  if (link?.isSymbolicLink() !== true) return undefined;
-  return ([2, 1] as const).find((fd) => {
-    const { dev, ino } = fstatSync(fd);
-    return dev === target?.dev && ino === target.ino;
-  });
+  return link?.isSymbolicLink() === true && target !== undefined ? streamTo(target) : undefined;
 }
 
 function streamOutput(fd: 1 | 2): ReopenableOutput {
   return {
-    write: async (lines) => {
-      const { bytes, error } = await writeToStream(fd, lines);
-      return { bytes: wholeLines(lines, bytes), error };
-    },
+    write: (lines) => writeToStream(fd, lines),
     writeSync: (lines) => {
       try {
         for (let at = 0; at < lines.length; ) at += writeSync(fd, lines, at);

@@ -9,13 +9,13 @@
 // Unlike in etcd, msg comes after the fields, and timestamps are always in UTC with milliseconds. The output
 // systemd/journal writes to standard error, from where systemd collects the lines.
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { errorStack, errorText, type Logger, type LogLevel, printable } from "#base";
 import type { EtcdConfig, LogFormat } from "#config";
 import { type AsyncLogSink, BackgroundSink } from "./background-sink.js";
 import { JOURNAL, LogFile, type LogSink, logPath, parseRotation } from "./log-file.js";
 import type { Rotation } from "./rotated-files.js";
-import { StandardOutput } from "./standard-output.js";
+import { StandardOutput, streamTo } from "./standard-output.js";
 
 /**
  * The maximum length of one value. Clients control some values, and writing a line of a megabyte would stall
@@ -145,8 +145,12 @@ function allOf(sinks: readonly LogSink[]): LogSink {
 }
 
 function openOutput(path: string, rotation?: Rotation, onReaderGone?: () => void): AsyncLogSink {
-  if (path !== "stderr" && path !== "stdout") return new LogFile(path, rotation);
-  return new StandardOutput(path === "stderr" ? 2 : 1, onReaderGone);
+  if (path === "stderr" || path === "stdout")
+    return new StandardOutput(path === "stderr" ? 2 : 1, onReaderGone);
+  // A path such as /dev/stderr may lead to the pipe of the audit log, with which it has to take turns.
+  const found = existsSync(path) ? statSync(path) : undefined;
+  const fd = found === undefined || found.isFile() ? undefined : streamTo(found);
+  return fd === undefined ? new LogFile(path, rotation) : new StandardOutput(fd);
 }
 
 function rendered(value: unknown): unknown {

@@ -1,31 +1,57 @@
 // Writes log lines to standard output or standard error. A line that cannot be written is dropped, because a
 // full disk must not stop a member.
 
-import { write, writeSync } from "node:fs";
-import { promisify } from "node:util";
+import { fstatSync, type Stats, writeSync } from "node:fs";
 import { errorCode, WorkQueue } from "#base";
 import type { AsyncLogSink } from "./background-sink.js";
-import { RETRY_MS } from "./file-steps.js";
+import { call, RETRY_MS, runAsync } from "./file-steps.js";
+import { type Written, wholeLines } from "./file-writer.js";
 
-const writeAsync = promisify(write);
+const NEWLINE = 0x0a;
 
-const queues = { 1: new WorkQueue(), 2: new WorkQueue() };
+/** The pipe, socket, terminal or file behind a standard stream. Both streams may lead to the same one. */
+class Destination {
+  readonly writes = new WorkQueue();
+  /** It ends inside a line, after a failed write. */
+  isTorn = false;
+}
+
+let destinations: Readonly<Record<1 | 2, Destination>> | undefined;
+
+function destinationOf(fd: 1 | 2): Destination {
+  if (destinations === undefined) {
+    const error = new Destination();
+    destinations = { 1: streamTo(fstatSync(1)) === 2 ? error : new Destination(), 2: error };
+  }
+  return destinations[fd];
+}
+
+/** Returns the standard stream that writes to this file, if there is one. */
+export function streamTo(file: Stats): 1 | 2 | undefined {
+  return ([2, 1] as const).find((fd) => {
+    const { dev, ino } = fstatSync(fd);
+    return dev === file.dev && ino === file.ino;
+  });
+}
 
 /**
- * Writes all bytes, unless an error occurs. Calls run one at a time, because a pipe would otherwise mix the
- * lines of the log with those of the audit log.
+ * Writes all bytes, unless an error occurs. Calls for the same destination run one at a time, because a full
+ * pipe would otherwise mix the lines of the log with those of the audit log.
  */
-export function writeToStream(fd: 1 | 2, bytes: Uint8Array): Promise<{ bytes: number; error?: unknown }> {
-  return queues[fd].run(async () => {
+export function writeToStream(fd: 1 | 2, lines: Uint8Array): Promise<Written> {
+  const destination = destinationOf(fd);
+  return destination.writes.run(async () => {
+    const bytes = destination.isTorn ? Buffer.concat([Uint8Array.of(NEWLINE), lines]) : lines;
+    const start = bytes.length - lines.length;
     for (let at = 0; at < bytes.length; ) {
       try {
-        at += (await writeAsync(fd, bytes, at)).bytesWritten;
+        at += await runAsync(call("write", fd, bytes, at));
+        destination.isTorn = bytes[at - 1] !== NEWLINE;
       } catch (error) {
-        if (errorCode(error) !== "EAGAIN") return { bytes: at, error };
-        await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+        return { bytes: wholeLines(lines, Math.max(0, at - start)), error };
       }
     }
-    return { bytes: bytes.length };
+    return { bytes: lines.length };
   });
 }
 
