@@ -260,3 +260,15 @@ test("a leftover --force-new-cluster that was rejected does not remove the other
   await stop([await start("d", 0)]);
   expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
 });
+
+test("--force-new-cluster is also left over on a member that has joined with it", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const first = await start("d", 0);
+  await first.client().cluster.add([urls[1]], { learner: true });
+  initialCluster += `,m1=${urls[1]}`;
+  const force = () => start("d", 1, { initialClusterState: "existing", forceNewCluster: true });
+  await stop([await force()]);
+  await expect(force()).rejects.toThrow("these still answer");
+  await stop([first]);
+  await expect(force()).rejects.toThrow("is left over");
+});

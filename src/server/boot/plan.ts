@@ -30,15 +30,18 @@ export interface ClusterSources {
 export async function openOrCreateLog(parts: BootContext, sources: ClusterSources): Promise<LocalMember> {
   const { config, dataDir, disk, backend } = parts;
   const log = dataDir.hasWal ? await openLog(parts) : undefined;
+  const mark = new ForceMark(disk, dataDir.memberDirectory);
   if (log === undefined || isEmpty(log)) {
     checkNoDataWithoutLog(backend, dataDir, config.name);
     const cluster = await clusterOf(parts, sources);
+    // The flag has no effect without data, but it is left over at the next start, as on a member that was forced.
+    await (config.forceNewCluster ? mark.onForced() : mark.clear());
     if (log !== undefined) return resumeFirstStart(parts, cluster, log);
     return sources.autoJoin === undefined ? firstStart(parts, cluster) : createLog(parts, cluster);
   }
   const restarted = await restart(parts, log);
   if (config.forceNewCluster) return forceNewCluster(parts, restarted);
-  await new ForceMark(disk, dataDir.memberDirectory).clear();
+  await mark.clear();
   return restarted;
 }
 
