@@ -4,6 +4,7 @@
 
 import { panic, WireWriter } from "#base";
 import {
+  ConfChangeType,
   type ConfState,
   decodeConfChange,
   decodeConfChangeV2,
@@ -25,7 +26,7 @@ import { NOTED_MS } from "./statistics.js";
 export interface AppliedLog {
   readonly node: Pick<RawNode, "applyConfChange">;
   readonly proposals: Pick<Proposals, "onTermBegun" | "removeWaiter" | "removeConfChangeWaiter">;
-  readonly committer: Pick<Committer, "appliedIndex" | "appliedTerm">;
+  readonly committer: Pick<Committer, "appliedIndex" | "appliedTerm" | "commitSoon">;
   readonly statistics: ReplicaStatistics;
   /** Stores the configuration that raft now works with. */
   setConfState(confState: ConfState): void;
@@ -117,6 +118,9 @@ export class ApplyLoop {
     const change = decodeConfChange(entry.data);
     const { effective, error } = this.state.applyChange(change);
     this.log.setConfState(this.log.node.applyConfChange(effective));
+    // The WAL records the commit index only with the next entry. A member that forgets a removal in a crash may
+    // need the vote of the removed member to commit it again.
+    if (effective.type === ConfChangeType.RemoveNode) this.log.committer.commitSoon();
     this.outcome.reset(false, this.appliedAt);
     this.outcome.error = error;
     this.environment.applyObserver?.onApplied(entry, this.outcome);

@@ -59,6 +59,8 @@ export class Committer {
   private bytesSinceRest = 0;
   /** The backend is being replaced: `appliedIndex` describes neither its old nor its new content. */
   private held = false;
+  /** Set by `commitSoon`, until a background commit begins. */
+  private isUrgent = false;
   private savedIndex: number;
   private savedTerm: number;
 
@@ -147,6 +149,11 @@ export class Committer {
     this.appliedTerm = term;
   }
 
+  /** Begins a commit after the batch that is being applied, or after the commit in flight. */
+  commitSoon(): void {
+    this.isUrgent = true;
+  }
+
   /** To be called after each applied batch. */
   onApplied(): void {
     if (this.committing || this.spaceProblem !== undefined) return;
@@ -154,7 +161,7 @@ export class Committer {
     // however long the interval is.
     const { pendingWrites, pendingBytes } = this.backend;
     const isMuch = pendingWrites >= this.writesMax || pendingBytes >= this.backlogBytesMax / 2;
-    if (isMuch) this.commitInBackground();
+    if (isMuch || this.isUrgent) this.commitInBackground();
   }
 
   /** Makes everything applied so far durable. */
@@ -204,6 +211,7 @@ export class Committer {
     this.committing = true;
     this.committingSinceMs = this.environment.clock.now();
     this.intervalsWaited = 0;
+    this.isUrgent = false;
     this.commit().then(
       () => {
         this.committing = false;
