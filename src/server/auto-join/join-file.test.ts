@@ -43,19 +43,15 @@ test.each([2, 3, 4, 5])("a move that fails at rename %i is completed by the next
   expect(await file.read()).toEqual(RECORD);
   expect(await disk.list("/data/member/outdated-1")).toEqual(["keys.index", "snap"]);
   expect(await disk.list("/data/member/outdated-1/snap")).toEqual(["db"]);
-  expect(await disk.list("/fast/wal.outdated-1")).toEqual([SEGMENT]);
-  expect([await disk.stat("/fast/wal"), await disk.stat("/data/member/snap/db")]).toEqual([
-    undefined,
-    undefined,
-  ]);
+  expect(await disk.list("/fast/wal/outdated-1")).toEqual([SEGMENT]);
+  expect(await disk.list("/fast/wal")).toEqual(["outdated-1"]);
+  expect(await disk.stat("/data/member/snap/db")).toBeUndefined();
 });
 
-test("the files of a --wal-dir that is a mount point are moved aside within it", async () => {
+test("the files of a --wal-dir are moved aside within it, because it may be a mount point or a link", async () => {
   const names = [SEGMENT, "history.json", "lost+found"];
   const disk = await diskWith("/data/member/snap/db", ...names.map((name) => `/fast/wal/${name}`));
-  const rename = (from: string, to: string): Promise<void> =>
-    from === "/fast/wal" ? Promise.reject(new DiskError("EBUSY", "rename", from)) : disk.rename(from, to);
-  const file = new JoinFile(Object.assign(Object.create(disk) as Disk, { rename }), CONFIG, SILENT);
+  const file = new JoinFile(disk, CONFIG, SILENT);
   expect(await file.moveAside({ ...RECORD, movingTo: "outdated-1" })).toEqual(RECORD);
   expect(await disk.list("/fast/wal")).toEqual(["lost+found", "outdated-1"]);
   expect(await disk.list("/fast/wal/outdated-1")).toEqual([SEGMENT, "history.json"]);

@@ -2,7 +2,7 @@
 // outdated data aside. Both survive a crash at any step: the file is replaced atomically, and a move is
 // recorded in it before it begins.
 
-import { type Disk, DiskError, type Logger, utf8, utf8Text } from "#base";
+import { type Disk, type Logger, utf8, utf8Text } from "#base";
 import { ConfigError, dataDirOf, type EtcdConfig } from "#config";
 import type { MemberId } from "#proto";
 import { type DataDirPaths, dataDirPaths, openDataDir, parentOf } from "#storage";
@@ -141,19 +141,16 @@ export class JoinFile {
     if (names.join() === "snap" && (await disk.list(snap)).join() === "db") await disk.removeTree(member);
   }
 
-  /** A --wal-dir may be on another file system. It may even be a mount point, which cannot be renamed. */
+  /** A --wal-dir stays where it is, because it may be a mount point or a link to another disk. */
   private async moveWal(asideName: string): Promise<void> {
     const { disk } = this;
     const { wal } = this.paths;
-    try {
-      await this.move(wal, `${wal}.${asideName}`);
-    } catch (error) {
-      if (!(error instanceof DiskError) || error.code !== "EBUSY") throw error;
-      await disk.makeDirectory(`${wal}/${asideName}`, 0o700);
-      await disk.syncDirectory(wal);
-      for (const name of (await disk.list(wal)).filter((one) => WAL_FILE.test(one)))
-        await this.move(`${wal}/${name}`, `${wal}/${asideName}/${name}`);
-    }
+    // A WAL inside `member` has been moved with the other files.
+    if ((await disk.stat(wal)) === undefined) return;
+    await disk.makeDirectory(`${wal}/${asideName}`, 0o700);
+    await disk.syncDirectory(wal);
+    for (const name of (await disk.list(wal)).filter((one) => WAL_FILE.test(one)))
+      await this.move(`${wal}/${name}`, `${wal}/${asideName}/${name}`);
   }
 
   private async dataNames(): Promise<string[]> {
