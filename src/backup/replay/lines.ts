@@ -4,7 +4,7 @@
 
 import { formatTime } from "#base";
 import type { History } from "../archive/index.js";
-import type { Backup } from "../backup-files.js";
+import { type Backup, stemOf } from "../backup-files.js";
 import { type Labels, type Lineage, lineageOfArchive, lineageOfBackup, type Origin } from "../labels.js";
 import type { Inventory } from "./inventory.js";
 import type { RestorePoint } from "./types.js";
@@ -70,6 +70,8 @@ export function rivalsOf(
     if (inventory.running !== undefined) return false;
     const own = (of: Line): Line[] => lines.filter(({ clusterId }) => clusterId === of.clusterId);
     if (other.clusterId !== line.clusterId && overlap(own(line), own(other))) return true;
+    if (other.lineage !== undefined && other.endMs < line.endMs && isUnidentified(inventory.labels, line))
+      return true;
     if (!areUnrelated(inventory.labels, line, other)) return false;
     if (overlap([line], [other]) || (point !== "newest" && "revision" in point)) return true;
     // An empty cluster that came after this data, and is gone again, has no claim to a time that it lacks.
@@ -132,6 +134,16 @@ function wroteBeside(other: Line, line: Line): boolean {
   const overlapMs = other.endMs - line.startMs;
   if (other.history !== undefined && line.history !== undefined) return overlapMs > OVERLAP_MS;
   return areDistinct(other, line) && overlapMs >= NAME_RESOLUTION_MS;
+}
+
+/**
+ * Whether a label says that the cluster had no history ID. It gets one only once all its members have responded,
+ * so a majority that starts on empty disks has none, and nothing shows where its data came from.
+ */
+function isUnidentified(labels: Labels, { lineage, history, backups }: Line): boolean {
+  const newest = history?.bases.at(-1) ?? backups.at(0);
+  if (lineage !== undefined || newest === undefined) return false;
+  return labels.backups.some(({ backup, id }) => id === undefined && stemOf(backup) === stemOf(newest.name));
 }
 
 function rootOf({ histories }: Labels, { lineage }: Line): Origin | undefined {
