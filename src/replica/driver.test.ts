@@ -235,6 +235,15 @@ describe("RaftDriver", () => {
     expect(sent(MessageType.VoteResp)).toMatchObject([{ reject: false }]);
   });
 
+  test("a follower has to catch up only if an append ends before the leader's commit index", () => {
+    const { driver } = hungFollower();
+    const seen = [append(1, 0), append(2, 2), append(3, 9), append(4, 4)].map((m) => {
+      driver.receive(m);
+      return driver.catchUpIndex;
+    });
+    expect(seen).toEqual([0, 0, 9, 9]);
+  });
+
   test("empty appends add nothing to the backlog of a follower whose disk hangs", async () => {
     const { driver, log, sent } = hungFollower();
     driver.receive(append(1, 1));

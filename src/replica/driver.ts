@@ -54,6 +54,8 @@ export class RaftDriver implements AppendListener {
   readonly commitUpdates: CommitUpdates;
   /** Ticks of a leader that came a whole tick too late, so that its heartbeats were late. */
   lateTicks = 0;
+  /** The highest commit index that a leader has reported before it had sent the entries up to there. */
+  catchUpIndex = 0;
   /** Rate-limited, because any process can send bytes to a peer port. */
   private readonly rejections: LimitedLog;
   private readonly forwarded = new ForwardedProposals();
@@ -107,7 +109,11 @@ export class RaftDriver implements AppendListener {
   /** Takes a message from another member. */
   receive(message: RaftMessage): void {
     if (this.stopped) return;
-    if (message.type === MessageType.App && !this.backlog.admitsAppend(message)) return;
+    if (message.type === MessageType.App) {
+      if (message.commit > message.index + message.entries.length)
+        this.catchUpIndex = Math.max(this.catchUpIndex, message.commit);
+      if (!this.backlog.admitsAppend(message)) return;
+    }
     if (message.type === MessageType.TimeoutNow) return this.campaignIfDiskWorks(message);
     const mustWait = message.type === MessageType.Prop && !this.mayAppend;
     if (mustWait && this.forwarded.hold(message, this.environment.clock.now())) return;

@@ -344,6 +344,11 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     return clock.now() - leaderLostAt < config.electionTimeoutMs / 2;
   }
 
+  /** Whether the cluster may have committed entries long ago that this member has not applied yet. */
+  get mayBeBehind(): boolean {
+    return !this.isOnlyVoter && (!this.hasLeader || this.appliedIndex < this.driver.catchUpIndex);
+  }
+
   /** The disk is so far behind that this member no longer follows the leader (disk-backlog.ts). */
   get isOverrun(): boolean {
     return this.driver.backlog.isOverrun;

@@ -42,6 +42,31 @@ test.each([
   expect(timeline.marksAfter(0).filter(({ index, timeMs }) => timeMs !== 100 * index)).toEqual([]);
 });
 
+test("a member that catches up gives no marks, but its entries have an age", () => {
+  let [index, nowMs, isBehind] = [0, 0, false];
+  const clock = { now: () => nowMs, wallTime: () => nowMs };
+  const timeline = new Timeline(
+    () => ({ index, revision: index }),
+    clock,
+    () => isBehind,
+  );
+  for ([index, isBehind] of [
+    [1, false],
+    [2, true],
+    [3, true],
+    [3, false],
+    [3, false],
+  ] as const) {
+    nowMs += 100;
+    timeline.onTick();
+  }
+  expect(timeline.marksAfter(0).map(({ index, timeMs }) => [index, timeMs])).toEqual([
+    [1, 100],
+    [3, 400],
+  ]);
+  expect(timeline.ageAfter(1)).toBe(300);
+});
+
 const DAY_MS = 86_400_000;
 
 test.each([30, 6000])("a clock that was a day ahead for %i ticks leaves no trace in the marks", (ticks) => {

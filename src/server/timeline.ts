@@ -4,6 +4,9 @@
 //
 // A mark may be late, but should never be early: a restore or undo to a time must not include a write made
 // after it. So marks follow the latest clock that is plausible (time-of-day.ts).
+//
+// Readers also take a mark for the cluster's state at its time. That is wrong while a member catches up, so the
+// samples of such a member only measure the archive's lag, and give no marks.
 
 import type { Clock } from "#base";
 import { TimeOfDay } from "./time-of-day.js";
@@ -25,16 +28,21 @@ interface Sample {
   readonly atMs: number;
   /** The least that has to be added to `atMs` to get the time of day. */
   readonly offsetMs: number;
+  readonly isBehind: boolean;
 }
 
 export class Timeline {
   private samples: Sample[] = [];
   private readonly timeOfDay: TimeOfDay;
 
-  /** @param applied returns undefined while a snapshot is installed, when index and revision may disagree */
+  /**
+   * @param applied returns undefined while a snapshot is installed, when index and revision may disagree
+   * @param mayBeBehind whether the applied state may be much older than the cluster's
+   */
   constructor(
     private readonly applied: () => Omit<Mark, "timeMs"> | undefined,
     private readonly clock: Pick<Clock, "now" | "wallTime">,
+    private readonly mayBeBehind: () => boolean = () => false,
   ) {
     this.timeOfDay = new TimeOfDay(clock);
   }
@@ -50,9 +58,10 @@ export class Timeline {
     const applied = this.applied();
     if (applied === undefined) return undefined;
     const { index, revision } = applied;
-    if (index !== this.samples.at(-1)?.index) {
+    const [last, isBehind] = [this.samples.at(-1), this.mayBeBehind()];
+    if (index !== last?.index || (last.isBehind && !isBehind)) {
       if (this.samples.length >= MARKS_MAX) this.thin();
-      this.samples.push({ index, revision, atMs, offsetMs: establishedMs });
+      this.samples.push({ index, revision, atMs, offsetMs: establishedMs, isBehind });
     }
     return { index, revision, timeMs: Math.ceil(atMs + latestMs) };
   }
@@ -77,7 +86,7 @@ export class Timeline {
   marksAfter(index: number): Mark[] {
     const { latestMs } = this.timeOfDay.offsets();
     return this.samples
-      .filter((sample) => sample.index > index)
+      .filter((sample) => sample.index > index && !sample.isBehind)
       .map(({ index, revision, atMs, offsetMs }) => {
         // If the clock has been stepped forward since, it was probably behind when the sample was taken.
         return { index, revision, timeMs: Math.ceil(atMs + Math.max(offsetMs, latestMs)) };

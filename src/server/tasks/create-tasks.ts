@@ -89,7 +89,7 @@ export function createBackgroundTasks(
     replica.statistics.isInstalling
       ? undefined
       : { index: replica.appliedIndex, revision: store.currentRevision };
-  const timeline = new Timeline(applied, environment.clock);
+  const timeline = new Timeline(applied, environment.clock, () => replica.mayBeBehind);
   const all = together([
     timeline,
     votingRight,
