@@ -7,7 +7,7 @@ import type { StoreOperation } from "../store/memory-store.js";
 import { FINISH_MS } from "./archiver.js";
 import { GAP_WAIT_MS, HISTORY_ID_WAIT_MS, IDLE_WAIT_MS, UNTIDY_SEGMENTS } from "./schedule.js";
 import { decodeSegment } from "./segment.js";
-import { FakeCluster, type FakeMember } from "./testkit.js";
+import { FakeCluster, type FakeMember, STEP_MS } from "./testkit.js";
 
 const PROMISED_MS = 10_000;
 
@@ -256,6 +256,18 @@ test("a cluster without a history ID begins its archive after a wait, and contin
   await cluster.run(2 * PROMISED_MS, () => cluster.commit());
   await expectComplete(cluster);
   expect(cluster.members[0].archiver.followed).toEqual(["archive-c/000001-new-00000000"]);
+});
+
+test("members without a history ID begin only one directory", async () => {
+  const cluster = new FakeCluster(3);
+  cluster.history = null;
+  for (const { store } of cluster.members) {
+    const slowly = (): Promise<undefined> =>
+      new Promise((resolve) => cluster.clock.setTimer(STEP_MS, () => resolve(undefined)));
+    store.faultOf = (operation) => (operation === "write" ? slowly() : undefined);
+  }
+  await cluster.run(2 * HISTORY_ID_WAIT_MS);
+  expect(cluster.members.map(({ begun }) => begun)).toEqual([1, 0, 0]);
 });
 
 test.each([0, 1])(

@@ -379,9 +379,11 @@ export class Archiver {
       log.proposeNothing();
       return false;
     }
-    if (!mayBegin(log.place(), isGap, clock.now() - this.blockedSinceMs)) return false;
     const id = log.history()?.id;
-    if (id === undefined && clock.now() - this.startedAtMs < HISTORY_ID_WAIT_MS) return false;
+    // Without an ID each member would choose another name, so they take their turns after the wait for one.
+    const earliestMs = this.startedAtMs + (id === undefined ? HISTORY_ID_WAIT_MS : 0);
+    const blockedMs = clock.now() - Math.max(this.blockedSinceMs, earliestMs);
+    if (blockedMs < 0 || !mayBegin(log.place(), isGap, blockedMs)) return false;
     // The name of a deleted directory is not used again, because a backup in progress would become its base.
     const numberOf = (path = ""): number => parseHistoryId(lastPart(path))?.number ?? 0;
     const number = Math.max(numberOf(newest), numberOf(this.directory)) + 1;

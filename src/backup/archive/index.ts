@@ -3,5 +3,5 @@
 
 export { catalogOf, chainFrom, type History, type Interval, type Point } from "./catalog.js";
 export { loadCatalog } from "./listing.js";
-export { type Base, clusterOfArchive, parseBase, type SegmentFile } from "./names.js";
+export { type Base, clusterOfArchive, isEmptySegment, parseBase, type SegmentFile } from "./names.js";
 export { ArchiveError, checkContinues, decodeSegment, type Segment } from "./segment.js";

@@ -11,7 +11,9 @@ const ARCHIVE = /^archive-([0-9a-f]+)$/;
 const HISTORY = /^(\d{6,})-(new|gap)-[0-9a-f]{8}$/;
 const GROUP = /^\d{8,}$/;
 const BASE = /^base-(\d+)-(\d+)-(\d+)-(etcd-.+)\.ref(?:\.[a-z0-9]+)*$/;
-const SEGMENT = /^(\d+)-(\d+)-(\d+)-(\d+)-(\d+)-([0-9a-f]{16})-([0-9a-f]+)\.seg(?:\.[a-z]+)*$/;
+// A segment that another program has compressed must not look absent. Checksums, such as NAME.seg.md5, are no segments.
+const SEGMENT =
+  /^(\d+)-(\d+)-(\d+)-(\d+)-(\d+)-([0-9a-f]{16})-([0-9a-f]+)\.seg(?:\.(?:[a-z]+|bz2|lz4|7z|Z))*$/;
 
 /** Why a history began: with a new or restored cluster, or because no log had the next entry any more. */
 export type HistoryCause = "new" | "gap";

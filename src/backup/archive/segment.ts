@@ -106,7 +106,13 @@ export function checkContinues(segment: Segment, before: SegmentFile): void {
 function checkedEnd(content: Uint8Array, path: string): number {
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
   const start = bytes.toString("latin1", 0, MAGIC.length);
-  if (!MAGIC.startsWith(start)) throw new ArchiveError(path, "is not a segment of an archive");
+  if (!MAGIC.startsWith(start)) {
+    const isConverted = !/\.seg(?:\.gz)?(?:\.age)?$/.test(path);
+    const problem = isConverted
+      ? "is in an unknown format: convert it back"
+      : "is not a segment of an archive";
+    throw new ArchiveError(path, problem);
+  }
   if (bytes.length < HEADER_BYTES) throw new ArchiveError(path, `is truncated to ${bytes.length} bytes`);
   if (bytes.toString("latin1", MAGIC.length, 8) !== VERSION)
     throw new ArchiveError(path, "has an unknown format version: it is corrupt, or from a newer release");

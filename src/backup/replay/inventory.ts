@@ -130,11 +130,12 @@ export function missingAfter({ segments }: History, index: number): string {
 }
 
 /** Says why a history has no span. */
-export function missingBase({ lostBases }: Inventory, { id }: History): string {
+export function missingBase({ converted, lostBases }: Inventory, { id }: History): string {
   const lost = lostBases.findLast(({ path }) => path.includes(`/${id}/`));
-  return lost === undefined
-    ? `history ${id} has no full backup yet`
-    : `the full backup ${lost.name}, which history ${id} needs, is missing`;
+  if (lost === undefined) return `history ${id} has no full backup yet`;
+  const copy = converted.find(({ name }) => stemOf(name) === stemOf(lost.name));
+  const problem = copy === undefined ? "is missing" : "is in an unknown format: convert it back";
+  return `the full backup ${(copy ?? lost).name}, which history ${id} needs, ${problem}`;
 }
 
 export function pointText({ revision, timeMs }: Pick<Point, "revision" | "timeMs">): string {

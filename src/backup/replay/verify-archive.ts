@@ -1,7 +1,7 @@
 // The checks of `etcdutl snapshot verify` on an archive: that no file is missing, and that the entries after
 // each full backup lead to the next one.
 
-import { type Base, chainFrom, type History } from "../archive/index.js";
+import { type Base, chainFrom, type History, isEmptySegment } from "../archive/index.js";
 import { type Inventory, missingAfter, missingBase } from "./inventory.js";
 import type { Route } from "./route.js";
 
@@ -20,7 +20,8 @@ export function routeAfter(history: History, base: Base): Route {
 /** Returns one message for each file or run of files that a listing lacks. */
 export function missingFiles(inventory: Inventory): string[] {
   return inventory.histories.flatMap((history) => {
-    if (history.spans.length === 0) return missingBase(inventory, history);
+    if (history.spans.length === 0)
+      return isSuperseded(history, inventory) ? [] : missingBase(inventory, history);
     // Retention deletes the oldest full backup first, and then the file that refers to it.
     const lost = inventory.lostBases.filter(
       ({ path, index }) => path.includes(`/${history.id}/`) && index > history.spans[0].from.index,
@@ -30,4 +31,14 @@ export function missingFiles(inventory: Inventory): string[] {
       ...history.gaps.map(({ from }) => missingAfter(history, from.index)),
     ];
   });
+}
+
+/** Two members can each begin a directory at the same time. They then both continue one of the two. */
+function isSuperseded({ id, clusterId, segments }: History, { histories, lostBases }: Inventory): boolean {
+  const tip = segments.at(-1);
+  if (tip === undefined || !segments.every(isEmptySegment)) return false;
+  if (lostBases.some(({ path }) => path.includes(`/${id}/`))) return false;
+  return histories.some(
+    (other) => other.clusterId === clusterId && other.spans.some(({ to }) => to.timeMs > tip.timeMs),
+  );
 }

@@ -217,6 +217,23 @@ describe("at a location with several clusters", () => {
   );
 
   test.each([true, false])(
+    "a later cluster that has not got its ID yet is not taken for the earlier one (archive: %s)",
+    async (isArchived) => {
+      const real = await begin(newPath(), later(0, A));
+      real.label(A, "bootstrap");
+      const empty = await Recording.open(real.location, 1, later(1, B));
+      put(empty);
+      empty.mark();
+      await (isArchived ? empty.begin() : empty.backUp(false));
+      empty.labelWithoutId();
+      expect((await restore(real.location)).stderr).toMatch(/ambiguous.* or --history 000001-new-aaaaaaaa /);
+      expect((await restore(real.location, "--history", A)).stdout).toContain("Restored revision 3,");
+      empty.label(B, "restore", A);
+      expect((await restore(real.location)).stdout).toContain(empty.backups[0]);
+    },
+  );
+
+  test.each([true, false])(
     "a restore records the history that only the labels know as its parent (archive: %s)",
     async (isArchived) => {
       const recording = await Recording.open(newPath(), 1, later(0, B));
@@ -331,6 +348,39 @@ test("a backup in an unknown format is neither passed over nor taken as verified
   expect((await runOurUtl("snapshot", "verify", location)).stderr).toContain(".zst is in an unknown format");
   convert(backups[0]);
   expect((await restore(location)).stderr).toContain("is in an unknown format");
+});
+
+test.each(["bz2", "lz4", "zst"])("a segment that was converted to .%s is not passed over", async (suffix) => {
+  const { location, segments } = await begin(newPath());
+  const path = join(location, segments.at(-1)!);
+  writeFileSync(`${path}.md5`, "a checksum");
+  expect((await runOurUtl("snapshot", "verify", location)).code).toBe(0);
+  rmSync(path);
+  writeFileSync(`${path}.${suffix}`, "compressed");
+  for (const outcome of [await restore(location), await runOurUtl("snapshot", "verify", location)])
+    expect(outcome).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`.${suffix} is in an unknown format`),
+    });
+});
+
+test("the only base of an archive is not called missing if it was converted", async () => {
+  const { location, backups } = await begin(newPath());
+  renameSync(join(location, backups[0]), join(location, `${backups[0]}.zst`));
+  expect((await restore(location)).stderr).toMatch(/\.zst, which history .* is in an unknown format/);
+});
+
+test("a directory that was begun and left without a write or a base passes verification", async () => {
+  const { location } = await begin(newPath());
+  const left = await Recording.open(newPath(), 1, { history: "000001-new-0000beef" });
+  await left.begin();
+  await left.archive(false);
+  cpSync(join(left.location, left.segments[0]), join(location, left.segments[0]));
+  expect((await runOurUtl("snapshot", "verify", location)).code).toBe(0);
+  put(left);
+  await flush(left);
+  cpSync(join(left.location, left.segments[1]), join(location, left.segments[1]));
+  expect((await runOurUtl("snapshot", "verify", location)).stderr).toContain("has no full backup yet");
 });
 
 test("an empty cluster does not hide the revisions of earlier backups without a history ID", async () => {
