@@ -118,6 +118,8 @@ spread: required
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+# An anti-affinity must select the label app.kubernetes.io/name or a label of selectorLabels. The pods of the Jobs also
+# have the instance label and the podLabels, and would need a node of their own.
 affinity: {}
 podLabels: {}
 podAnnotations: {}
@@ -137,7 +139,7 @@ podSecurityContext:
 
 # Replaces the name of the objects, which is RELEASE-etcd, or RELEASE if that contains "etcd".
 fullnameOverride: ""
-# Replaces the labels that select the members' pods. Two copies of this chart in one release need different ones.
+# Replaces the labels that select the members' pods. Two clusters in one namespace need different ones.
 # They cannot change after the install.
 selectorLabels: {}
 clusterDomain: cluster.local

@@ -158,6 +158,22 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect(resourcesOf("StatefulSet/db-etcd")).not.toEqual(expected);
   });
 
+  test("an anti-affinity of the members does not match the Jobs, which the NetworkPolicy still admits", async () => {
+    const objects = await render(
+      "auth.rootPassword.secretName=p,affinity.podAntiAffinity.x=y,networkPolicy.clientsFrom[0].a=b",
+    );
+    const NAME = "app.kubernetes.io/name";
+    const nameOf = (object: string): string => objects[object].spec.template.metadata.labels[NAME];
+    const { podSelector } = objects["NetworkPolicy/db-etcd"].spec.ingress[0].from.at(-1);
+    for (const job of ["Job/db-etcd-auth", "Job/db-etcd-check"]) {
+      expect(nameOf(job)).not.toBe(nameOf("StatefulSet/db-etcd"));
+      expect(podSelector.matchExpressions[0]).toMatchObject({
+        key: NAME,
+        values: expect.arrayContaining([nameOf(job)]),
+      });
+    }
+  });
+
   test("the values of version 0.1.0, as --reuse-values passes them, give the same objects", async () => {
     const added =
       "survivor updateStrategy rolloutCheck service networkPolicy affinity podLabels serviceAccount " +

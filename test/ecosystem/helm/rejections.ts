@@ -46,6 +46,9 @@ async function changedNames(cluster: Cluster): Promise<void> {
   );
   await release.rejects(`${UPGRADE} --set storage.size=2Gi`, /Set storage.size=1536Mi/);
   await release.rejects(`${UPGRADE} --set storage.className=fast`, /cannot change its StorageClass/);
+  const second = `${install.replace("install etcd", "install second")},selectorLabels.app\\\\.kubernetes\\\\.io/`;
+  await release.rejects(`${second}instance=etcd`, /would be behind the same Service/);
+  await release.run(`${second}instance=second --dry-run=server`);
 
   // After a failed upgrade, client-side apply compares with the revision before it.
   const clientSide = `${UPGRADE} --server-side=false`;

@@ -21,6 +21,7 @@ const SCENARIOS = [
   "lifecycle",
   "retirement",
   "recovery",
+  "password",
   "adoption",
   "released",
 ];

@@ -159,6 +159,25 @@ export async function recovery(cluster: Cluster): Promise<void> {
   await release.uninstall();
 }
 
+/** A cluster that certificates protect gets a password instead, in one upgrade. */
+export async function password(cluster: Cluster): Promise<void> {
+  const release = new Release(cluster, "password", "etcd");
+  await release.createNamespace();
+  await release.run(`helm install etcd contrib/helm/etcd --set image=${IMAGE},replicas=1 --wait`);
+  await release.run("kubectl create secret generic etcd-password --from-literal=password=sesame");
+  // Helm times out while it waits for the pod, so it runs no hook after the upgrade.
+  cluster.brokenPods.add("password/etcd-0");
+  const values = "tls.client.source=none,auth.rootPassword.secretName=etcd-password";
+  await release.rejects(`${UPGRADE} --set ${values} --wait --timeout 30s`, /StatefulSet.* not ready/);
+  cluster.brokenPods.delete("password/etcd-0");
+  await release.run("kubectl delete pod etcd-0");
+  await release.untilReady("etcd-0");
+  const get = `etcdctl --endpoints ${release.hostOf("etcd-0")}:2379 --command-timeout 30s get k`;
+  await release.rejects(get, /user name is empty/);
+  await release.run(`${get} --user root:sesame; helm uninstall etcd`);
+  console.log("ok        the password is set before a member stops requiring certificates");
+}
+
 /** A release that is laid out like one of Bitnami's chart, and runs the Go etcd, is upgraded to our chart. */
 export async function adoption(cluster: Cluster): Promise<void> {
   const release = new Release(cluster, "adoption", "store-etcd");

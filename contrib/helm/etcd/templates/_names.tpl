@@ -26,9 +26,17 @@ app.kubernetes.io/component: etcd
 {{- end -}}
 {{- end -}}
 
-{{/* The labels that the pods of all Jobs have. Other selectorLabels may consist of the name and the instance alone. */}}
+{{/* Takes a selector and a pod's labels, and prints something if they match. */}}
+{{- define "etcd-ts.selects" -}}
+{{- if and (first .) (deepEqual (merge (deepCopy (first .)) (last .)) (last .)) }}true{{ end -}}
+{{- end -}}
+
+{{/*
+The labels that the pods of all Jobs have. Other selectorLabels, or an anti-affinity, may consist of the name and the
+instance alone. A Job that such an anti-affinity matches would take a member's node, or find none.
+*/}}
 {{- define "etcd-ts.jobLabels" -}}
-app.kubernetes.io/name: {{ empty .Values.selectorLabels | ternary "etcd" "etcd-job" }}
+app.kubernetes.io/name: {{ or .Values.selectorLabels (.Values.affinity).podAntiAffinity | empty | ternary "etcd" "etcd-job" }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 

@@ -15,7 +15,8 @@ Helm does not run that hook if it times out while it waits for the members. They
 So until one is ready, a Job that is no hook waits for them. A Job cannot change, so its name follows its spec.
 */}}
 {{- $needsCertificate := and (ne .Values.tls.client.source "none") .Values.tls.client.requireCertificate }}
-{{- $ready := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "status" "readyReplicas" 0 }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $ready := dig "status" "readyReplicas" 0 $running }}
 {{- if not (or $needsCertificate $ready) }}
 {{- $spec := include "etcd-ts.authJob" (list . "480h") }}
 ---
@@ -25,5 +26,27 @@ metadata:
   name: {{ $name }}-auth-{{ sha256sum $spec | trunc 5 }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
 spec: {{- $spec | nindent 2 }}
+{{- end }}
+
+{{- /*
+If an upgrade stops requiring certificates, the first restarted member would serve the data to anyone. So the password
+is set before that, with the certificate that the running members have.
+*/}}
+{{- $pod := dig "spec" "template" "spec" dict $running }}
+{{- range $pod.volumes }}
+{{- if and (eq .name "server") (not $needsCertificate) (has "--client-cert-auth" ((first $pod.containers).args | default list)) }}
+{{- $values := deepCopy $.Values }}
+{{- $_ := set $values.tls "client" (dict "source" "secret" "secretName" .secret.secretName "requireCertificate" true) }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-auth-first
+  labels: {{- include "etcd-ts.labels" $ | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec: {{- include "etcd-ts.authJob" (list (dict "Values" $values "Release" $.Release) "2m") | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end }}

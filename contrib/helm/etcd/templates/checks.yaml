@@ -55,7 +55,7 @@
 {{- /* All charts of a release share the map .Release, so each copy of this one finds there what the others select. */}}
 {{- $selector := include "etcd-ts.selector" . | fromYaml }}
 {{- range .Release.etcdClusters }}
-  {{- $isOverlapping := or (deepEqual (merge (deepCopy .selector) $selector) $selector) (deepEqual (merge (deepCopy $selector) .selector) .selector) }}
+  {{- $isOverlapping := or (include "etcd-ts.selects" (list .selector $selector)) (include "etcd-ts.selects" (list $selector .selector)) }}
   {{- if or (eq .name $name) $isOverlapping }}
     {{- fail (printf "%s and %s would share their Services. Give each copy of the etcd chart its own fullnameOverride and selectorLabels, such as {etcd-cluster: NAME}" .chart $.Chart.Name) }}
   {{- end }}
@@ -77,13 +77,15 @@
   {{- end }}
   {{- include "etcd-ts.checkQuorum" $running }}
 {{- else }}
-  {{- if .Release.IsUpgrade }}
-    {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
-      {{- /* In a parent chart, the release's other StatefulSets are no sign of a new name. */}}
-      {{- $isOfRelease := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}
-      {{- if or (deepEqual .spec.selector.matchLabels $selector) (and $.Chart.IsRoot $isOfRelease) }}
-        {{- fail (printf "the StatefulSet %s would be replaced by %s, which has empty volumes. Set fullnameOverride=%s" .metadata.name $name .metadata.name) }}
+  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+    {{- $other := .spec.selector.matchLabels | default dict }}
+    {{- if ne (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}
+      {{- if or (include "etcd-ts.selects" (list $selector .spec.template.metadata.labels)) (include "etcd-ts.selects" (list $other $selector)) }}
+        {{- fail (printf "the pods of %s and of the StatefulSet %s would be behind the same Service. Give this release its own selectorLabels, or none" $name .metadata.name) }}
       {{- end }}
+    {{- else if and $.Release.IsUpgrade (or $.Chart.IsRoot (deepEqual $other $selector)) }}
+      {{- /* In a parent chart, the release's other StatefulSets are no sign of a new name. */}}
+      {{- fail (printf "the StatefulSet %s would be replaced by %s, which has empty volumes. Set fullnameOverride=%s" .metadata.name $name .metadata.name) }}
     {{- end }}
   {{- end }}
 {{- end }}

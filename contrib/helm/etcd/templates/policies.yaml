@@ -12,8 +12,10 @@ spec:
 {{- $policy := .Values.networkPolicy | default dict }}
 {{- if ne (toString $policy.enabled) "false" }}
 {{- $members := dict "podSelector" (dict "matchLabels" (include "etcd-ts.selector" . | fromYaml)) }}
-{{- $jobs := dict "podSelector" (dict "matchLabels" (include "etcd-ts.jobLabels" . | fromYaml)) }}
-{{- $_ := set $jobs.podSelector "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "auth" "check"))) }}
+{{- /* The Jobs that run before an upgrade or a rollback have the labels of another revision. */}}
+{{- $names := dict "key" "app.kubernetes.io/name" "operator" "In" "values" (list "etcd" "etcd-job") }}
+{{- $components := dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "auth" "check") }}
+{{- $jobs := dict "podSelector" (dict "matchLabels" (dict "app.kubernetes.io/instance" .Release.Name) "matchExpressions" (list $names $components)) }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
