@@ -2,17 +2,16 @@
 // a member with a flaky disk or link more and more rarely. Every member sees the changes of leader for itself,
 // so the memory needs no messages, covers Go members, and survives a restart of the flaky member.
 
+import { backoffMs } from "#base";
 import { type MemberId, NO_MEMBER } from "#proto";
 
-const FIRST_BACKOFF_MS = 10_000;
-const BACKOFF_FACTOR = 4;
-const BACKOFF_MS_MAX = 3_600_000;
+const WAITING = { firstMs: 10_000, maxMs: 3_600_000, growth: 4 };
 /** A member starts afresh when its last setback is this old. */
-const FORGET_MS = 2 * BACKOFF_MS_MAX;
+const FORGET_MS = 2 * WAITING.maxMs;
 
 export class Backoff {
   private leader = NO_MEMBER;
-  private readonly setbacks = new Map<MemberId, { readonly atMs: number; readonly backoffMs: number }>();
+  private readonly setbacks = new Map<MemberId, { readonly atMs: number; readonly retries: number }>();
 
   /** To be called when this member learns of a leader. */
   onLeader(leader: MemberId, nowMs: number): void {
@@ -23,14 +22,14 @@ export class Backoff {
 
   onSetback(id: MemberId, nowMs: number): void {
     for (const [other, { atMs }] of this.setbacks) if (nowMs - atMs >= FORGET_MS) this.setbacks.delete(other);
-    const lastMs = this.setbacks.get(id)?.backoffMs;
-    const backoffMs = lastMs === undefined ? FIRST_BACKOFF_MS : lastMs * BACKOFF_FACTOR;
-    this.setbacks.set(id, { atMs: nowMs, backoffMs: Math.min(backoffMs, BACKOFF_MS_MAX) });
+    const last = this.setbacks.get(id);
+    this.setbacks.set(id, { atMs: nowMs, retries: last === undefined ? 0 : last.retries + 1 });
   }
 
   /** Returns for how much longer the member should not be offered leadership; 0 if it may be. */
   remainingMs(id: MemberId, nowMs: number): number {
     const setback = this.setbacks.get(id);
-    return setback === undefined ? 0 : Math.max(0, setback.atMs + setback.backoffMs - nowMs);
+    if (setback === undefined) return 0;
+    return Math.max(0, setback.atMs + backoffMs(WAITING, setback.retries) - nowMs);
   }
 }
