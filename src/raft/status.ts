@@ -34,7 +34,7 @@ export interface MemberStatus {
   readonly isLearner: boolean;
   readonly recentActive: boolean;
   /** How many ticks ago the leader last heard from the member. */
-  readonly silentTicks: number;
+  readonly silentTicks?: number;
   readonly paused: boolean;
   readonly pendingSnapshot: number;
   readonly inflight: number;

@@ -98,7 +98,7 @@ export class RevokeLeases implements BackgroundTask {
     if (nowMs >= fromMs + ms) return false;
     const { heartbeatIntervalMs } = this.environment.config;
     const { members } = this.replica.node.status();
-    return members.some(({ silentTicks }) => silentTicks > 1 && silentTicks * heartbeatIntervalMs <= ms);
+    return members.some(({ silentTicks = 0 }) => silentTicks > 1 && silentTicks * heartbeatIntervalMs <= ms);
   }
 
   private callBack(isOver: (id: LeaseId) => boolean): void {
