@@ -9,7 +9,7 @@ import { expect } from "vitest";
 import { Client, fetchPage } from "#client";
 import { eventually, Program } from "../../ecosystem/applications/support.js";
 import { have } from "../../support/index.js";
-import { type FaultCluster, USER } from "./fault-cluster.js";
+import { type DiagnosedCluster, USER } from "./diagnosed-cluster.js";
 import { type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
 
 /** A member needs half of them, and leaves the others to its clients. */
@@ -22,7 +22,7 @@ let vacate = async (): Promise<void> => {};
  * Opens connections that stay open, and more whenever the member closes those that only its start needed,
  * which takes it up to 5 s.
  */
-function occupy(cluster: FaultCluster, place: number): void {
+function occupy(cluster: DiagnosedCluster, place: number): void {
   const files = `/proc/${cluster.pidOf(place)}/fd`;
   const connections: ClientHttp2Session[] = [];
   let isOver = false;
@@ -45,7 +45,7 @@ function occupy(cluster: FaultCluster, place: number): void {
   };
 }
 
-async function removeLast(cluster: FaultCluster): Promise<void> {
+async function removeLast(cluster: DiagnosedCluster): Promise<void> {
   await type(cluster, `etcdctl member remove ${(await cluster.idOf(3)).toString(16)}`);
   await cluster.removePlace();
 }
@@ -60,7 +60,7 @@ const DISK_BYTES = 200 << 20;
 const FILLING_BYTES = 130 << 20;
 
 /** Writes until member m2 has no space for its next WAL segment. */
-async function fill(cluster: FaultCluster): Promise<void> {
+async function fill(cluster: DiagnosedCluster): Promise<void> {
   const client = cluster.client();
   const tls = { ca: cluster.authority.cert };
   const options = { endpoint: cluster.endpoints[0] };
@@ -86,14 +86,14 @@ const LEAKED = 10_000;
 let leaking: Client | undefined;
 
 /** Creates watchers on one stream, and never cancels them. */
-function leakWatchers(cluster: FaultCluster): void {
+function leakWatchers(cluster: DiagnosedCluster): void {
   leaking = new Client({ endpoints: [cluster.endpoints[0]], tls: { ca: cluster.authority.cert }, ...USER });
   for (let i = 0; i < LEAKED; i++) leaking.watch.create("idle");
 }
 
 /** Runs `work` for the lease ids from 1 to LEAKED, a thousand at a time. */
 async function forLeases(
-  cluster: FaultCluster,
+  cluster: DiagnosedCluster,
   work: (client: Client, id: bigint) => Promise<unknown>,
 ): Promise<void> {
   const client = cluster.client();
@@ -107,7 +107,7 @@ const SYNC_US = 200_000;
 let slowDisk: Program | undefined;
 
 /** So much that the last syncs are new ones. */
-async function write(cluster: FaultCluster): Promise<void> {
+async function write(cluster: DiagnosedCluster): Promise<void> {
   const client = cluster.client();
   for (let i = 0; i < 20; i++) await client.kv.put("k", "v");
   client.close();

@@ -47,7 +47,7 @@ export interface FaultClusterOptions {
   /** What all members run. The default is etcd-ts. */
   readonly target?: TargetName;
   /** Works on the members' disks before they start. */
-  readonly prepare?: (cluster: FaultCluster) => void;
+  readonly prepare?: (cluster: DiagnosedCluster) => void;
 }
 
 export interface RunOptions {
@@ -59,7 +59,7 @@ export interface RunOptions {
   readonly bin?: string;
 }
 
-export class FaultCluster {
+export class DiagnosedCluster {
   readonly folder = mkdtempSync(join(tmpdir(), "etcd-fault-"));
   readonly network = new ClusterNetwork((port) => this.dialer(port));
   private readonly members: Member[] = [];
@@ -72,8 +72,8 @@ export class FaultCluster {
     private readonly options: FaultClusterOptions,
   ) {}
 
-  static async start(options: FaultClusterOptions): Promise<FaultCluster> {
-    const cluster = new FaultCluster(await Authority.create("faults", 400), options);
+  static async start(options: FaultClusterOptions): Promise<DiagnosedCluster> {
+    const cluster = new DiagnosedCluster(await Authority.create("faults", 400), options);
     try {
       await cluster.begin(options);
       return cluster;

@@ -8,7 +8,7 @@ import { eventually, Program } from "../../ecosystem/applications/support.js";
 import { CHROMIUM, freePort } from "../../support/index.js";
 import { runOurs } from "../cli/in-process.js";
 import { serveConsole } from "../console/served.js";
-import { type FaultCluster, USER } from "./fault-cluster.js";
+import { type DiagnosedCluster, USER } from "./diagnosed-cluster.js";
 
 /** What is told of a fault: the name of its alert, and the command; "" without one. */
 export type Told = `${string}: ${string}`;
@@ -24,7 +24,7 @@ function toldOf(alert: string, command = ""): Told {
 }
 
 /** The variables of an operator who looks after the cluster. */
-export function environmentOf(cluster: FaultCluster): Record<string, string> {
+export function environmentOf(cluster: DiagnosedCluster): Record<string, string> {
   return {
     ETCDCTL_ENDPOINTS: cluster.endpoints.join(),
     ETCDCTL_CACERT: cluster.file("ca.pem"),
@@ -32,7 +32,7 @@ export function environmentOf(cluster: FaultCluster): Record<string, string> {
   };
 }
 
-export async function askDoctor(cluster: FaultCluster, ...flags: readonly string[]): Promise<Told[]> {
+export async function askDoctor(cluster: DiagnosedCluster, ...flags: readonly string[]): Promise<Told[]> {
   const args = ["doctor", "-w", "json", ...flags];
   const { stdout, stderr } = await runOurs({ args, env: environmentOf(cluster) });
   if (stdout === "") throw new Error(stderr);
@@ -46,7 +46,7 @@ export async function askDoctor(cluster: FaultCluster, ...flags: readonly string
 export class ConsolePage {
   private constructor(private readonly page: Page) {}
 
-  static async open(cluster: FaultCluster): Promise<ConsolePage> {
+  static async open(cluster: DiagnosedCluster): Promise<ConsolePage> {
     const browser: Browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
     cluster.onEnd(() => browser.close());
     const files = [`--endpoints=${cluster.endpoints.join()}`, `--cacert=${cluster.file("ca.pem")}`];
@@ -95,10 +95,10 @@ interface Alert {
 export class Alerts {
   private constructor(
     private readonly url: string,
-    private readonly cluster: FaultCluster,
+    private readonly cluster: DiagnosedCluster,
   ) {}
 
-  static async start(cluster: FaultCluster): Promise<Alerts> {
+  static async start(cluster: DiagnosedCluster): Promise<Alerts> {
     // What is slow lately is slow for some seconds here.
     const rules = readFileSync(RULES, "utf8").replaceAll("[5m]", "[20s]");
     writeFileSync(cluster.file("alerts.yml"), rules);

@@ -8,16 +8,16 @@ import type { CauseName } from "#diagnosis";
 import { eventually } from "../../ecosystem/applications/support.js";
 import { have, type NeedName } from "../../support/index.js";
 import { runOurs } from "../cli/in-process.js";
-import { FaultCluster, type FaultClusterOptions } from "./fault-cluster.js";
+import { DiagnosedCluster, type FaultClusterOptions } from "./diagnosed-cluster.js";
 import { Alerts, askDoctor, ConsolePage, environmentOf, type Told } from "./observers.js";
 
 export interface Fault {
   readonly how: string;
   readonly cause: CauseName;
   readonly needs?: NeedName;
-  readonly plant: (cluster: FaultCluster) => unknown;
+  readonly plant: (cluster: DiagnosedCluster) => unknown;
   /** Does what the finding says. @param command that it has printed */
-  readonly mend: (cluster: FaultCluster, command: string) => unknown;
+  readonly mend: (cluster: DiagnosedCluster, command: string) => unknown;
 }
 
 const TIMEOUT_MS = 120_000;
@@ -36,7 +36,7 @@ interface Options extends FaultClusterOptions {
 }
 
 export function plantInTurn(faults: readonly Fault[], options: Options = {}): void {
-  let cluster: FaultCluster;
+  let cluster: DiagnosedCluster;
   let page: ConsolePage | undefined;
   let alerts: Alerts | undefined;
   let present: readonly Fault[] = [];
@@ -78,7 +78,7 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
     if (isClean) return;
     await cluster?.destroy();
     present = [];
-    cluster = await FaultCluster.start(options);
+    cluster = await DiagnosedCluster.start(options);
     [alerts, page] = await Promise.all([
       have("prometheus") ? Alerts.start(cluster) : undefined,
       have("chromium") ? ConsolePage.open(cluster) : undefined,
@@ -140,7 +140,7 @@ export function plantInTurn(faults: readonly Fault[], options: Options = {}): vo
 const commandOf = (told: Told): string => told.replace(/^\w+: /, "");
 
 /** Runs the `member remove` that a remedy mentions. It is never the command that a finding offers to copy. */
-export async function removeAsAdvised(cluster: FaultCluster): Promise<void> {
+export async function removeAsAdvised(cluster: DiagnosedCluster): Promise<void> {
   const { stdout } = await runOurs({ args: ["doctor", "--patience=0s"], env: environmentOf(cluster) });
   const removal = /remedy: .*(etcdctl member remove \w+)/.exec(stdout);
   if (removal === null) throw new Error(`no remedy removes a member: ${stdout}`);
@@ -148,7 +148,7 @@ export async function removeAsAdvised(cluster: FaultCluster): Promise<void> {
 }
 
 /** Types a command as it is printed. */
-export async function type(cluster: FaultCluster, line: string): Promise<void> {
+export async function type(cluster: DiagnosedCluster, line: string): Promise<void> {
   for (const command of line.split("; ")) {
     const args = command.split(" ").slice(1);
     const { ETCDCTL_ENDPOINTS, ...env } = environmentOf(cluster);

@@ -11,7 +11,7 @@ import { eventually } from "../../ecosystem/applications/support.js";
 import { have } from "../../support/index.js";
 import { runOurs } from "../cli/in-process.js";
 import { Authority } from "../client/certificates.js";
-import { FaultCluster } from "./fault-cluster.js";
+import { DiagnosedCluster } from "./diagnosed-cluster.js";
 import { environmentOf } from "./observers.js";
 import { IS_LOAD } from "./plant-in-turn.js";
 
@@ -25,7 +25,7 @@ const FREEZE =
 const DISK_SIZE = "400M";
 
 /** The findings as "alert member", without those that a busy machine causes. */
-async function found(cluster: FaultCluster, env: Record<string, string> = {}): Promise<string[]> {
+async function found(cluster: DiagnosedCluster, env: Record<string, string> = {}): Promise<string[]> {
   const args = ["doctor", "-w", "json", ...IMPATIENT];
   const { stdout, stderr } = await runOurs({ args, env: { ...environmentOf(cluster), ...env } });
   expect(stderr).toBe("");
@@ -36,7 +36,7 @@ async function found(cluster: FaultCluster, env: Record<string, string> = {}): P
 }
 
 /** Puts the data of member m2 on a file system of its own, which can be frozen. */
-function mountDisk(cluster: FaultCluster): void {
+function mountDisk(cluster: DiagnosedCluster): void {
   if (!have("freeze")) return;
   const image = cluster.file("disk.img");
   execFileSync("mkfs.ext4", ["-q", image, DISK_SIZE], { stdio: "ignore" });
@@ -45,7 +45,7 @@ function mountDisk(cluster: FaultCluster): void {
 }
 
 /** Runs `check` while the disk of member m2 is frozen under a write. */
-async function withHungDisk(cluster: FaultCluster, check: () => Promise<void>): Promise<void> {
+async function withHungDisk(cluster: DiagnosedCluster, check: () => Promise<void>): Promise<void> {
   const client = cluster.client();
   const shell = spawn("sh", ["-c", FREEZE, "sh", cluster.diskOf(2)], { detached: true });
   const thawed = once(shell, "close");
@@ -63,10 +63,10 @@ async function withHungDisk(cluster: FaultCluster, check: () => Promise<void>): 
 }
 
 describe("our members", () => {
-  let cluster: FaultCluster;
+  let cluster: DiagnosedCluster;
 
   beforeAll(async () => {
-    cluster = await FaultCluster.start({ prepare: mountDisk });
+    cluster = await DiagnosedCluster.start({ prepare: mountDisk });
   });
   afterAll(() => cluster?.destroy());
 
@@ -131,10 +131,10 @@ describe("our members", () => {
 });
 
 describe.runIf(have("reference"))("Go members", () => {
-  let cluster: FaultCluster;
+  let cluster: DiagnosedCluster;
 
   beforeAll(async () => {
-    cluster = await FaultCluster.start({ prepare: mountDisk, target: "reference" });
+    cluster = await DiagnosedCluster.start({ prepare: mountDisk, target: "reference" });
   });
   afterAll(() => cluster?.destroy());
 

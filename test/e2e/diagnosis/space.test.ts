@@ -4,14 +4,14 @@ import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { create } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
 import { eventually } from "../../ecosystem/applications/support.js";
-import type { FaultCluster } from "./fault-cluster.js";
+import type { DiagnosedCluster } from "./diagnosed-cluster.js";
 import { type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
 
 const QUOTA_BYTES = 4 << 20;
 const VALUE = Buffer.alloc(50_000, "x");
 
 /** Writes one key again and again, so that compaction frees all but the last value. */
-async function write(cluster: FaultCluster, isEnough: (dbSize: number) => boolean): Promise<void> {
+async function write(cluster: DiagnosedCluster, isEnough: (dbSize: number) => boolean): Promise<void> {
   const client = cluster.client();
   try {
     while (!isEnough((await client.maintenance.status()).dbSize)) await client.kv.put("k", VALUE);
@@ -20,7 +20,7 @@ async function write(cluster: FaultCluster, isEnough: (dbSize: number) => boolea
   }
 }
 
-async function raise(cluster: FaultCluster, place: number, alarm: rpcpb.AlarmType): Promise<void> {
+async function raise(cluster: DiagnosedCluster, place: number, alarm: rpcpb.AlarmType): Promise<void> {
   const client = cluster.client();
   const action = rpcpb.AlarmRequest_AlarmAction.ACTIVATE;
   const request = { action, memberID: await cluster.idOf(place), alarm };
@@ -28,7 +28,7 @@ async function raise(cluster: FaultCluster, place: number, alarm: rpcpb.AlarmTyp
   client.close();
 }
 
-async function aBackup(cluster: FaultCluster): Promise<void> {
+async function aBackup(cluster: DiagnosedCluster): Promise<void> {
   const isThere = async (): Promise<boolean> =>
     readdirSync(cluster.file("backups")).some((name) => name.endsWith(".db"));
   await eventually("a backup", isThere);

@@ -20,10 +20,10 @@ import {
   rmSync,
   symlinkSync,
 } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { freePort } from "../../support/harness.mjs";
 import { isSigned } from "./mach-o.mjs";
 
 const RELEASE = resolve(import.meta.dirname, "../../../release");
@@ -56,15 +56,6 @@ function mountProc(root) {
   mkdirSync(path, { recursive: true });
   run("mount", "-t", "proc", "proc", path);
   mounted.push(path);
-}
-
-function freePort() {
-  return new Promise((done) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address();
-      server.close(() => done(port));
-    });
-  });
 }
 
 function checkSums() {

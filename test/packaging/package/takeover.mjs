@@ -19,10 +19,10 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { freePort } from "../../support/harness.mjs";
 
 const RELEASE = resolve(import.meta.dirname, "../../../release");
 const DEBIAN = "bookworm";
@@ -46,14 +46,6 @@ const apt = (...args) => inRoot("apt-get", "-y", "-o", "APT::Install-Recommends=
 function check(what, isRight) {
   console.log(`${isRight ? "ok    " : "FAILED"} ${what}`);
   counts[isRight ? "passed" : "failed"]++;
-}
-
-async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address();
-  server.close();
-  return port;
 }
 
 function start(program, args, env) {
