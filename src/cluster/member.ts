@@ -52,6 +52,11 @@ export function memberJson(member: Member): string {
   return `{"id":${member.id},${raftAttributesJson(member).slice(1, -1)}${rest === "" ? "" : `,${rest}`}}`;
 }
 
+/** Returns the response to a peer's `/members`. */
+export function membersJson(members: readonly Member[]): string {
+  return `[${members.map(memberJson).join(",")}]`;
+}
+
 /**
  * Parses a member, using defaults for missing fields. Returns undefined if the string is not a JSON object.
  */

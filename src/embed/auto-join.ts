@@ -1,17 +1,11 @@
 // Binds --auto-join (server/auto-join) to this machine: the HTTP servers that respond while the member waits
 // for its cluster, and the backup location.
 
-import {
-  createServer,
-  type Server as HttpServer,
-  type IncomingMessage,
-  type RequestListener,
-} from "node:http";
+import type { Server as HttpServer, IncomingMessage, RequestListener } from "node:http";
 import { type Inventory, inventoryOf, newestArguments } from "#backup";
 import { errorText, type Logger, splitUrl } from "#base";
 import { dataDirOf, type Environment, type EtcdConfig, withDefaults } from "#config";
 import { AUTO_JOIN_PATH } from "#peer";
-import { HTTP_LIMITS } from "#rpc";
 import {
   type Booted,
   type BootOptions,
@@ -24,6 +18,7 @@ import {
   waitText,
 } from "#server";
 import { shellWord } from "#text";
+import { serveInterim } from "./interim-server.js";
 import type { Listeners } from "./listeners.js";
 
 export type AutoJoinOptions = BootOptions & Environment & { readonly ask: Questions };
@@ -97,13 +92,7 @@ export class AutoJoin {
   }
 
   private serve(audience: "peers" | "metrics", listener: RequestListener): void {
-    const server = createServer(HTTP_LIMITS, (request, response) => {
-      // A connection that stayed open would never reach the server that takes over this port.
-      response.setHeader("Connection", "close");
-      listener(request, response);
-    });
-    this.servers.push(server);
-    this.listeners.serve(audience, undefined, server);
+    this.servers.push(serveInterim(this.listeners, audience, listener));
   }
 }
 

@@ -3,7 +3,7 @@
 // services and background tasks.
 
 import { panic } from "#base";
-import { hexId, memberJson } from "#cluster";
+import { hexId, membersJson } from "#cluster";
 import type { Environment } from "#config";
 import type { PeerHost, PeerStatus } from "#peer";
 import { BUILD, ETCD_VERSION, type MemberId } from "#proto";
@@ -54,7 +54,7 @@ export function createPeerHost(
 
     members: () => tasks.votingRight.known,
     isRemoved: (id) => members.isRemoved(id),
-    membersJson: () => `[${members.list().map(memberJson).join(",")}]`,
+    membersJson: () => membersJson(members.list()),
     versions: () => ({
       etcdserver: ETCD_VERSION,
       etcdcluster: members.version || "not_decided",

@@ -7,7 +7,7 @@
 // commits with a delay, so these entries may have been acknowledged to clients by a quorum that included it.
 
 import { WireWriter } from "#base";
-import { changeContext, hexId, type Member, Membership, memberJson } from "#cluster";
+import { changeContext, hexId, type Member, Membership, membersJson } from "#cluster";
 import { ConfigError } from "#config";
 import {
   ConfChange,
@@ -42,7 +42,7 @@ async function rejectBesideOthers(
   membership.restore();
   const others = membership.list().filter(({ id }) => id !== localId);
   // Each member responds before it asks. Of two that start with the flag, at least one therefore finds the other.
-  onForcing?.({ clusterId, json: `[${membership.list().map(memberJson).join(",")}]` });
+  onForcing?.({ clusterId, json: membersJson(membership.list()) });
   const responses = await Promise.all(
     others.map(({ peerUrls }) => ask.members(peerUrls, RESPONSE_TIMEOUT_MS)),
   );
