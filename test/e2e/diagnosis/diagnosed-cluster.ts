@@ -41,7 +41,7 @@ interface Member {
   run?: EtcdProcess;
 }
 
-export interface FaultClusterOptions {
+export interface DiagnosedClusterOptions {
   /** Of every member. */
   readonly flags?: Flags;
   /** What all members run. The default is etcd-ts. */
@@ -69,10 +69,10 @@ export class DiagnosedCluster {
 
   private constructor(
     readonly authority: Authority,
-    private readonly options: FaultClusterOptions,
+    private readonly options: DiagnosedClusterOptions,
   ) {}
 
-  static async start(options: FaultClusterOptions): Promise<DiagnosedCluster> {
+  static async start(options: DiagnosedClusterOptions): Promise<DiagnosedCluster> {
     const cluster = new DiagnosedCluster(await Authority.create("faults", 400), options);
     try {
       await cluster.begin(options);
@@ -83,7 +83,7 @@ export class DiagnosedCluster {
     }
   }
 
-  private async begin({ prepare }: FaultClusterOptions): Promise<void> {
+  private async begin({ prepare }: DiagnosedClusterOptions): Promise<void> {
     writeFileSync(this.file("ca.pem"), this.authority.cert);
     for (let i = 0; i < 3; i++) await this.addPlace();
     prepare?.(this);

@@ -8,7 +8,7 @@ import type { CauseName } from "#diagnosis";
 import { eventually } from "../../ecosystem/applications/support.js";
 import { have, type NeedName } from "../../support/index.js";
 import { runOurs } from "../cli/in-process.js";
-import { DiagnosedCluster, type FaultClusterOptions } from "./diagnosed-cluster.js";
+import { DiagnosedCluster, type DiagnosedClusterOptions } from "./diagnosed-cluster.js";
 import { Alerts, askDoctor, ConsolePage, environmentOf, type Told } from "./observers.js";
 
 export interface Fault {
@@ -30,7 +30,7 @@ export const IS_LOAD =
 /** Commands that only look, or save a copy. */
 const HARMLESS = /^etcdctl (\S+ )?(member list|endpoint hashkv|snapshot save)/;
 
-interface Options extends FaultClusterOptions {
+interface Options extends DiagnosedClusterOptions {
   /** Starts the members of the healthy cluster again first, one after the other. */
   readonly restarts?: boolean;
 }
