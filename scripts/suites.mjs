@@ -121,7 +121,7 @@ export const SUITES = {
     shows:
       "Kubernetes' storage layer, Patroni, systemd, Docker and S3 servers work with etcd-ts. --only NAME selects one directory.",
     needs: "root, Go, scripts/s3, and the application; a test that lacks it is skipped",
-    takes: "20 minutes; 20 seconds with --short, which runs SeaweedFS",
+    takes: "minutes; 20 seconds with --short, which runs SeaweedFS",
     ci: "--short",
     command: "node test/ecosystem/applications/run.mjs",
     short: "--only s3/seaweedfs",
