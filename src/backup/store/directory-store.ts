@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 import { type Clock, type Disk, errorCode, errorText, NODE_CLOCK, systemReason } from "#base";
 import { type DataReserve, NodeDisk } from "#storage";
 import { Deadlines } from "./deadlines.js";
-import { DirectoryCalls } from "./directory-calls.js";
+import { DirectoryCalls, unless } from "./directory-calls.js";
 import { Draft, syncParent } from "./draft.js";
 import { shareWithGroup } from "./group-access.js";
 import {
@@ -181,14 +181,4 @@ export class DirectoryStore implements BackupStore {
 function parentsOf(name: string): string[] {
   const parts = name.split("/");
   return parts.slice(1).map((_, i) => parts.slice(0, i + 1).join("/"));
-}
-
-/** Resolves with undefined if `call` fails with one of the expected error codes. */
-async function unless<T>(expected: readonly string[], call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call;
-  } catch (error) {
-    if (!expected.includes(errorCode(error) ?? "")) throw error;
-    return undefined;
-  }
 }
