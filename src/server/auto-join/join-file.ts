@@ -5,7 +5,7 @@
 import { type Disk, type Logger, utf8, utf8Text } from "#base";
 import { ConfigError, dataDirOf, type EtcdConfig } from "#config";
 import type { MemberId } from "#proto";
-import { type DataDirPaths, dataDirPaths, openDataDir, parentOf } from "#storage";
+import { type DataDirPaths, dataDirPaths, HISTORY_FILE, openDataDir, parentOf } from "#storage";
 import { HistoryFile } from "../history/history-file.js";
 import { type HistoryRecord, UPGRADED } from "../history/record.js";
 import { arrayOf, decode, encode, flag, id, objectOf, orElse, text } from "./json.js";
@@ -15,8 +15,8 @@ const NAME = "auto-join.json";
 const ASIDE_PREFIX = "outdated-";
 /** The files in `member` that are not data. */
 const BOOKKEEPING: ReadonlySet<string> = new Set([".lock", NAME, `${NAME}.tmp`]);
-/** The member's own files in a --wal-dir. */
-const WAL_FILE = /\.wal(\.broken)?$|^history\.json$/;
+/** Whether a file in a --wal-dir is the member's own. */
+const isWalFile = (name: string): boolean => name === HISTORY_FILE || /\.wal(\.broken)?$/.test(name);
 
 export interface JoinRecord {
   /** The random ID that identifies this data directory while it is empty. */
@@ -149,7 +149,7 @@ export class JoinFile {
     if ((await disk.stat(wal)) === undefined) return;
     await disk.makeDirectory(`${wal}/${asideName}`, 0o700);
     await disk.syncDirectory(wal);
-    for (const name of (await disk.list(wal)).filter((one) => WAL_FILE.test(one)))
+    for (const name of (await disk.list(wal)).filter(isWalFile))
       await this.move(`${wal}/${name}`, `${wal}/${asideName}/${name}`);
   }
 

@@ -3,10 +3,8 @@
 // a copy, which shows whether the WAL belongs to the database.
 
 import { type Disk, DiskError, type Logger, utf8 } from "#base";
-import { type DataDirPaths, readText, replaceFile } from "#storage";
+import { type DataDirPaths, HISTORY_FILE, readText, replaceFile } from "#storage";
 import { type HistoryRecord, parseRecord, recordJson } from "./record.js";
-
-const NAME = "history.json";
 
 export class HistoryFile {
   private readonly path: string;
@@ -18,8 +16,8 @@ export class HistoryFile {
     { member, wal }: Pick<DataDirPaths, "member" | "wal">,
     private readonly logger: Logger,
   ) {
-    this.path = `${member}/${NAME}`;
-    this.copyPath = `${wal}/${NAME}`;
+    this.path = `${member}/${HISTORY_FILE}`;
+    this.copyPath = `${wal}/${HISTORY_FILE}`;
     this.hasCopy = wal !== `${member}/wal`;
   }
 

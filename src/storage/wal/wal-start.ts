@@ -13,7 +13,7 @@ import {
 } from "#base";
 import { type Entry, HardState } from "#proto";
 import { makeDurableDirectory, parentOf } from "../disk/directories.js";
-import { listSegments, type SegmentName, segmentName, segmentsFrom } from "./names.js";
+import { HISTORY_FILE, listSegments, type SegmentName, segmentName, segmentsFrom } from "./names.js";
 import { preparedPath, removePrepared } from "./next-segment.js";
 import { RecordEncoder, WalSnapshot } from "./record.js";
 import { Replay } from "./replay.js";
@@ -85,7 +85,7 @@ export async function buildFirstSegment(
   const building = preparedPath(directory, 0);
   await makeDurableDirectory(disk, directory);
   // The copy of a history ID describes an earlier WAL.
-  await disk.remove(`${directory}/history.json`);
+  await disk.remove(`${directory}/${HISTORY_FILE}`);
   const fullAt = Math.min(FIRST_SEGMENT_BYTES, options.segmentBytes ?? SEGMENT_BYTES);
   const built = await createFilled(disk, building, fullAt, sync);
   try {
