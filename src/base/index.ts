@@ -5,6 +5,7 @@
 export * from "./abort-listeners.js";
 export * from "./backoff.js";
 export * from "./byte-pages.js";
+export * from "./byte-size.js";
 export * from "./bytes.js";
 export * from "./crc32c.js";
 export * from "./duration.js";

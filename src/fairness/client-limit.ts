@@ -1,7 +1,7 @@
 // Defines, parses and validates the rate limit of one client, as set by `etcdctl throttle` and by the flag
 // --client-limits. A limit applies to a user or to an address.
 
-import { quoteText, ValueError } from "#base";
+import { parseBytes, quoteText, ValueError } from "#base";
 
 /** The wildcard for a user or an address. The limit applies to each one that has no limit of its own. */
 export const ANY_CLIENT = "*";
@@ -19,16 +19,6 @@ export interface ClientLimit {
 export const LOCAL = "local";
 
 const NAME_CHARS_MAX = 256;
-const UNITS: Readonly<Record<string, number>> = {
-  "": 1,
-  b: 1,
-  kb: 1e3,
-  mb: 1e6,
-  gb: 1e9,
-  kib: 2 ** 10,
-  mib: 2 ** 20,
-  gib: 2 ** 30,
-};
 
 /** Names the client of a limit, as in `user=alice`. Two limits with the same target replace each other. */
 export function targetOf({ user, address }: Pick<ClientLimit, "user" | "address">): string {
@@ -69,14 +59,6 @@ export function limitFault(limit: ClientLimit, needsRate: boolean): string | und
   if (needsRate && requestsPerSecond + bytesPerSecond === 0)
     return "give a rate of requests or of bytes above 0";
   return undefined;
-}
-
-/** A number of bytes with an optional unit, as in 500KB or 2MiB. @throws ValueError */
-export function parseBytes(text: string): number {
-  const [, number, unit = ""] = /^(\d+(?:\.\d+)?) ?([a-z]*)$/.exec(text.trim().toLowerCase()) ?? [];
-  if (number === undefined || !Object.hasOwn(UNITS, unit))
-    throw new ValueError(`${quoteText(text)} is not a number of bytes, such as 500KB or 2MiB`);
-  return Number(number) * UNITS[unit];
 }
 
 /** Reads one item of --client-limits, as in `user=backup;requests=100;bytes=2MB`. @throws ValueError */

@@ -10,7 +10,6 @@ export {
   LOCAL,
   limitFault,
   normalAddress,
-  parseBytes,
   parseLimit,
   targetOf,
 } from "./client-limit.js";

@@ -2,9 +2,9 @@
 // A limit is sent to one member and replicated to the others. Only etcd-ts members enforce it, so the command
 // warns about every member that does not report.
 
-import { formatDuration, quoteText } from "#base";
+import { formatDuration, parseBytes, quoteText } from "#base";
 import { EtcdError } from "#client";
-import { type ClientLimit, limitFault, parseBytes } from "#fairness";
+import { type ClientLimit, limitFault } from "#fairness";
 import { clientspb, StatusCode } from "#proto";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag, SECOND } from "../../flags/index.js";
