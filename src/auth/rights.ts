@@ -4,7 +4,7 @@
 // key.
 //
 // A range is a key and a range end, as in a request: an empty end means a single key, and "\0" means all keys
-// from the key on. Both the granted and the requested range go through `endOf`, so they are interpreted in
+// from the key on. Both the granted and the requested range go through `exclusiveEndOf`, so they are interpreted in
 // the same way as when the request is executed.
 
 import { compareBytes, EMPTY_BYTES } from "#base";
@@ -61,7 +61,7 @@ export class KeyRanges {
     if (key.length === 0) return false; // The empty key is never valid.
     const found = this.merged.findLast(({ begin }) => compareBytes(begin, key) <= 0);
     if (found === undefined || compareEnds(key, found.end) >= 0) return false;
-    return rangeEnd.length === 0 || compareEnds(endOf(key, rangeEnd), found.end) <= 0;
+    return rangeEnd.length === 0 || compareEnds(exclusiveEndOf(key, rangeEnd), found.end) <= 0;
   }
 }
 
@@ -71,10 +71,10 @@ export function isGrantable(range: KeyRange): boolean {
 }
 
 function intervalOf({ key, rangeEnd }: KeyRange): Interval {
-  return { begin: key, end: endOf(key, rangeEnd) };
+  return { begin: key, end: exclusiveEndOf(key, rangeEnd) };
 }
 
-function endOf(key: Uint8Array, rangeEnd: Uint8Array): Uint8Array {
+function exclusiveEndOf(key: Uint8Array, rangeEnd: Uint8Array): Uint8Array {
   if (rangeEnd.length === 0) return Buffer.concat([key, Uint8Array.of(0)]);
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? EMPTY_BYTES : rangeEnd;
 }

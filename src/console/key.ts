@@ -7,7 +7,7 @@ import { type Bytes, bytesOf, textOf } from "./bytes.js";
 import { getCommand } from "./command.js";
 import { button, fill, form, h, messageOf, sureButton } from "./dom.js";
 import { historyView, revisionForm } from "./history.js";
-import { addressOf, addressOfPrefix, historyLink, nameOf, shownName } from "./names.js";
+import { addressOf, addressOfPrefix, historyLink, printableKey, shownName } from "./names.js";
 import { getKey } from "./reads.js";
 import { valueView } from "./value.js";
 
@@ -19,7 +19,7 @@ export async function showKey(
   signal: AbortSignal,
 ): Promise<void> {
   const back = h("a", { class: "back", href: "#/keys/" }, "‹ All keys");
-  const title = h("h1", { class: "name" }, shownName(nameOf(key)));
+  const title = h("h1", { class: "name" }, shownName(printableKey(key)));
   const body = h("div", {}, h("p", { class: "quiet" }, "Loading…"));
   fill(root, back, title, body);
   const page = new KeyPage(key, signal);

@@ -7,7 +7,7 @@ import { type Bytes, bytesOf, common, prefixed, type Range } from "./bytes.js";
 import { getCommand } from "./command.js";
 import { fill, h, keyForm } from "./dom.js";
 import { showKey } from "./key.js";
-import { addressOf, addressOfPrefix, addressOfSizes, historyLink, nameOf, shownName } from "./names.js";
+import { addressOf, addressOfPrefix, addressOfSizes, historyLink, printableKey, shownName } from "./names.js";
 import { showHistory } from "./prefix-history.js";
 import { showSearch } from "./search.js";
 import { showSizes } from "./sizes.js";
@@ -68,7 +68,7 @@ async function showFolder(root: HTMLElement, prefix: Bytes, ranges: readonly Ran
   const sizes = h("a", { href: addressOfSizes(prefix) }, "Sizes by prefix");
   const links = h("p", { class: "links" }, sizes, " ", historyLink(prefix));
   const command = getCommand(prefix, ["--prefix", "--keys-only"]);
-  fill(root, back, h("h1", { class: "name" }, shownName(nameOf(prefix))), links, tree, command);
+  fill(root, back, h("h1", { class: "name" }, shownName(printableKey(prefix))), links, tree, command);
   for (const allowed of ranges) {
     const keys = common(prefixed(prefix), allowed);
     if (keys.start < keys.end) await addPage(tree, keys, prefix, signal);

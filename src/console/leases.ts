@@ -2,7 +2,7 @@
 
 import { ApiError, call, change } from "./api.js";
 import { button, fill, h, plural, sureButton, table } from "./dom.js";
-import { addressOf, nameOf, shownName } from "./names.js";
+import { addressOf, printableKey, shownName } from "./names.js";
 
 /** The number of leases loaded at a time. Each takes a request of its own. */
 const PAGE = 50;
@@ -64,7 +64,7 @@ function rowOf({ ID, TTL = "0", grantedTTL = "0", keys = [] }: Lease, redraw: ()
   };
   const links = keys
     .slice(0, KEYS_SHOWN)
-    .map((key) => h("a", { href: addressOf(atob(key)) }, shownName(nameOf(atob(key)))));
+    .map((key) => h("a", { href: addressOf(atob(key)) }, shownName(printableKey(atob(key)))));
   const more = keys.length - links.length;
   const question = keys.length === 0 ? "Really revoke" : `Revoke, and delete ${plural(keys.length, "key")}`;
   return h(

@@ -13,7 +13,7 @@ const UNSEEN = /([\u061c\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff
  * Formats a key. Invisible and direction-changing characters are escaped, and leading or trailing spaces
  * become ␣.
  */
-export function nameOf(key: Bytes): string {
+export function printableKey(key: Bytes): string {
   const text = textOf(key);
   if (text === undefined)
     return key.replace(/[^ -~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`);
@@ -23,7 +23,7 @@ export function nameOf(key: Bytes): string {
 }
 
 /**
- * Like `nameOf`, but isolates each path segment, so that right-to-left scripts do not reorder the segments.
+ * Like `printableKey`, but isolates each path segment, so that right-to-left scripts do not reorder the segments.
  */
 export function shownName(name: string): Child {
   if (!RIGHT_TO_LEFT.test(name)) return name;
@@ -55,9 +55,9 @@ export function isPrefix({ start, end }: Range): boolean {
 export function nameOfRange(keys: Range): string {
   const { start, end } = keys;
   if (start === EVERYTHING.start && end === LAST) return "all keys";
-  if (isSingle(keys)) return nameOf(start);
-  if (isPrefix(keys)) return `${nameOf(start)}…`;
-  return `${nameOf(start)} to ${end === LAST ? "the last" : nameOf(end)}`;
+  if (isSingle(keys)) return printableKey(start);
+  if (isPrefix(keys)) return `${printableKey(start)}…`;
+  return `${printableKey(start)} to ${end === LAST ? "the last" : printableKey(end)}`;
 }
 
 /** The URL fragment of a key. @param revision the revision to show; undefined means the current one */
@@ -77,7 +77,7 @@ export function addressOfSizes(prefix: Bytes): string {
 
 /** A link to the history of a prefix. Its label names the prefix, because a page can have many of them. */
 export function historyLink(prefix: Bytes): HTMLElement {
-  const label = `History of ${nameOf(prefix) || "all keys"}`;
+  const label = `History of ${printableKey(prefix) || "all keys"}`;
   return h("a", { class: "history-link", href: addressOfHistory(prefix), "aria-label": label }, "History");
 }
 

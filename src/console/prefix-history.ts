@@ -5,7 +5,7 @@ import { call, follow, type WatchEvent } from "./api.js";
 import { type Bytes, common, prefixed, type Range, rangeFields } from "./bytes.js";
 import { undoCommand } from "./command.js";
 import { fill, h, messageOf, plural, timeText } from "./dom.js";
-import { addressOf, addressOfHistory, addressOfPrefix, nameOf, shownName } from "./names.js";
+import { addressOf, addressOfHistory, addressOfPrefix, printableKey, shownName } from "./names.js";
 import { range } from "./reads.js";
 
 /** How many revisions of the cluster a page searches. */
@@ -28,7 +28,7 @@ export async function showHistory(
   signal: AbortSignal,
 ): Promise<void> {
   const back = h("a", { class: "back", href: addressOfPrefix(prefix) }, "‹ Keys");
-  const title = h("h1", { class: "name" }, "History of ", shownName(nameOf(prefix) || "all keys"));
+  const title = h("h1", { class: "name" }, "History of ", shownName(printableKey(prefix) || "all keys"));
   const list = h("section", { class: "history", "aria-label": "History" });
   const end = h("p", { class: "quiet", role: "status" }, "Loading…");
   fill(root, back, title, list, end);
@@ -51,7 +51,7 @@ export async function showHistory(
           views.set(revision, revisionView(prefix, revisions.get(revision)!, marks));
       }
       fill(list, ...newestFirst.map((revision) => views.get(revision)));
-      fill(end, ...endOf(prefix, after, compacted));
+      fill(end, ...endOfListNote(prefix, after, compacted));
     };
     const onEvents = (events: readonly WatchEvent[]): void => {
       for (const { type, kv } of events) {
@@ -85,7 +85,7 @@ function marksOf(signal: AbortSignal): Promise<readonly Mark[]> {
   );
 }
 
-function endOf(prefix: Bytes, after: number, compacted: number): (string | HTMLElement)[] {
+function endOfListNote(prefix: Bytes, after: number, compacted: number): (string | HTMLElement)[] {
   if (after === 1) return ["There are no older changes."];
   if (after <= compacted)
     return [
@@ -103,7 +103,7 @@ function revisionView(prefix: Bytes, events: readonly WatchEvent[], marks: reado
     const key = atob(kv.key);
     const kind = type === "DELETE" ? "deleted" : kv.version === "1" ? "created" : "changed";
     const href = addressOf(key, type === "DELETE" ? revision - 1 : revision);
-    const link = h("a", { class: "name", href }, shownName(nameOf(key)));
+    const link = h("a", { class: "name", href }, shownName(printableKey(key)));
     return h("div", {}, h("span", { class: `badge ${kind}` }, kind), " ", link);
   });
   const more =

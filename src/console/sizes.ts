@@ -5,7 +5,7 @@ import { size } from "#text";
 import type { KeyValue } from "./api.js";
 import { type Bytes, common, folderOf, prefixed, type Range } from "./bytes.js";
 import { type Child, fill, h, table } from "./dom.js";
-import { addressOfSizes, historyLink, nameOf, shownName } from "./names.js";
+import { addressOfSizes, historyLink, printableKey, shownName } from "./names.js";
 import { scanView, sizeOf } from "./scan.js";
 
 const ROWS_MAX = 50;
@@ -38,7 +38,7 @@ export function showSizes(
     fill(result, tableOf(sums, prefix));
   };
   const wanted = ranges.map((one) => common(one, prefixed(prefix))).filter(({ start, end }) => start < end);
-  const name = prefix === "" ? "all keys" : nameOf(prefix);
+  const name = prefix === "" ? "all keys" : printableKey(prefix);
   fill(
     root,
     h("a", { class: "back", href: "#/keys/" }, "‹ All keys"),
@@ -61,7 +61,7 @@ function tableOf(sums: ReadonlyMap<Bytes, Sum>, prefix: Bytes): HTMLElement {
     const name: Child =
       folder === REST
         ? "other keys"
-        : h("a", { href: addressOfSizes(folder) }, shownName(nameOf(folder.slice(prefix.length))));
+        : h("a", { href: addressOfSizes(folder) }, shownName(printableKey(folder.slice(prefix.length))));
     return h(
       "tr",
       {},

@@ -4,7 +4,7 @@
 
 import { type Bytes, common, EVERYTHING, folderOf, LAST, prefixEnd, prefixed, type Range } from "./bytes.js";
 import { button, fill, h, messageOf } from "./dom.js";
-import { addressOf, historyLink, isPrefix, isSingle, nameOf, nameOfRange, shownName } from "./names.js";
+import { addressOf, historyLink, isPrefix, isSingle, nameOfRange, printableKey, shownName } from "./names.js";
 import { countKeys, range } from "./reads.js";
 
 /**
@@ -79,7 +79,7 @@ export async function addRanges(
       continue;
     }
     const prefix = isPrefix(keys) ? keys.start.slice(0, keys.start.lastIndexOf("/") + 1) : "";
-    const one = { label: prefix === keys.start ? nameOf(prefix) : nameOfRange(keys), prefix, keys };
+    const one = { label: prefix === keys.start ? printableKey(prefix) : nameOfRange(keys), prefix, keys };
     const item = folderItem(one, signal);
     folders.push([one, item]);
     tree.append(item);
@@ -133,7 +133,7 @@ export async function addPage(
 }
 
 function labelOf(name: Bytes, prefix: Bytes): string {
-  return nameOf(name.slice(prefix.length)) || nameOf(name);
+  return printableKey(name.slice(prefix.length)) || printableKey(name);
 }
 
 /** Long names often differ only at their ends. */
@@ -146,7 +146,7 @@ function shortened(label: string): string {
 function leaf(name: Bytes, prefix: Bytes): HTMLLIElement {
   const href = addressOf(name);
   const current = location.hash === href ? "true" : undefined;
-  const properties = { class: "row", href, title: nameOf(name), "aria-current": current };
+  const properties = { class: "row", href, title: printableKey(name), "aria-current": current };
   return h(
     "li",
     {},

@@ -5,7 +5,7 @@ import { readableRanges } from "./access.js";
 import { follow, type WatchEvent } from "./api.js";
 import { bytesOf, common, prefixed, type Range, rangeFields, textOf } from "./bytes.js";
 import { fill, h, keyForm, messageOf, table } from "./dom.js";
-import { addressOf, historyLink, nameOf, shownName, shownText } from "./names.js";
+import { addressOf, historyLink, printableKey, shownName, shownText } from "./names.js";
 import { range } from "./reads.js";
 
 /** The number of changes shown. Older ones are dropped. */
@@ -80,7 +80,7 @@ function rowOf({ type, kv }: WatchEvent): HTMLElement {
     {},
     h("td", { class: "number" }, kv.mod_revision),
     h("td", {}, h("span", { class: `badge ${kind}` }, kind)),
-    h("td", { class: "key" }, h("a", { href: addressOf(key, revision) }, shownName(nameOf(key)))),
+    h("td", { class: "key" }, h("a", { href: addressOf(key, revision) }, shownName(printableKey(key)))),
     h("td", { class: "preview" }, ...(type === "DELETE" ? [] : shownText(text.slice(0, PREVIEW_CHARS)))),
   );
 }

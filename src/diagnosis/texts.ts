@@ -3,7 +3,7 @@
 
 import type { MemberFacts } from "./facts.js";
 
-export function nameOf({ name, endpoint, id }: MemberFacts): string {
+export function memberLabel({ name, endpoint, id }: MemberFacts): string {
   return name || endpoint.replace(/^\w+:\/\//, "") || id;
 }
 
@@ -15,7 +15,7 @@ export function titleOf({ name, endpoint, id }: MemberFacts): string {
 }
 
 export function namesOf(members: readonly MemberFacts[]): string {
-  return members.map(nameOf).sort().join(", ");
+  return members.map(memberLabel).sort().join(", ");
 }
 
 export function percent(share: number): string {

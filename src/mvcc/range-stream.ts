@@ -17,7 +17,7 @@ import {
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import {
-  endOf,
+  exclusiveEndOf,
   hasRevisionFilters,
   ownedRange,
   type RangeSource,
@@ -72,7 +72,7 @@ export class RangeStream implements RangeSource {
     this.headerRevision = state.currentRevision;
     if (req.revision === 0) this.req.revision = this.headerRevision;
     this.start = this.req.key;
-    this.end = endOf(this.req.key, this.req.rangeEnd);
+    this.end = exclusiveEndOf(this.req.key, this.req.rangeEnd);
     this.cursor = new KeyCursor(state.index);
     this.cursor.isBrief = !req.keysOnly;
     this.keysMax = req.limit === 0 ? Number.POSITIVE_INFINITY : req.limit;

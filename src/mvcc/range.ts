@@ -169,7 +169,7 @@ export class RangeReader implements Pin, RangeSource {
     const descending = byKey && req.sortOrder === SortOrder.Descend && !req.countOnly;
     this.cursor.index = this.state.index;
     this.cursor.isBrief = byKey && !req.keysOnly && !this.filtered;
-    this.cursor.seek(req.key, endOf(req.key, req.rangeEnd), this.pinnedRevision, descending);
+    this.cursor.seek(req.key, exclusiveEndOf(req.key, req.rangeEnd), this.pinnedRevision, descending);
     if (req.countOnly) {
       this.phase = Phase.Count;
       return;
@@ -250,7 +250,7 @@ export class RangeReader implements Pin, RangeSource {
     const { req } = this;
     if (this.passed < this.walkLimit) return this.finish();
     this.count = 0;
-    this.cursor.seek(req.key, endOf(req.key, req.rangeEnd), this.pinnedRevision, false);
+    this.cursor.seek(req.key, exclusiveEndOf(req.key, req.rangeEnd), this.pinnedRevision, false);
     this.phase = Phase.Count;
   }
 
@@ -315,7 +315,7 @@ export class RangeReader implements Pin, RangeSource {
  * Returns the exclusive end of a range, or undefined if range_end is "\0", which means all keys from `key`
  * on.
  */
-export function endOf(key: Uint8Array, rangeEnd: Uint8Array): Uint8Array | undefined {
+export function exclusiveEndOf(key: Uint8Array, rangeEnd: Uint8Array): Uint8Array | undefined {
   if (rangeEnd.length === 0) return successorOf(key);
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? undefined : rangeEnd;
 }

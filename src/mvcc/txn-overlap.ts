@@ -27,7 +27,7 @@ import {
   type RpcError,
   TxnRequest,
 } from "#proto";
-import { endOf } from "./range.js";
+import { exclusiveEndOf } from "./range.js";
 
 /** Checks both branches of a transaction. */
 export function checkOverlaps(req: TxnRequest): RpcError | undefined {
@@ -55,7 +55,7 @@ function deletedFrom(ops: readonly RequestOp[], before: string): string | undefi
       from = firstKey(success, failure);
     } else if (op instanceof PutRequest) {
       if ((op.ignoreValue || op.ignoreLease) && latin1Text(op.key) >= from) return undefined;
-    } else if (op instanceof DeleteRangeRequest && endOf(op.key, op.rangeEnd) === undefined) {
+    } else if (op instanceof DeleteRangeRequest && exclusiveEndOf(op.key, op.rangeEnd) === undefined) {
       from = firstKey(from, latin1Text(op.key));
     }
   }

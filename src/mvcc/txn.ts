@@ -31,7 +31,7 @@ import {
 import { KeyCursor } from "./keys/cursor.js";
 import { KeyRevision } from "./keys/history.js";
 import type { Leases } from "./ports.js";
-import { endOf, RangeReader, readStored } from "./range.js";
+import { exclusiveEndOf, RangeReader, readStored } from "./range.js";
 import { valueOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
 import type { WriteTxn } from "./write-txn.js";
@@ -95,7 +95,7 @@ export class TxnRunner {
       return this.holdsFor(compare, ref, this.revision);
     }
     cursor.index = index;
-    cursor.seek(compare.key, endOf(compare.key, compare.rangeEnd), currentRevision, false);
+    cursor.seek(compare.key, exclusiveEndOf(compare.key, compare.rangeEnd), currentRevision, false);
     if (!cursor.next()) return holdsForMissing(compare);
     do {
       if (!this.holdsFor(compare, cursor.ref, cursor.revision)) return false;

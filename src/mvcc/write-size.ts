@@ -23,7 +23,7 @@ import {
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import { PUT_COST, RECORD_COST, UNMEASURED_OPS, VALUE_SORT_COST, type WriteLimits } from "./limits.js";
-import { endOf, RangeReader } from "./range.js";
+import { exclusiveEndOf, RangeReader } from "./range.js";
 import type { StoreState } from "./state.js";
 import { isTxnReadOnly } from "./txn.js";
 
@@ -145,7 +145,7 @@ export class WriteSize {
   private countKeys({ key, rangeEnd }: Compare | RangeRequest, cost: number): number {
     const { cursor, state } = this;
     cursor.index = state.index;
-    cursor.seek(key, endOf(key, rangeEnd), state.currentRevision, false);
+    cursor.seek(key, exclusiveEndOf(key, rangeEnd), state.currentRevision, false);
     let count = 0;
     for (let keys = 0; keys >= 0 && this.keys + count * cost <= this.limits.keys; keys = cursor.countLeaf())
       count += keys;

@@ -17,7 +17,7 @@ import {
 } from "#proto";
 import { KeyCursor } from "./keys/cursor.js";
 import type { EventSink, Leases } from "./ports.js";
-import { endOf, readStored } from "./range.js";
+import { exclusiveEndOf, readStored } from "./range.js";
 import { RecordWriter, valueOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
 import type { StoreEvent } from "./watch/events.js";
@@ -155,7 +155,7 @@ export class WriteTxn {
     const { index } = this.state;
     if (req.rangeEnd.length === 0) return index.isLive(index.find(req.key));
     this.cursor.index = index;
-    this.cursor.seek(req.key, endOf(req.key, req.rangeEnd), this.main, false);
+    this.cursor.seek(req.key, exclusiveEndOf(req.key, req.rangeEnd), this.main, false);
     return this.cursor.next();
   }
 
@@ -177,7 +177,7 @@ export class WriteTxn {
     }
     const { cursor } = this;
     cursor.index = index;
-    cursor.seek(req.key, endOf(req.key, req.rangeEnd), this.main, false);
+    cursor.seek(req.key, exclusiveEndOf(req.key, req.rangeEnd), this.main, false);
     let count = 0;
     while (cursor.next()) {
       if (count === this.toDelete.length) {

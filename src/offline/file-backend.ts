@@ -35,7 +35,7 @@ export class FileBackend implements Backend {
   }
 
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined {
-    let found = this.unwritten.get(nameOf(bucket, key));
+    let found = this.unwritten.get(mapKeyOf(bucket, key));
     if (found !== undefined) return found;
     this.file.scan(bucket, (name, value) => {
       if (Buffer.compare(name, key) === 0) found = value.slice();
@@ -52,7 +52,7 @@ export class FileBackend implements Backend {
   }
 
   put(bucket: BucketName, key: Uint8Array, value: Uint8Array): void {
-    this.unwritten.set(nameOf(bucket, key), value);
+    this.unwritten.set(mapKeyOf(bucket, key), value);
   }
 
   spaceOf(valueLength: number): number {
@@ -60,7 +60,7 @@ export class FileBackend implements Backend {
   }
 }
 
-function nameOf(bucket: BucketName, key: Uint8Array): string {
+function mapKeyOf(bucket: BucketName, key: Uint8Array): string {
   return `${bucket} ${Buffer.from(key).toString("latin1")}`;
 }
 

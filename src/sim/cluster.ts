@@ -38,7 +38,7 @@ export class SimCluster {
       sha1,
     );
     for (const place of places) {
-      const member = members.value.find(({ name }) => name === nameOf(place));
+      const member = members.value.find(({ name }) => name === memberNameAt(place));
       if (member !== undefined) this.add(place, member.id, false);
     }
     // The spare machines get their member IDs when they join.
@@ -115,7 +115,7 @@ export class SimCluster {
 export function configOf(plan: Plan, place: number): EtcdConfig {
   return {
     ...FIXED,
-    name: nameOf(place),
+    name: memberNameAt(place),
     advertiseClientUrls: [`http://client-${place}:2379`],
     initialAdvertisePeerUrls: [urlOf(place)],
     snapshotCount: plan.snapshotCount,
@@ -152,10 +152,10 @@ function sha1(bytes: Uint8Array): Uint8Array {
 }
 
 function listOf(places: readonly number[]): string {
-  return places.map((place) => `${nameOf(place)}=${urlOf(place)}`).join(",");
+  return places.map((place) => `${memberNameAt(place)}=${urlOf(place)}`).join(",");
 }
 
-function nameOf(place: number): string {
+function memberNameAt(place: number): string {
   return `m${place}`;
 }
 

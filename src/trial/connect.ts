@@ -37,7 +37,7 @@ export async function connectTo({
         await rejectOurs(client, options);
         return liveMember(client, checked(status, owner), options);
       }
-      others.push(`${endpoint} is ${nameOf(status.header.memberId, status.header.clusterId)}`);
+      others.push(`${endpoint} is ${describeMember(status.header.memberId, status.header.clusterId)}`);
     } catch (error) {
       if (error instanceof TrialError) throw error;
       others.push(`${endpoint}: ${errorText(error)}`);
@@ -45,7 +45,7 @@ export async function connectTo({
     client?.close();
   }
   throw new TrialError(
-    `${walDirectory} belongs to ${nameOf(owner.localId, owner.clusterId)}, which did not respond (${others.join("; ")}). Give that member's client URL with --endpoints, and the certificates and user that it needs`,
+    `${walDirectory} belongs to ${describeMember(owner.localId, owner.clusterId)}, which did not respond (${others.join("; ")}). Give that member's client URL with --endpoints, and the certificates and user that it needs`,
   );
 }
 
@@ -82,6 +82,6 @@ function checked({ version, isLearner }: StatusResponse, owner: Owner): Owner {
   return owner;
 }
 
-function nameOf(memberId: bigint, clusterId: bigint): string {
+function describeMember(memberId: bigint, clusterId: bigint): string {
   return `member ${hexId(memberId)} of cluster ${hexId(clusterId)}`;
 }

@@ -19,7 +19,7 @@ import type { CallOptions, Client } from "#client";
 import type { KeyValue } from "#proto";
 import { type Change, ClusterHistory, type Gap } from "./cluster-history.js";
 import { timeOfChange } from "./marks.js";
-import { type Keys, nameOf } from "./plan.js";
+import { type Keys, mapKeyOf } from "./plan.js";
 import { contradiction } from "./same-history.js";
 import type { Selection } from "./selection.js";
 
@@ -241,6 +241,6 @@ export async function* readingBackups<T>(items: AsyncIterable<T>): AsyncGenerato
 
 export async function collect(kvs: AsyncIterable<KeyValue>): Promise<Keys> {
   const keys = new Map<string, KeyValue>();
-  for await (const kv of kvs) keys.set(nameOf(kv.key), kv);
+  for await (const kv of kvs) keys.set(mapKeyOf(kv.key), kv);
   return keys;
 }

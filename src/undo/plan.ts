@@ -8,7 +8,7 @@
 import { compareBytes } from "#base";
 import { type KeyValue, NO_LEASE } from "#proto";
 
-/** Keys, indexed by `nameOf`. */
+/** Keys, indexed by `mapKeyOf`. */
 export type Keys = ReadonlyMap<string, KeyValue>;
 
 export interface Facts {
@@ -90,6 +90,6 @@ export function isSame(a: KeyValue | undefined, b: KeyValue | undefined): boolea
 }
 
 /** Returns a string with one character for each byte of the key, for use in a Map. */
-export function nameOf(key: Uint8Array): string {
+export function mapKeyOf(key: Uint8Array): string {
   return Buffer.from(key).toString("latin1");
 }

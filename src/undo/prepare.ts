@@ -6,7 +6,7 @@ import type { CallOptions, Client } from "#client";
 import { NO_LEASE } from "#proto";
 import type { Change, Gap } from "./cluster-history.js";
 import { collect, type Found, type Past, type Point } from "./past.js";
-import { type Facts, type Keys, nameOf, type Plan, planUndo } from "./plan.js";
+import { type Facts, type Keys, mapKeyOf, type Plan, planUndo } from "./plan.js";
 
 /** How many leases are looked up at a time. */
 const LOOKUPS = 32;
@@ -75,7 +75,7 @@ async function mistakeOf(
   let until = given;
   for await (const change of changes) {
     if ("key" in change) {
-      const name = nameOf(change.key);
+      const name = mapKeyOf(change.key);
       until ??= change.revision;
       if (!atTarget.has(name)) continue;
       if (change.revision === until) firstKeys.add(name);

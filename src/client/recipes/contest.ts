@@ -202,7 +202,7 @@ async function waitForOlder(
         ? client.watch.create(kvs[0].key, options)
         : client.watch.create(prefix, { ...options, prefix: true });
     // However the watch ends, the next read decides. That read also throws if the signal was aborted.
-    const isFree = await untilFewer(eventsOf(watcher), new Set(kvs.map(nameOf)), holders);
+    const isFree = await untilFewer(eventsOf(watcher), new Set(kvs.map(mapKeyOf)), holders);
     watcher.close();
     if (!isFree) await pause(RESUME_MS, signal);
   }
@@ -217,12 +217,12 @@ async function untilFewer(
   holders: number,
 ): Promise<boolean> {
   for await (const { kv } of deletions) {
-    keys.delete(nameOf(kv));
+    keys.delete(mapKeyOf(kv));
     if (keys.size < holders) return true;
   }
   return false;
 }
 
-function nameOf({ key }: KeyValue): string {
+function mapKeyOf({ key }: KeyValue): string {
   return Buffer.from(key).toString("latin1");
 }

@@ -118,7 +118,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
   /** The header of the latest response. */
   private header: ResponseHeader | undefined;
   /**
-   * The keys that the application knows to exist, by `nameOf`. Any that are missing at a resync have been
+   * The keys that the application knows to exist, by `mapKeyOf`. Any that are missing at a resync have been
    * deleted.
    */
   private readonly present = new Map<string, { readonly key: Buffer; readonly revision: number }>();
@@ -241,7 +241,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
 
   private remember(key: Buffer, revision: number): void {
     if (this.knowsKeys === false) return;
-    this.present.set(nameOf(key.subarray(this.prefixBytes)), { key, revision });
+    this.present.set(mapKeyOf(key.subarray(this.prefixBytes)), { key, revision });
     if (this.present.size <= KEYS_MAX) return;
     this.knowsKeys = false;
     this.present.clear();
@@ -280,7 +280,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
       kv.key = key.subarray(this.prefixBytes);
       if (previous !== null) previous.key = kv.key;
       if (type === "Put") this.remember(key, Number(kv.mod_revision));
-      else this.present.delete(nameOf(kv.key));
+      else this.present.delete(mapKeyOf(kv.key));
       this.emit(type === "Put" ? "put" : "delete", kv, previous);
     }
     this.emit("data", plainWatchResponse(response, events, this.id ?? "0"));
@@ -292,11 +292,11 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
    */
   private async resync(revision: number): Promise<number> {
     const { header, kvs } = await this.list({});
-    const found = new Set(kvs.map((kv) => nameOf(Buffer.from(kv.key).subarray(this.prefixBytes))));
+    const found = new Set(kvs.map((kv) => mapKeyOf(Buffer.from(kv.key).subarray(this.prefixBytes))));
     const gone = [...this.present].filter(([name]) => !found.has(name)).map(([, { key }]) => key);
     // A restore with bumped revisions can bring back values that are older than the ones already emitted.
     const isOther = ({ key, modRevision }: KeyValue): boolean => {
-      const known = this.present.get(nameOf(Buffer.from(key).subarray(this.prefixBytes)));
+      const known = this.present.get(mapKeyOf(Buffer.from(key).subarray(this.prefixBytes)));
       return known !== undefined && known.revision !== modRevision;
     };
     const changed = kvs
@@ -349,7 +349,7 @@ export class Watcher extends SteadyEmitter<WatcherEvents> {
 
 const NO_PREVIOUS = null as unknown as IKeyValue;
 
-function nameOf(key: Buffer): string {
+function mapKeyOf(key: Buffer): string {
   return key.toString("latin1");
 }
 

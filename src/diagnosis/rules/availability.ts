@@ -3,7 +3,7 @@
 
 import { behindOf, figureOf, type MemberFacts } from "../facts.js";
 import { missingSince } from "../situation.js";
-import { nameOf, namesOf, reasonOf } from "../texts.js";
+import { memberLabel, namesOf, reasonOf } from "../texts.js";
 import { type Match, perMember, type Rules } from "./rule.js";
 
 /** A member that has more committed entries than this still to apply is lagging. */
@@ -18,10 +18,10 @@ export const AVAILABILITY_RULES = {
     if (hasLeader || lost.length === 0 || voters.length - lost.length + unstarted.length >= quorum) return [];
     const index = (one: MemberFacts): number => figureOf(one, "etcd_server_proposals_committed_total") ?? 0;
     const [survivor] = responding.filter(({ isLearner }) => !isLearner).sort((a, b) => index(b) - index(a));
-    const down = lost.map((one) => `${nameOf(one)} (${reasonOf(one)})`);
+    const down = lost.map((one) => `${memberLabel(one)} (${reasonOf(one)})`);
     const params = {
       down: down.sort().join(", "),
-      survivor: survivor === undefined ? "" : nameOf(survivor),
+      survivor: survivor === undefined ? "" : memberLabel(survivor),
       index: survivor === undefined ? "" : String(index(survivor)),
     };
     return [{ params, sinceMs: latest(lost.map((one) => situation.missingSince(one))) }];
@@ -34,7 +34,7 @@ export const AVAILABILITY_RULES = {
     if (voters.filter((one) => !situation.isRejectedByPeers(one)).length < quorum) return [];
     const brokenLinks = responding.flatMap((one) => {
       const missed = situation.disconnectedFrom(one);
-      return missed.length === 0 ? [] : [`${nameOf(one)} has no connection to ${namesOf(missed)}`];
+      return missed.length === 0 ? [] : [`${memberLabel(one)} has no connection to ${namesOf(missed)}`];
     });
     return [{ params: { detail: brokenLinks.length === 0 ? "" : `: ${brokenLinks.join("; ")}` } }];
   },

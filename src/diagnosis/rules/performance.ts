@@ -4,7 +4,7 @@
 import { duration } from "#text";
 import { figureOf, type MemberFacts, samplesOf } from "../facts.js";
 import { slowLinks } from "../links.js";
-import { nameOf, percent } from "../texts.js";
+import { memberLabel, percent } from "../texts.js";
 import { perMember, type Rules } from "./rule.js";
 
 const FSYNC_SECONDS_MAX = 0.1;
@@ -37,7 +37,7 @@ export const PERFORMANCE_RULES = {
     const roundTrip = (from: MemberFacts, to: MemberFacts): number =>
       typicalSeconds(from, "etcd_network_peer_round_trip_time_seconds", to.id);
     return slowLinks(responding, roundTrip, ROUND_TRIP_SECONDS_MAX).map(({ member, peer, seconds }) => {
-      const far = peer === undefined ? "every other member" : nameOf(peer);
+      const far = peer === undefined ? "every other member" : memberLabel(peer);
       const ends = member === undefined ? "the members" : `this member and ${far}`;
       return { params: { ends, time: duration(seconds) }, member, others: peer === undefined ? [] : [peer] };
     });

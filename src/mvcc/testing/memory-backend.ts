@@ -52,15 +52,15 @@ export class TestBackend implements Backend {
   }
 
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined {
-    return this.buckets.get(nameOf(bucket, key))?.value;
+    return this.buckets.get(mapKeyOf(bucket, key))?.value;
   }
 
   put(bucket: BucketName, key: Uint8Array, value: Uint8Array): void {
-    this.buckets.set(nameOf(bucket, key), { key: copyBytes(key), value: copyBytes(value) });
+    this.buckets.set(mapKeyOf(bucket, key), { key: copyBytes(key), value: copyBytes(value) });
   }
 
   delete(bucket: BucketName, key: Uint8Array): void {
-    this.buckets.delete(nameOf(bucket, key));
+    this.buckets.delete(mapKeyOf(bucket, key));
   }
 
   scan(bucket: BucketName, visit: (key: Uint8Array, value: Uint8Array) => boolean): void {
@@ -103,6 +103,6 @@ export class TestBackend implements Backend {
   }
 }
 
-function nameOf(bucket: BucketName, key: Uint8Array): string {
+function mapKeyOf(bucket: BucketName, key: Uint8Array): string {
   return `${bucket}/${hexOf(key)}`;
 }

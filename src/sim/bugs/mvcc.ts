@@ -39,7 +39,7 @@ export const MVCC_BUGS: readonly PlantedBug[] = [
         file: TXN,
         find: "this.execute(req, out);\n        return undefined;",
         replace:
-          "try { this.execute(req, out); } catch (refusal) { if (refusal instanceof Error) throw refusal; return refusal; }\n" +
+          "try { this.execute(req, out); } catch (rejection) { if (rejection instanceof Error) throw rejection; return rejection; }\n" +
           "return undefined;",
       },
     ],

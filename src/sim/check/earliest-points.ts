@@ -103,7 +103,7 @@ class Points {
       // A write that returned before the read began cannot move after it. The checker then blames the read.
       const unseenAt = Math.min(
         this.unseenAt.get(step) ?? 0,
-        call === undefined ? Number.MAX_VALUE : endOf(call),
+        call === undefined ? Number.MAX_VALUE : latestEffectTime(call),
       );
       time = Math.max(time, call?.calledAt ?? 0, unseenAt);
       times.set(step.index, time);
@@ -161,7 +161,8 @@ function removeCallOf(
   const isSpare = equals === undefined || responded.length < equals.steps.length - equals.steps.indexOf(step);
   const unknown = isSpare ? calls.filter(({ outcome }) => !isSettled(outcome)) : [];
   const [first] = [...responded, ...unknown].sort(
-    (a, b) => Math.max(a.calledAt, time) - Math.max(b.calledAt, time) || endOf(a) - endOf(b),
+    (a, b) =>
+      Math.max(a.calledAt, time) - Math.max(b.calledAt, time) || latestEffectTime(a) - latestEffectTime(b),
   );
   if (first === undefined) return undefined;
   calls.splice(calls.indexOf(first), 1);
@@ -188,7 +189,7 @@ function mayHaveEntry({ op, outcome }: OperationRecord): boolean {
 }
 
 /** A call without a response may take effect at any later time. */
-function endOf({ outcome, returnedAt }: OperationRecord): number {
+function latestEffectTime({ outcome, returnedAt }: OperationRecord): number {
   return isSettled(outcome) ? returnedAt : Number.MAX_VALUE;
 }
 

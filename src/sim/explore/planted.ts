@@ -61,7 +61,7 @@ export const PLANTED: readonly Planted[] = [
   },
   {
     bug: {
-      name: "oneAnswerIsEnough",
+      name: "oneResponseIsEnough",
       breaks: "a member votes before the others had their time to answer (seed 237 of the simulation)",
       patches: [{ file: JUDGE, find: "return isLate && count >=", replace: "return count >=" }],
     },

@@ -41,7 +41,7 @@ export class Ledger {
         depth: (last?.depth ?? 0) + 1,
       };
       if (write.parent !== last) {
-        const text = `${member} serves ${key} after ${nameOf(last)}, but it was written after ${nameOf(write.parent)}`;
+        const text = `${member} serves ${key} after ${describeWrite(last)}, but it was written after ${describeWrite(write.parent)}`;
         this.recorder.violate("mixed histories", text);
         return last;
       }
@@ -60,7 +60,7 @@ export class Ledger {
     }
     if (includes(this.newest, write)) return;
     if (!includes(write, this.newest)) {
-      const text = `${member} acknowledged ${key} in a state that lacks the acknowledged ${nameOf(this.newest)}`;
+      const text = `${member} acknowledged ${key} in a state that lacks the acknowledged ${describeWrite(this.newest)}`;
       if (!this.mayFork) this.recorder.violate("two clusters", text);
       this.mayFork = false;
     }
@@ -75,6 +75,6 @@ export function includes(last: Write | undefined, write: Write | undefined): boo
   return at === write;
 }
 
-function nameOf(write: Write | undefined): string {
+function describeWrite(write: Write | undefined): string {
   return write?.key ?? "nothing";
 }

@@ -40,12 +40,12 @@ class LeafMemory implements MergeFile {
   }
 
   end(_page: number, bytes: Uint8Array): void {
-    this.leaf = bytes.subarray(0, endOf(bytes));
+    this.leaf = bytes.subarray(0, endOffsetOf(bytes));
   }
 }
 
 /** Returns the offset at which a leaf's last element ends. */
-function endOf(leaf: Uint8Array): number {
+function endOffsetOf(leaf: Uint8Array): number {
   const view = viewOf(leaf);
   const count = view.getUint16(10, true);
   if (count === 0) return PAGE_HEADER;

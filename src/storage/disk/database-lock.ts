@@ -23,7 +23,7 @@ const held = new Map<string, Held>();
 export function lockDatabase(file: string): DiskLock | undefined {
   if (process.platform === "win32") return { release: async () => {} };
   const known = fs.statSync(file, { bigint: true, throwIfNoEntry: false });
-  const lock = (known && held.get(nameOf(known))) ?? acquire(file);
+  const lock = (known && held.get(fileIdOf(known))) ?? acquire(file);
   if (lock === undefined) return undefined;
   lock.users++;
   let isReleased = false;
@@ -32,7 +32,7 @@ export function lockDatabase(file: string): DiskLock | undefined {
       if (isReleased) return;
       isReleased = true;
       if (--lock.users > 0) return;
-      held.delete(nameOf(fs.fstatSync(lock.fd, { bigint: true })));
+      held.delete(fileIdOf(fs.fstatSync(lock.fd, { bigint: true })));
       fs.closeSync(lock.fd);
     },
   };
@@ -42,10 +42,10 @@ function acquire(file: string): Held | undefined {
   const fd = openLocked(file, "shared");
   if (fd === undefined) return undefined;
   const lock = { fd, users: 0 };
-  held.set(nameOf(fs.fstatSync(fd, { bigint: true })), lock);
+  held.set(fileIdOf(fs.fstatSync(fd, { bigint: true })), lock);
   return lock;
 }
 
-function nameOf({ dev, ino }: fs.BigIntStats): string {
+function fileIdOf({ dev, ino }: fs.BigIntStats): string {
   return `${dev}:${ino}`;
 }

@@ -93,7 +93,7 @@ export class MemoryDisk implements Disk {
   }
 
   async makeDirectory(path: string): Promise<void> {
-    const name = nameOf(path);
+    const name = normalPath(path);
     if (name !== "") await this.makeDirectory(parentOf(name));
     if (!this.nodes.has(name)) this.nodes.set(name, DIRECTORY);
     this.checkDirectory("mkdir", path);
@@ -102,13 +102,13 @@ export class MemoryDisk implements Disk {
   async list(path: string): Promise<string[]> {
     const directory = this.checkDirectory("readdir", path);
     const names = [...this.nodes.keys()].filter(
-      (name) => name !== "" && nameOf(parentOf(name)) === directory,
+      (name) => name !== "" && normalPath(parentOf(name)) === directory,
     );
     return names.map((name) => name.slice(name.lastIndexOf("/") + 1)).sort();
   }
 
   async stat(path: string): Promise<FileStat | undefined> {
-    const node = this.nodes.get(nameOf(path));
+    const node = this.nodes.get(normalPath(path));
     if (node === undefined) return undefined;
     if (node === DIRECTORY) return { size: 0, mode: DIRECTORY_MODE, isDirectory: true, modifiedMs: 0 };
     return { size: node.size, mode: node.permissions, isDirectory: false, modifiedMs: 0 };
@@ -119,7 +119,7 @@ export class MemoryDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    const source = nameOf(from);
+    const source = normalPath(from);
     const target = this.placeOf("rename", to);
     if (!this.nodes.has(source)) throw new DiskError("ENOENT", "rename", from);
     for (const [name, node] of this.below(source)) {
@@ -129,12 +129,12 @@ export class MemoryDisk implements Disk {
   }
 
   async remove(path: string): Promise<void> {
-    if (this.nodes.get(nameOf(path)) === DIRECTORY) throw new DiskError("EISDIR", "remove", path);
-    this.nodes.delete(nameOf(path));
+    if (this.nodes.get(normalPath(path)) === DIRECTORY) throw new DiskError("EISDIR", "remove", path);
+    this.nodes.delete(normalPath(path));
   }
 
   async removeTree(path: string): Promise<void> {
-    for (const [name] of this.below(nameOf(path))) this.nodes.delete(name);
+    for (const [name] of this.below(normalPath(path))) this.nodes.delete(name);
   }
 
   async syncDirectory(path: string): Promise<void> {
@@ -155,7 +155,7 @@ export class MemoryDisk implements Disk {
 
   /** Returns the directory's name. */
   private checkDirectory(operation: string, path: string): string {
-    const name = nameOf(path);
+    const name = normalPath(path);
     const node = this.nodes.get(name);
     if (node === DIRECTORY) return name;
     throw new DiskError(node === undefined ? "ENOENT" : "ENOTDIR", operation, path);
@@ -163,8 +163,8 @@ export class MemoryDisk implements Disk {
 
   /** Checks that the parent directory exists, and returns the normalized name of `path`. */
   private placeOf(operation: string, path: string): string {
-    this.checkDirectory(operation, parentOf(nameOf(path)));
-    return nameOf(path);
+    this.checkDirectory(operation, parentOf(normalPath(path)));
+    return normalPath(path);
   }
 }
 
@@ -211,7 +211,7 @@ class OpenFile implements DiskFile {
   async close(): Promise<void> {}
 }
 
-function nameOf(path: string): string {
+function normalPath(path: string): string {
   return path
     .split("/")
     .filter((part) => part !== "" && part !== ".")
