@@ -75,11 +75,12 @@ export {
   snapshotStatus,
   v2KeysObstacle,
 } from "#offline";
-export { checkInitialCluster, LostDataError, RemovedError } from "#server";
+export { LostDataError, RemovedError } from "#server";
 export type { ClusterOptions, EtcdCluster } from "#test-cluster";
 export * from "./config.js";
 export * from "./config-check.js";
 export { advertisedPeerUrls, advertisedUrls } from "./default-host.js";
 export type { EmbedOptions } from "./embed-options.js";
 export { Etcd } from "./etcd.js";
+export { checkInitialCluster } from "./legacy/initial-cluster.js";
 export { GO_ARCH, GO_OS } from "./start-log.js";

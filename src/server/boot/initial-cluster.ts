@@ -18,18 +18,8 @@ const RETRY_MS = 1000;
 export function checkInitialCluster(
   config: InitialCluster,
   logger: Logger,
-  resolve?: typeof resolveUrl,
-): Promise<void>;
-/**
- * @deprecated Pass a logger, and await the result: without one, host names are compared as they are written.
- */
-export function checkInitialCluster(config: InitialCluster): void;
-export function checkInitialCluster(
-  config: InitialCluster,
-  logger?: Logger,
   resolve = resolveUrl,
-): Promise<void> | void {
-  if (logger === undefined) return checkOwnUrls(config.name, ownUrls(config));
+): Promise<void> {
   return checkResolved(config, (url) => resolveWithRetries(url, resolve, logger));
 }
 
