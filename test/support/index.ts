@@ -3,6 +3,7 @@
 export * from "./client.js";
 export * from "./cluster.js";
 export * from "./etcd-process.js";
+export * from "./eventually.js";
 export * from "./member.js";
 export * from "./needs.js";
 export * from "./place.js";

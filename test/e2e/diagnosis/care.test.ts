@@ -7,8 +7,8 @@ import { type ClientHttp2Session, connect } from "node:http2";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { Client, fetchPage } from "#client";
-import { eventually, Program } from "../../ecosystem/applications/support.js";
-import { have } from "../../support/index.js";
+import { Program } from "../../ecosystem/applications/support.js";
+import { eventually, have } from "../../support/index.js";
 import { type DiagnosedCluster, USER } from "./diagnosed-cluster.js";
 import { type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
 

@@ -16,10 +16,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "#client";
 import { ClusterNetwork } from "../../../src/test-cluster/cluster-network.js";
-import { eventually } from "../../ecosystem/applications/support.js";
 import {
   type EtcdProcess,
   etcdCommand,
+  eventually,
   initialClusterOf,
   newMember,
   newPlaces,

@@ -4,8 +4,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { stringify } from "yaml";
-import { eventually, Program } from "../../ecosystem/applications/support.js";
-import { CHROMIUM, freePort } from "../../support/index.js";
+import { Program } from "../../ecosystem/applications/support.js";
+import { CHROMIUM, eventually, freePort } from "../../support/index.js";
 import { runOurs } from "../cli/in-process.js";
 import { serveConsole } from "../console/served.js";
 import { type DiagnosedCluster, USER } from "./diagnosed-cluster.js";

@@ -5,8 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeEach, expect, test } from "vitest";
 import type { CauseName } from "#diagnosis";
-import { eventually } from "../../ecosystem/applications/support.js";
-import { have, type NeedName } from "../../support/index.js";
+import { eventually, have, type NeedName } from "../../support/index.js";
 import { runOurs } from "../cli/in-process.js";
 import { DiagnosedCluster, type DiagnosedClusterOptions } from "./diagnosed-cluster.js";
 import { Alerts, askDoctor, ConsolePage, environmentOf, type Told } from "./observers.js";

@@ -3,7 +3,7 @@
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { create } from "@bufbuild/protobuf";
 import { rpcpb } from "#proto";
-import { eventually } from "../../ecosystem/applications/support.js";
+import { eventually } from "../../support/index.js";
 import type { DiagnosedCluster } from "./diagnosed-cluster.js";
 import { type Fault, plantInTurn, removeAsAdvised, type } from "./plant-in-turn.js";
 

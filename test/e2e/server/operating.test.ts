@@ -13,8 +13,8 @@ import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { parse } from "yaml";
-import { eventually, Program } from "../../ecosystem/applications/support.js";
-import { have, ownBin, referenceBin } from "../../support/index.js";
+import { Program } from "../../ecosystem/applications/support.js";
+import { eventually, have, ownBin, referenceBin } from "../../support/index.js";
 import { runOurs, runOurUtl } from "../cli/in-process.js";
 
 const PAGES = [
@@ -148,7 +148,10 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     const [scheduled, listBackups, fetched] = next("Backups").split("\n");
     const continuous = next("Continuous backup").replace(/ +#.*/, "");
     await start([1, 2, 3], cluster + flagsIn(scheduled) + flagsIn(continuous));
-    const name = await eventually("a backup", async () => /^etcd-\S+\.db/.exec(await run(listBackups))?.[0]);
+    const name = await eventually(
+      "a backup",
+      async () => /^etcd-\S+\.db/.exec(await run(listBackups))?.[0] ?? false,
+    );
     expect(await run(fetched.replace("NAME", name))).toBe(`Backup saved at ${name}\n`);
     await eventually("a span", async () => (await run(`${listBackups} --spans`)).includes("-new-"));
 
@@ -175,9 +178,7 @@ describe.runIf(process.platform === "linux")("the operator's manual", () => {
     const [list, remove, add] = replace.split("\n").slice(-3);
     await run(FIRST, list, remove);
     // Members count as healthy once they have been connected for five seconds.
-    const added = await eventually("the other members are healthy", () =>
-      run(FIRST, add).catch(() => undefined),
-    );
+    const added = await eventually("the other members are healthy", () => run(FIRST, add));
     const variables = added.match(/^ETCD_.*$/gm)!.join(" ");
     const own = cluster.replace("--name m1 ", "").replaceAll(/--initial\S+ \S+( \\\n)?/g, "");
     await start([4], own.replace("etcd ", `env ${variables} etcd `));

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { eventually, Program } from "../../ecosystem/applications/support.js";
-import { have, ownBin } from "../../support/index.js";
+import { Program } from "../../ecosystem/applications/support.js";
+import { eventually, have, ownBin } from "../../support/index.js";
 import { runOurs } from "../cli/in-process.js";
 
 /** The members get their own network and their own /etc/hosts, and exit together with `unshare`. */
@@ -35,7 +35,8 @@ test.skipIf(!have("network") || !have("mount"))(
     });
     const outcome = await eventually(
       "the members serve, or reject each other",
-      async () => /ready to serve client requests|does not match any of DNSNames/.exec(members.log)?.[0],
+      async () =>
+        /ready to serve client requests|does not match any of DNSNames/.exec(members.log)?.[0] ?? false,
     );
     expect(outcome).toBe("ready to serve client requests");
   },

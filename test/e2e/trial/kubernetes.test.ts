@@ -6,9 +6,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { eventually, Program } from "../../ecosystem/applications/support.js";
+import { Program } from "../../ecosystem/applications/support.js";
 import { writeTlsFiles } from "../../ecosystem/applications/tls-files.js";
-import { freePort, kubernetesBin } from "../../support/index.js";
+import { eventually, freePort, kubernetesBin } from "../../support/index.js";
 import { startCluster, TrialProcess, temporaryDirectory, tlsFlags } from "./command.js";
 import { SECRET } from "./load.js";
 

@@ -6,9 +6,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { SeededRandom } from "#base";
-import { eventually } from "../../ecosystem/applications/support.js";
 import { writeTlsFiles } from "../../ecosystem/applications/tls-files.js";
-import { referenceRelease } from "../../support/index.js";
+import { eventually, referenceRelease } from "../../support/index.js";
 import { startCluster, TrialProcess, temporaryDirectory, tlsFlags } from "./command.js";
 import { Load } from "./load.js";
 

@@ -3,10 +3,9 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { Maintenance } from "../../../src/proto/gen/etcdserverpb/rpc_pb.js";
-import { type ProcessMember, TestClient, type TestCluster } from "../../support/index.js";
+import { eventually, type ProcessMember, TestClient, type TestCluster } from "../../support/index.js";
 
 const LOG_KEPT_CHARS = 20_000;
-const POLL_MS = 200;
 
 export interface ProgramOptions {
   readonly env?: Readonly<Record<string, string>>;
@@ -54,28 +53,6 @@ export class Program {
   }
 }
 
-/**
- * Asks until there is an answer that is neither undefined nor false, and returns it. An attempt that throws
- * counts as none.
- */
-export async function eventually<T>(
-  what: string,
-  attempt: () => Promise<T | undefined | false>,
-  timeoutMs = 60_000,
-): Promise<T> {
-  let last: unknown;
-  for (const end = Date.now() + timeoutMs; Date.now() < end; ) {
-    try {
-      const answer = await attempt();
-      if (answer !== undefined && answer !== false) return answer;
-    } catch (error) {
-      last = error;
-    }
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
-  throw new Error(`${what}: not within ${timeoutMs} ms`, { cause: last });
-}
-
 /** The member that leads now. */
 export function leaderOf(cluster: TestCluster): Promise<ProcessMember> {
   return eventually("a leader", async () => {
@@ -86,6 +63,6 @@ export function leaderOf(cluster: TestCluster): Promise<ProcessMember> {
       if ("response" in outcome && outcome.response.leader === outcome.response.header?.memberId)
         return member;
     }
-    return undefined;
+    return false;
   });
 }

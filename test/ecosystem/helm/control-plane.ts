@@ -4,8 +4,8 @@
 import { execFileSync, spawn } from "node:child_process";
 import { mkdirSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { eventually } from "../../support/eventually.js";
 import { Api } from "../kubernetes/api.js";
-import { eventually } from "../kubernetes/eventually.js";
 import { GATEWAY } from "../kubernetes/machine.js";
 
 /** The node controllers are left out, because they would evict the pods of nodes that send no heartbeats. */

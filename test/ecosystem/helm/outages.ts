@@ -2,7 +2,7 @@
 // quorum and the CORRUPT alarm.
 
 import assert from "node:assert/strict";
-import { eventually } from "../kubernetes/eventually.js";
+import { eventually } from "../../support/eventually.js";
 import { type Cluster, NEXT_IMAGE, POD_IDS, Release, UPGRADE } from "./release.js";
 
 /** The pods of the Job that checks a rollback. It exits with 1 to reject one. */

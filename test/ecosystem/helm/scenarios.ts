@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { eventually } from "../kubernetes/eventually.js";
+import { eventually } from "../../support/eventually.js";
 import { lostWrites } from "../kubernetes/writers.js";
 import { type Cluster, IMAGE, NEXT_IMAGE, POD_IDS, Release, UPGRADE } from "./release.js";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 import { Client, type ClientConfig } from "#client";
-import { eventually } from "../kubernetes/eventually.js";
+import { eventually } from "../../support/eventually.js";
 
 export const KEY_PREFIX = "write/";
 const PAUSE_MS = 100;

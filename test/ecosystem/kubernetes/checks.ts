@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
+import { eventually } from "../../support/eventually.js";
 import { type Cluster, etcdImageName, type ImageName } from "./cluster.js";
-import { eventually } from "./eventually.js";
 import type { Guide } from "./guide.js";
 import type { Machine } from "./machine.js";
 import { KEY_PREFIX, listWrites, lostWrites, type Revisions, type Writers } from "./writers.js";

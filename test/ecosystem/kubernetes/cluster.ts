@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { eventually } from "../../support/eventually.js";
 import { Api } from "./api.js";
-import { eventually } from "./eventually.js";
 import { imageOfProgram } from "./images.js";
 import type { Image } from "./kubelet/pod.js";
 import { createBridge, Machine, SUPER_ADMIN_CONF } from "./machine.js";

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
+import { eventually } from "../../support/eventually.js";
 import type { Api } from "./api.js";
-import { eventually } from "./eventually.js";
 
 const PATH = "/api/v1/namespaces/default/configmaps";
 const PAUSE_MS = 100;

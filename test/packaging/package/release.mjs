@@ -3,7 +3,7 @@
 // Debian with debootstrap, qemu-user-static, libstdc++6-arm64-cross and libatomic1-arm64-cross.
 //
 // The Debian package goes into an empty Debian root; three members with TLS start there, one is killed, and
-// the others go on. The archive and the image's layer have to answer as well. A member for arm64 runs in an
+// the others go on. The archive and the image's layer have to respond as well. A member for arm64 runs in an
 // emulator. Of what macOS gets, the signatures are checked, and the scripts run with this Node.
 // With --short, only the checksums and the image for amd64 are checked.
 
@@ -22,13 +22,11 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
-import { freePort } from "../../support/harness.mjs";
+import { eventually, freePort } from "../../support/harness.mjs";
 import { isSigned } from "./mach-o.mjs";
 
 const RELEASE = resolve(import.meta.dirname, "../../../release");
 const DEBIAN = "bookworm";
-const TRIES = 600;
 /** Debian's emulator, and its libraries for arm64. */
 const ARM64 = ["qemu-aarch64-static", "-L", "/usr/aarch64-linux-gnu"];
 
@@ -131,24 +129,18 @@ async function checkDebian(root) {
   ];
   check(
     "three members with TLS take a write",
-    await eventually(() => inRoot(root, ...ctl, "put", "greeting", "hello"), "OK"),
+    await prints(() => inRoot(root, ...ctl, "put", "greeting", "hello"), "OK"),
   );
   members[0].kill("SIGKILL");
   check(
     "two go on after the kill of one",
-    await eventually(() => inRoot(root, ...ctl, "get", "greeting"), "greeting\nhello"),
+    await prints(() => inRoot(root, ...ctl, "get", "greeting"), "greeting\nhello"),
   );
 }
 
-async function eventually(command, output) {
-  for (let i = 0; i < TRIES; i++) {
-    try {
-      return command().trim() === output;
-    } catch {
-      await pause(100); // the members are still starting, or electing
-    }
-  }
-  return false;
+/** The command fails while the members are still starting, or electing a leader. */
+async function prints(command, output) {
+  return (await eventually(String(command), command)).trim() === output;
 }
 
 async function checkArm64(root) {
@@ -168,13 +160,13 @@ async function checkArm64(root) {
   const ctl = (...args) =>
     inRoot(root, "/usr/bin/etcdctl", "--endpoints", urls[0], "--command-timeout", "60s", ...args);
   const member = start();
-  check("arm64: a member takes a write", await eventually(() => ctl("put", "greeting", "hello"), "OK"));
+  check("arm64: a member takes a write", await prints(() => ctl("put", "greeting", "hello"), "OK"));
   check("arm64: its native module works", ctl("user", "add", "root:secret").includes("created"));
   member.kill("SIGTERM");
   await once(member, "exit");
   check("arm64: it keeps its compiled code", existsSync(join(cache, "etcd-ts")));
   start();
-  const isThere = await eventually(() => ctl("get", "greeting"), "greeting\nhello");
+  const isThere = await prints(() => ctl("get", "greeting"), "greeting\nhello");
   check("arm64: it has the key after a restart", isThere);
   ctl("snapshot", "save", "/tmp/arm64.db");
   run("cp", join(root, "tmp/arm64.db"), backup);
@@ -229,7 +221,7 @@ async function checkImage(architecture) {
   const member = spawn("env", [...asUser, ...Cmd, ...flags], { stdio: "inherit" });
   members.push(member);
   const put = () => run("env", ...asUser, "/usr/local/bin/etcdctl", "--endpoints", client, "put", "k", "v");
-  check(`the ${architecture} image serves as any user on a read-only root`, await eventually(put, "OK"));
+  check(`the ${architecture} image serves as any user on a read-only root`, await prints(put, "OK"));
   member.kill("SIGTERM");
   await once(member, "exit");
   check(`the ${architecture} image writes nothing but member`, readdirSync(volume).join() === "member");

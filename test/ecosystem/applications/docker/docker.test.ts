@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePort, have } from "../../../support/index.js";
-import { eventually, Program } from "../support.js";
+import { eventually, freePort, have } from "../../../support/index.js";
+import { Program } from "../support.js";
 import { build, type Stage } from "./dockerfile.js";
 
 const ROOT = resolve(import.meta.dirname, "../../../..");

@@ -7,8 +7,8 @@ import { Agent, request } from "node:https";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { freePort, type TestCluster, type TlsFiles } from "../../../support/index.js";
-import { eventually, Program } from "../support.js";
+import { eventually, freePort, type TestCluster, type TlsFiles } from "../../../support/index.js";
+import { Program } from "../support.js";
 
 const CACHE = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "etcd-ts-world");
 const PROGRAM = join(CACHE, "apiserver");

@@ -6,8 +6,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { KV } from "../../../../src/proto/gen/etcdserverpb/rpc_pb.js";
-import { have, selectedTargets, TestClient, TestCluster, type TlsFiles } from "../../../support/index.js";
-import { eventually, leaderOf } from "../support.js";
+import {
+  eventually,
+  have,
+  selectedTargets,
+  TestClient,
+  TestCluster,
+  type TlsFiles,
+} from "../../../support/index.js";
+import { leaderOf } from "../support.js";
 import { writeTlsFiles } from "../tls-files.js";
 import { ApiServer, buildApiServer, type Pod } from "./api-server.js";
 import { Workload } from "./workload.js";

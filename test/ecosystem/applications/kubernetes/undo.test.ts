@@ -7,9 +7,9 @@ import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { freePort, newMember, ownBin } from "../../../support/index.js";
+import { eventually, freePort, newMember, ownBin } from "../../../support/index.js";
 import { scriptsOf } from "../../kubernetes/guide.js";
-import { eventually, Program } from "../support.js";
+import { Program } from "../support.js";
 import { writeTlsFiles } from "../tls-files.js";
 
 const KUBE_BIN = process.env.KUBE_BIN ?? join(homedir(), ".cache/etcd-test-kubernetes/bin");

@@ -1,7 +1,7 @@
 // Writers and a watcher at an API server while things fail below it. What was acknowledged must be there
 // afterwards, and the watcher must have seen it, each change once and in order.
 
-import { eventually } from "../support.js";
+import { eventually } from "../../../support/index.js";
 import type { ApiServer, Pod, WatchEvent } from "./api-server.js";
 
 const WRITERS = 8;

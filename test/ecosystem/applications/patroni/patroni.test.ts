@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from "vitest";
 import { Client } from "#client";
-import { have, selectedTargets, TestCluster } from "../../../support/index.js";
-import { eventually, leaderOf } from "../support.js";
+import { eventually, have, selectedTargets, TestCluster } from "../../../support/index.js";
+import { leaderOf } from "../support.js";
 import { PatroniNode } from "./node.js";
 
 const LEADER_KEY = "/service/world/leader";

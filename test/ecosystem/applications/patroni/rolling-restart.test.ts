@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from "vitest";
 import { Client } from "#client";
-import { have, selectedTargets, TestCluster } from "../../../support/index.js";
-import { eventually, Program } from "../support.js";
+import { eventually, have, selectedTargets, TestCluster } from "../../../support/index.js";
+import { Program } from "../support.js";
 import { writeTlsFiles } from "../tls-files.js";
 import { PatroniNode } from "./node.js";
 
@@ -85,7 +85,7 @@ describe.runIf(have("patroni")).each(TARGETS)("patroni beside busy programs on %
   function leaderKeySince(): Promise<number> {
     return eventually("the leader's key", async () => {
       const [kv] = (await client.kv.get("/service/world/leader")).kvs;
-      return kv?.createRevision;
+      return kv?.createRevision ?? false;
     });
   }
 });

@@ -6,8 +6,16 @@ import { join } from "node:path";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { runTool } from "../../../compatibility/interop/tool.js";
-import { freePort, have, newMember, ownBin, type ProcessMember, S3_MODULES } from "../../../support/index.js";
-import { eventually, Program } from "../support.js";
+import {
+  eventually,
+  freePort,
+  have,
+  newMember,
+  ownBin,
+  type ProcessMember,
+  S3_MODULES,
+} from "../../../support/index.js";
+import { Program } from "../support.js";
 
 const URL = "s3://backups/etcd";
 
@@ -61,7 +69,7 @@ describe.runIf(have("s3"))("backups in a bucket", () => {
     const archived = () => run(`etcdctl history /app/ --from ${URL} --identity key`);
     const clusterId = await eventually(
       "a backup",
-      async () => /^etcd-(\w+)-/.exec(await run(`etcdctl backup list ${URL}`))?.[1],
+      async () => /^etcd-(\w+)-/.exec(await run(`etcdctl backup list ${URL}`))?.[1] ?? false,
     );
     // Unlike S3, this server lists a common prefix only if there is an object directly below it.
     const marker = `${options.env.AWS_ENDPOINT_URL}/backups/etcd/archive-${clusterId}/marker`;
@@ -84,7 +92,7 @@ describe.runIf(have("s3"))("backups in a bucket", () => {
     const env = await start("--backup-interval", "1s");
     const name = await eventually("a backup is listed", async () => {
       const { stdout } = await runTool(join(ownBin(), "etcdctl"), ["backup", "list", URL], { env });
-      return /^etcd-\w+-\w+\.db(?=, )/.exec(stdout)?.[0];
+      return /^etcd-\w+-\w+\.db(?=, )/.exec(stdout)?.[0] ?? false;
     });
     const options = { env, cwd: folder };
     const got = await runTool(join(ownBin(), "etcdctl"), ["backup", "get", name, URL], options);

@@ -25,8 +25,8 @@ import {
 import { ManualClock } from "#testing";
 import { BucketStore } from "../../../../src/backup/store/bucket-store.js";
 import { loadLibrary, RELOAD_MS } from "../../../../src/backup/store/s3-client.js";
-import { freePort, have, S3_MODULES, SEAWEEDFS } from "../../../support/index.js";
-import { eventually, Program } from "../support.js";
+import { eventually, freePort, have, S3_MODULES, SEAWEEDFS } from "../../../support/index.js";
+import { Program } from "../support.js";
 
 const MIB = 1024 * 1024;
 const SMALL = [Buffer.from("content")];

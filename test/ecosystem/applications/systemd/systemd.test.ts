@@ -5,8 +5,8 @@ import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { freePort, have, ownBin } from "../../../support/index.js";
-import { eventually, Program } from "../support.js";
+import { eventually, freePort, have, ownBin } from "../../../support/index.js";
+import { Program } from "../support.js";
 
 const UNIT = resolve(import.meta.dirname, "../../../../contrib/systemd/etcd.service");
 const PLAYER = join(import.meta.dirname, "play_systemd.py");
@@ -38,7 +38,7 @@ describe.runIf(have("systemd"))("the systemd unit", () => {
       ETCD_INITIAL_CLUSTER: `default=${peer}`,
     };
     service = new Program(["/usr/bin/python3", PLAYER, UNIT, "--user", "nobody", ...options], { env });
-    return eventually("a message", async () => /^\{"(message|ended)".*$/m.exec(service.log)?.[0]);
+    return eventually("a message", async () => /^\{"(message|ended)".*$/m.exec(service.log)?.[0] ?? false);
   }
 
   test("starts with everything that the unit forbids, and says that it is ready", async () => {
