@@ -4,8 +4,8 @@
 // key.
 //
 // A range is a key and a range end, as in a request: an empty end means a single key, and "\0" means all keys
-// from the key on. Both the granted and the requested range go through `exclusiveEndOf`, so they are interpreted in
-// the same way as when the request is executed.
+// from the key on. Both the granted and the requested range go through `exclusiveEndOf`, so they are
+// interpreted in the same way as when the request is executed.
 
 import { compareBytes, EMPTY_BYTES } from "#base";
 import type { Access } from "./access.js";

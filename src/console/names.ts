@@ -23,7 +23,8 @@ export function printableKey(key: Bytes): string {
 }
 
 /**
- * Like `printableKey`, but isolates each path segment, so that right-to-left scripts do not reorder the segments.
+ * Like `printableKey`, but isolates each path segment, so that right-to-left scripts do not reorder the
+ * segments.
  */
 export function shownName(name: string): Child {
   if (!RIGHT_TO_LEFT.test(name)) return name;
