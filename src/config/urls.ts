@@ -60,6 +60,21 @@ export function parseMemberUrl(input: string): MemberUrl {
   return { scheme, host, port: Number(port), path: "", text };
 }
 
+/** The user, the host and the port that Go's `url.Parse` accepts. The group is the address within brackets. */
+const GO_AUTHORITY =
+  /^(?:[\w\-.:~!$&'()*+,;=%@]*@)?(?:\[([\da-f:.]+)(?:%25[\w.~-]+)?\]|(?:[\w\-.~!$&'()*+,;=<>"\xa0-\uffff]|%[89a-f])*)(?::\d*)?$/i;
+
+/**
+ * Whether the Go etcd can parse a URL that `parseMemberUrl` accepts. It cannot parse brackets around anything
+ * but an IPv6 address, a zone whose percent sign is not escaped, or a malformed escape.
+ */
+export function isParsedByGo(url: string): boolean {
+  const parts = /^ *[a-z]+:(?:\/\/([^/?#]*?)(?=[/?#]| *$))?[ -~\xa0-\uffff]*$/i.exec(url);
+  if (parts === null || /%(?![\da-f]{2})|\ufeff/i.test(url)) return false;
+  const authority = GO_AUTHORITY.exec(parts[1] ?? "");
+  return authority !== null && (authority[1] === undefined || URL.canParse(`http://[${authority[1]}]`));
+}
+
 /** Whether connections to the URL use TLS. */
 export function isSecure({ scheme }: MemberUrl): boolean {
   return scheme === "https" || scheme === "unixs";

@@ -15,7 +15,7 @@ import {
   readyError,
   removeError,
 } from "#cluster";
-import { ConfigError, type Environment, parsePeerUrls } from "#config";
+import { ConfigError, type Environment, isParsedByGo, parsePeerUrls } from "#config";
 import {
   ConfChangeType,
   ErrLeaderChanged,
@@ -89,7 +89,8 @@ export class Reconfigure {
     reservedId: MemberId | undefined,
   ): Promise<Outcome<Member>> {
     const urls = readUrls(peerUrls);
-    if (urls === undefined) return { ok: false, error: ErrMemberBadURLs };
+    if (urls === undefined || (await this.mayStopGoMember(urls)))
+      return { ok: false, error: ErrMemberBadURLs };
     const rejection = await this.ifStrict(
       (members, view) => addError(members, isLearner, view),
       this.voters(),
@@ -124,11 +125,35 @@ export class Reconfigure {
   private async tryUpdate(id: MemberId, peerUrls: readonly string[]): Applied {
     // etcd does not validate the URLs here, and its members crash when they apply invalid ones.
     const known = this.members.member(id);
-    if (known !== undefined && readUrls(peerUrls) === undefined)
+    if (
+      known !== undefined &&
+      (readUrls(peerUrls) === undefined || (await this.mayStopGoMember(peerUrls, id)))
+    )
       return { ok: false, error: ErrMemberBadURLs };
     // Only the URLs change, but members of etcd up to 3.5.30 and 3.6.11 also copy the learner flag.
     const member: Member = { id, name: "", peerUrls, clientUrls: [], isLearner: known?.isLearner === true };
     return this.change(ConfChangeType.UpdateNode, id, changeContext(member, false));
+  }
+
+  /**
+   * A Go member panics when it applies a URL that it cannot parse, and again at every start. Earlier releases
+   * accepted and used such URLs, so they remain valid if every other member responds as one of etcd-ts.
+   * @param movedId the member that gets these URLs, which may no longer respond at its former ones
+   */
+  private async mayStopGoMember(urls: readonly string[], movedId?: MemberId): Promise<boolean> {
+    if (urls.every(isParsedByGo)) return false;
+    const others = this.members.list().filter(({ id }) => id !== this.replica.localId);
+    const statuses = await Promise.all(others.map(({ id }) => this.askPeerStatus(id)));
+    const mayBeGo = statuses.some(
+      (status, i) => status === "unsupported" || (status === undefined && others[i].id !== movedId),
+    );
+    this.environment.logger.warn("the Go etcd cannot parse this peer URL, and would exit on it", {
+      "peer-urls": urls,
+      outcome: mayBeGo
+        ? "rejected, because a member runs the Go etcd or does not respond"
+        : "not rejected for that",
+    });
+    return mayBeGo;
   }
 
   private async tryPromote(id: MemberId): Applied {

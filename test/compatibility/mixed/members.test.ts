@@ -63,3 +63,26 @@ test.runIf(have("reference"))(
     }
   },
 );
+
+test.runIf(have("reference")).for(["reference", "process"] as const)(
+  "a peer URL that Go cannot parse is rejected only beside a Go member: kind %s",
+  async (kind) => {
+    const running = await TestCluster.start(["process", kind], ["--strict-reconfig-check=false"]);
+    cluster = running;
+    const { memberAdd, memberRemove, memberUpdate } = rpcpb.Cluster.method;
+    const client = new TestClient(running.endpoints[0]);
+    const peerURLs = ["http://[127.0.0.1]:2"];
+    const added = await client.must(memberAdd, { peerURLs: ["http://127.0.0.1:1"], isLearner: true });
+    const { ID } = added.member!;
+    const [updated] = await Promise.allSettled([client.must(memberUpdate, { ID, peerURLs })]);
+    await client.must(memberRemove, { ID });
+    const [addedAgain] = await Promise.allSettled([client.must(memberAdd, { peerURLs, isLearner: true })]);
+    for (const outcome of [updated, addedAgain]) {
+      const text = outcome.status === "rejected" ? String(outcome.reason) : "accepted";
+      expect(text).toContain(kind === "process" ? "accepted" : "given member URLs are invalid");
+    }
+    // A write needs both members.
+    await client.must(KV.method.put, { key: Buffer.from("k") });
+    client.close();
+  },
+);
