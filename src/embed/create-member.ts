@@ -79,6 +79,7 @@ export async function createMember(
       if (options.memory === true)
         return BboltBackend.open({ disk, path: `${directory}/db`, inProcess: true });
       return openMemberDatabase(directory, {
+        disk,
         unsafeNoFsync: config.unsafeNoFsync,
         lockPages: config.memoryMlock,
         cacheBytes: memory?.recordCacheBytes,

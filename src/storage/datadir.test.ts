@@ -34,6 +34,32 @@ function recorder(): { logger: Logger; lines: string[] } {
 describe("on real files", () => {
   const disk = new NodeDisk();
 
+  test.for(["member", "member/snap", "wal"])(
+    "no file changes in a directory that has replaced %s",
+    async (name) => {
+      const root = fs.mkdtempSync(path.join(temporary, "replaced-"));
+      const opened = await openDataDir(disk, { dataDir: root, walDir: `${root}/wal` });
+      fs.mkdirSync(opened.walDirectory);
+      await opened.pinWal();
+      const [directory, file] = [`${root}/${name}`, `${root}/${name}/file`];
+      fs.renameSync(directory, `${root}/former`);
+      await disk.remove(file);
+      fs.mkdirSync(directory);
+      fs.writeFileSync(file, "other data");
+      for (const call of [
+        () => disk.open(file, "w+"),
+        () => disk.openDirect(file),
+        () => disk.rename(file, `${file}.new`),
+        () => disk.remove(file),
+        () => disk.removeTree(file),
+      ])
+        await expect(call()).rejects.toThrow(`${directory} was replaced or mounted over`);
+      expect(fs.readFileSync(file, "utf8")).toBe("other data");
+      await opened.release();
+      await disk.remove(file);
+    },
+  );
+
   test("the directory is created with private permissions, and can be reused after its release", async () => {
     const dataDir = path.join(temporary, "new/deep/m1.etcd");
     const opened = await openDataDir(disk, { dataDir });

@@ -9,7 +9,8 @@
 // cause a warning.
 //
 // The database file is locked in the same way as etcd locks it, so neither server starts while the other one
-// uses the directory.
+// uses the directory. The directories are also pinned, so that the member does not write into others that take
+// their place (disk/pinned-directory.ts).
 
 import { type Disk, DiskError, type DiskLock, errorText, type Logger, SILENT, systemReason } from "#base";
 import { makeDurableDirectory, parentOf, syncAncestors } from "./disk/directories.js";
@@ -43,6 +44,7 @@ export class DataDir {
   readonly snapDirectory: string;
 
   constructor(
+    private readonly disk: Disk,
     paths: DataDirPaths,
     /** Whether a WAL exists. If so, the member restarts, whatever its flags say about a new cluster. */
     readonly hasWal: boolean,
@@ -51,6 +53,11 @@ export class DataDir {
     this.memberDirectory = paths.member;
     this.walDirectory = paths.wal;
     this.snapDirectory = paths.snap;
+  }
+
+  /** To be called once the WAL is open, because a first start creates its directory only then. */
+  pinWal(): Promise<void> {
+    return pin(this.disk, this.walDirectory, this.locks);
   }
 
   /** Releases the locks. Close the WAL and the backend first. */
@@ -85,6 +92,8 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
     await attempt("cannot access data directory", () => disk.syncDirectory(dataDir));
     await prepare(disk, paths.snap, "failed to create snapshot directory", logger);
     await lockDatabase(disk, dataDir, paths, locks);
+    // Each directory may be a volume of its own.
+    for (const directory of [paths.member, paths.snap]) await pin(disk, directory, locks);
     const complaint = "cannot write to WAL directory";
     const hasWal = (await attempt(complaint, () => listSegments(disk, paths.wal))).length > 0;
     if (hasWal) await checkWritable(disk, paths.wal, complaint);
@@ -92,7 +101,7 @@ export async function openDataDir(disk: Disk, options: DataDirOptions): Promise<
       for (const path of [paths.snap, paths.wal])
         await attempt("cannot access data directory", () => syncAncestors(disk, path));
     await attempt(complaint, () => disk.removeTree(`${paths.wal}.tmp`));
-    return new DataDir(paths, hasWal, locks);
+    return new DataDir(disk, paths, hasWal, locks);
   } catch (error) {
     for (const lock of locks) await lock.release();
     throw error;
@@ -135,6 +144,13 @@ async function lockDatabase(
   const owner = await flockOwner(lock === undefined ? [database] : segments);
   if (lock === undefined || owner !== undefined)
     throw locked(dataDir, owner ? `process ${owner}` : "another process");
+}
+
+/** @param locks receives the pin */
+async function pin(disk: Disk, directory: string, locks: DiskLock[]): Promise<void> {
+  if (!(disk instanceof NodeDisk)) return;
+  const pinned = await attempt("cannot access data directory", () => disk.pin(directory));
+  if (pinned !== undefined) locks.push(pinned);
 }
 
 function locked(directory: string, owner: string): DataDirError {

@@ -85,6 +85,7 @@ async function openMemberFiles(options: BootOptions, files: OpenFiles): Promise<
   const historyFile = new HistoryFile(disk, { member: memberDirectory, wal: walDirectory }, logger);
   const parts = { config, clock, disk, files, dataDir, snapshotter, backend, walOptions, logger, ask };
   const log = await openOrCreateLog({ ...parts, historyFile, onForcing }, options);
+  await dataDir.pinWal();
   const { clusterId, localId, learned } = log;
   const { bbolt } = databasePaths(snapDirectory);
   const keptIndex = new KeptIndex(disk, `${memberDirectory}/keys.index`, bbolt, logger);

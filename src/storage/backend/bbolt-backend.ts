@@ -324,13 +324,15 @@ export class BboltBackend implements StorageBackend {
   private async transact(changes: readonly BucketChanges[], moves: number): Promise<Committed> {
     // The backend may have failed while this transaction was queued.
     if (this.broken !== undefined) throw this.broken;
-    const { disk, path, unsafeNoFsync = false, inProcess = this.sizeOnDisk() <= SMALL_BYTES } = this.options;
+    const { unsafeNoFsync = false, inProcess = this.sizeOnDisk() <= SMALL_BYTES } = this.options;
     if (this.isCommitterHere && !inProcess && this.mayStopCommitter) await this.stopCommitter();
     if (this.committer === undefined) {
+      const { file } = this.tree;
+      const { path, descriptor } = file;
       this.isCommitterHere = inProcess;
-      this.committer = await (inProcess
-        ? openCommitter(disk, path, unsafeNoFsync)
-        : startCommitter({ path, unsafeNoFsync }));
+      this.committer = await (inProcess || descriptor === undefined
+        ? openCommitter(file, unsafeNoFsync)
+        : startCommitter({ path, descriptor, unsafeNoFsync }));
     }
     this.hasCommitted = false;
     const committed = await this.committer.commit({ changes, options: { ...this.tree.openViews, moves } });

@@ -3,7 +3,7 @@
 
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "#base";
-import { NodeDisk } from "../disk/node-disk.js";
+import { NodeFile } from "../disk/node-file.js";
 import {
   type CommitRequest,
   type CommitWorkerData,
@@ -12,12 +12,11 @@ import {
 } from "./tree-committer.js";
 import { serveRequests } from "./worker-host.js";
 
-const { path, unsafeNoFsync } = workerData as CommitWorkerData;
+const { path, descriptor, unsafeNoFsync } = workerData as CommitWorkerData;
 let committer: TreeCommitter;
 
 assert(parentPort !== null, "commits run in a worker thread");
 serveRequests(parentPort, async (kind, body) => {
   if (kind === "commit") return committer.commit(body as CommitRequest);
-  if (kind === "close") return committer.close();
-  committer = await openCommitter(new NodeDisk(), path, unsafeNoFsync, true);
+  committer = await openCommitter(new NodeFile(path, descriptor), unsafeNoFsync, true);
 });

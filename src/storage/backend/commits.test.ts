@@ -1,12 +1,21 @@
 // Tests the guarantees of concurrent commits, and the effects of disk errors.
 
-import { mkdtempSync, readdirSync, readlinkSync, renameSync, rmSync } from "node:fs";
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { DiskError, Panic, SeededRandom } from "#base";
+import { Panic, SeededRandom } from "#base";
 import { turns } from "#testing";
 import { FaultyDisk } from "../../sim/disk/faulty-disk.js";
+import { CorruptImageError } from "../bbolt/format.js";
 import { NodeDisk } from "../disk/index.js";
 import { BboltBackend } from "./bbolt-backend.js";
 
@@ -90,21 +99,23 @@ test("nothing is committed after a failed replacement, whichever file is in plac
 });
 
 test.runIf(process.platform === "linux")(
-  "a thread that could not open the file leaves nothing open, so the next one can open it",
+  "a thread that could not read the file is replaced at the next commit, and leaves nothing open",
   async () => {
     const directory = mkdtempSync(join(tmpdir(), "commits-"));
     const path = join(directory, "db");
     const backend = await BboltBackend.open({ disk: new NodeDisk(), path, inProcess: false });
     backend.appendRevision(1, 0, false, value);
-    renameSync(path, `${path}.away`);
-    await expect(backend.openView()).rejects.toThrow(DiskError);
-    renameSync(`${path}.away`, path);
+    const content = readFileSync(path);
+    truncateSync(path);
+    await expect(backend.openView()).rejects.toThrow(CorruptImageError);
+    writeFileSync(path, content);
     await backend.commit();
     await backend.rest();
     backend.appendRevision(2, 0, false, value);
-    rmSync(directory, { recursive: true });
-    await expect(backend.commit()).rejects.toThrow(DiskError);
+    truncateSync(path);
+    await expect(backend.commit()).rejects.toThrow(CorruptImageError);
     await backend.close();
+    rmSync(directory, { recursive: true });
     const files = readdirSync("/proc/self/fd").map((fd) => {
       try {
         return readlinkSync(`/proc/self/fd/${fd}`);

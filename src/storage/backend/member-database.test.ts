@@ -6,6 +6,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -151,3 +152,25 @@ test("a database is copied with changes", async () => {
   await rewrite(target, target);
   expect(readdirSync(directory).sort()).toEqual(["db", "one"]);
 });
+
+test.for([
+  ["this thread", 10],
+  ["a worker thread", 2 << 20],
+] as const)(
+  "a commit in %s reaches the open database, even if another one has its name",
+  async ([, bytes]) => {
+    const [path, former] = [join(directory, "db"), join(directory, "former")];
+    const backend = await openMemberDatabase(directory);
+    renameSync(path, former);
+    copyFileSync(former, path);
+    const before = readFileSync(path);
+    backend.appendRevision(2, 0, false, new Uint8Array(bytes));
+    await backend.commit();
+    await backend.close();
+    expect(readFileSync(path).equals(before)).toBe(true);
+    renameSync(former, path);
+    const reopened = await openMemberDatabase(directory);
+    expect(reopened.readRevision(2, 0)).toHaveLength(bytes);
+    await reopened.close();
+  },
+);

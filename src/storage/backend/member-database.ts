@@ -1,7 +1,7 @@
 // Locates and opens a member's database, which is the file `db` in its snap directory, as in etcd. The
 // database of an earlier release is converted first (../legacy/take-over.ts).
 
-import { type Logger, SILENT } from "#base";
+import { type Disk, type Logger, SILENT } from "#base";
 import { NodeDisk } from "../disk/node-disk.js";
 import { takeOverOldDatabase } from "../legacy/take-over.js";
 import { BboltBackend, type BboltBackendOptions } from "./bbolt-backend.js";
@@ -9,6 +9,8 @@ import { BboltBackend, type BboltBackendOptions } from "./bbolt-backend.js";
 export interface MemberDatabaseOptions
   extends Pick<BboltBackendOptions, "unsafeNoFsync" | "lockPages" | "cacheBytes"> {
   readonly logger?: Logger;
+  /** The instance with which the data directory was opened. */
+  readonly disk?: Disk;
 }
 
 export function databasePaths(snapDirectory: string): { readonly lmdb: string; readonly bbolt: string } {
@@ -21,9 +23,8 @@ export function databasePaths(snapDirectory: string): { readonly lmdb: string; r
  */
 export async function openMemberDatabase(
   snapDirectory: string,
-  { logger = SILENT, ...options }: MemberDatabaseOptions = {},
+  { logger = SILENT, disk = new NodeDisk(), ...options }: MemberDatabaseOptions = {},
 ): Promise<BboltBackend> {
-  const disk = new NodeDisk();
   await takeOverOldDatabase(disk, snapDirectory, logger);
   return BboltBackend.open({ disk, path: databasePaths(snapDirectory).bbolt, ...options });
 }

@@ -45,7 +45,7 @@ export class OpenTree {
 
   private constructor(
     readonly reader: TreeReader,
-    private readonly file: DiskFile,
+    readonly file: DiskFile,
     /** Keeps other writers out. It is absent for files that no other process can reach. */
     private readonly lock: DiskLock | undefined,
     private readonly pageLock: PageLock | undefined,

@@ -1,10 +1,13 @@
 // One interface for committing transactions to the database file, whether the B+tree's writer runs in a
 // worker thread (commit-worker.ts) or in this one. The latter is for small databases, in-memory servers and
 // simulated clusters.
+//
+// Both write to the file that the reader has open, and leave it open. Its path may lead to another database by
+// the time that a committer starts.
 
-import type { Disk } from "#base";
+import type { DiskFile } from "#base";
 import { Changes } from "../bbolt/changes.js";
-import { openWriter } from "../bbolt/database.js";
+import { writerOf } from "../bbolt/database.js";
 import type { CommitOptions, Committed } from "../bbolt/tree-writer.js";
 import { WorkerHost, workerFile } from "./worker-host.js";
 import type { BucketChanges } from "./write-batch.js";
@@ -23,30 +26,30 @@ export interface TreeCommitter {
 }
 
 export async function openCommitter(
-  disk: Disk,
-  path: string,
+  file: DiskFile,
   unsafeNoFsync: boolean,
   isBlocking = false,
 ): Promise<TreeCommitter> {
-  const writer = await openWriter(disk, path, { unsafeNoFsync, isBlocking });
+  const writer = await writerOf(file, { unsafeNoFsync, isBlocking });
   return {
     commit: ({ changes, options }) => {
       const all = new Changes();
       for (const [bucket, fields] of changes) all.of(bucket).addAll(fields);
       return writer.commit(all, options);
     },
-    close: () => writer.close(),
+    close: async () => {},
   };
 }
 
 /** The data with which the worker thread is started. */
 export interface CommitWorkerData {
   readonly path: string;
+  readonly descriptor: number;
   readonly unsafeNoFsync: boolean;
 }
 
 /**
- * Starts the worker thread. If it cannot start or open the file, it is terminated before this rejects, so
+ * Starts the worker thread. If it cannot start or read the file, it is terminated before this rejects, so
  * that a later commit can try again.
  */
 export async function startCommitter(data: CommitWorkerData): Promise<TreeCommitter> {
@@ -59,8 +62,6 @@ export async function startCommitter(data: CommitWorkerData): Promise<TreeCommit
   }
   return {
     commit: async (request) => (await host.request("commit", request)) as Committed,
-    close: async () => {
-      await host.request("close", undefined).finally(() => host.terminate());
-    },
+    close: () => host.terminate(),
   };
 }

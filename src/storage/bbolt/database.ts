@@ -77,7 +77,11 @@ export async function openWriter(
   path: string,
   options: Partial<WriterOptions> = {},
 ): Promise<TreeWriter> {
-  const file = await disk.open(path, "r+");
+  return writerOf(await disk.open(path, "r+"), options);
+}
+
+/** Like `openWriter`, for a file that is open already. Closing the writer would close that file. */
+export async function writerOf(file: DiskFile, options: Partial<WriterOptions> = {}): Promise<TreeWriter> {
   const { meta, table, filePages } = readTable(file, await file.size());
   return new TreeWriter(file, meta, table, filePages, { ...DEFAULTS, ...options });
 }

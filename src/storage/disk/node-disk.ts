@@ -24,6 +24,7 @@ import { DirectFile } from "./direct-file.js";
 import { honorsDsync } from "./dsync.js";
 import { availableBytes } from "./free-space.js";
 import { diskError, NodeFile, settle } from "./node-file.js";
+import { PinnedDirectory, ReplacedDirectoryError } from "./pinned-directory.js";
 import { lockPath } from "./process-lock.js";
 
 const FILE_PERMISSIONS = 0o600;
@@ -39,9 +40,12 @@ const stat = promisify(fs.stat);
 const rename = promisify(fs.rename);
 const rm = promisify(fs.rm);
 
-/** Real files. One instance may serve any number of members: it holds no state. */
+/** Real files. One instance may serve any number of members. */
 export class NodeDisk implements Disk {
+  private readonly pins = new Set<PinnedDirectory>();
+
   async open(path: string, mode: OpenMode, permissions = FILE_PERMISSIONS): Promise<DiskFile> {
+    await this.checkPins("open", path);
     return new NodeFile(path, await settle("open", path, open(path, mode, permissions)));
   }
 
@@ -51,6 +55,7 @@ export class NodeDisk implements Disk {
    */
   async openDirect(path: string): Promise<AsyncFile> {
     const { O_DIRECT, O_DSYNC, O_WRONLY } = fs.constants;
+    await this.checkPins("open", path);
     const fd = await settle("open", path, open(path, "r+"));
     if (O_DIRECT === undefined || !(await honorsDsync(path))) return new NodeFile(path, fd);
     try {
@@ -106,14 +111,17 @@ export class NodeDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
+    await this.checkPins("rename", to);
     await settle("rename", from, rename(from, to));
   }
 
   async remove(path: string): Promise<void> {
+    await this.checkPins("remove", path);
     await settle("remove", path, rm(path, { force: true }));
   }
 
   async removeTree(path: string): Promise<void> {
+    await this.checkPins("remove", path);
     await settle("remove", path, rm(path, { force: true, recursive: true }));
   }
 
@@ -141,6 +149,28 @@ export class NodeDisk implements Disk {
       return lockDatabase(path);
     } catch (error) {
       throw diskError(error, "lock", path);
+    }
+  }
+
+  /**
+   * Until the result is released, this instance opens, renames and removes nothing below `directory` if another
+   * directory has taken its place. Resolves to undefined if that cannot be detected.
+   */
+  async pin(directory: string): Promise<DiskLock | undefined> {
+    const pinned = await settle("open", directory, PinnedDirectory.open(directory));
+    if (pinned === undefined) return undefined;
+    this.pins.add(pinned);
+    return {
+      release: async () => {
+        if (this.pins.delete(pinned)) await settle("close", directory, pinned.close());
+      },
+    };
+  }
+
+  private async checkPins(operation: string, path: string): Promise<void> {
+    for (const pinned of this.pins) {
+      if (path.startsWith(`${pinned.path}/`) && (await settle("stat", pinned.path, pinned.isReplaced())))
+        throw new ReplacedDirectoryError(pinned.path, operation, path);
     }
   }
 }
