@@ -1,169 +1,72 @@
-// Generates the load of a Kubernetes API server, for the benchmark's kubernetes section. Each write is a
-// transaction that compares the revision last read, each resource has one watch, and lists are paginated.
+// Builds and drives the program in api-server/, which sends a Kubernetes API server's calls through etcd's own
+// Go client. Each step reports its duration and the members' CPU time.
 
-import { randomBytes } from "node:crypto";
-import { Client, compare, op } from "etcd-ts";
+import { execFileSync, spawn } from "node:child_process";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import { cpuSeconds, memory } from "./endpoints.mjs";
+import { MEBIBYTE } from "./report.mjs";
 
-const KB = 1024;
-const PAGE = 500;
-const RESOURCES = ["pods", "leases", "events", "minions", "configmaps", "secrets"];
-const BASE = randomBytes(2048 * KB);
+/** The size of a pod. */
+export const POD_BYTES = 15_000;
 
-/** Returns a different slice of random bytes for each `i`, without copying. */
-const value = (bytes, i) => BASE.subarray((i * 64) % (BASE.length - bytes)).subarray(0, bytes);
-
-export const POD_BYTES = 15 * KB;
-/** The objects of one node, and how often each is written. They determine the write rate. */
-const PODS = 30;
-const WRITES = [
-  { kind: "leases", each: 1, everySeconds: 10 },
-  { kind: "pods", each: PODS, everySeconds: 60 },
-  { kind: "minions", each: 1, everySeconds: 300 },
-  { kind: "events", each: 1, everySeconds: 10 },
-  { kind: "configmaps", each: 1, everySeconds: 60 },
-  { kind: "secrets", each: 1 / 100, everySeconds: 60 },
-];
-/** The size of the i-th object of each kind, in bytes. */
-const BYTES = {
-  leases: () => 400,
-  pods: () => POD_BYTES,
-  minions: () => 10 * KB,
-  events: () => 900,
-  configmaps: (i) => (4 + (i % 17)) * KB,
-  secrets: () => 1000 * KB,
-};
-/** The kinds of which each node has exactly one object. */
-const OF_EACH_NODE = ["leases", "minions", "configmaps"];
-const EVENT_SECONDS = 3600;
+/** @param {string} directory where the executable goes @returns {string} its path */
+export function buildApiServer(directory) {
+  const program = join(directory, "api-server");
+  const source = fileURLToPath(new URL("api-server", import.meta.url));
+  execFileSync("go", ["build", "-buildvcs=false", "-o", program, "."], { cwd: source, stdio: "inherit" });
+  return program;
+}
 
 export class ApiServer {
-  /** @param {import("./members.mjs").Members} members a cluster that serves TLS */
-  constructor(members, ca) {
-    const endpoints = members.all.map(({ host, tlsPort }) => `https://${host}:${tlsPort}`);
-    this.client = new Client({ endpoints, tls: { ca } });
-    /** The revision of each object, by key. */
-    this.revisions = new Map();
-    this.events = 0;
-    this.created = 0;
-  }
-
-  async begin() {
-    this.lease = await this.client.lease.grant(EVENT_SECONDS);
-    this.watchers = RESOURCES.map((kind) =>
-      this.client.watch.create(`/registry/${kind}/`, { prefix: true, prevKv: true }),
-    );
-    this.watching = this.watchers.map(async (watcher) => {
-      for await (const { events } of watcher) this.events += events.length;
-    });
-  }
-
-  async end() {
-    for (const watcher of this.watchers) watcher.close();
-    await Promise.all(this.watching);
-    this.client.close();
-  }
-
-  /** Creates or updates the object, and retries if another write came first. */
-  async write(key, bytes, options) {
-    for (;;) {
-      const { succeeded, header, responses } = await this.client.kv.txn({
-        compare: [compare.modRevision(key, "=", this.revisions.get(key) ?? 0)],
-        success: [op.put(key, value(bytes, this.created++), options)],
-        failure: [op.get(key)],
-      });
-      this.revisions.set(key, succeeded ? header.revision : responses[0].kvs[0].modRevision);
-      if (succeeded) return;
-    }
-  }
-
-  event(i) {
-    return this.write(`/registry/events/default/e${i}`, BYTES.events(), { lease: this.lease.id });
-  }
-
-  pod(node, i) {
-    return this.write(`/registry/pods/ns-${node}/pod-${i}`, POD_BYTES);
-  }
-
-  /** Reads all objects of a kind in pages; returns how many there are. */
-  async list(kind = "pods") {
-    let count = 0;
-    for (let from = `/registry/${kind}/`; ; ) {
-      const { kvs, more } = await this.client.kv.get(from, { rangeEnd: `/registry/${kind}0`, limit: PAGE });
-      count += kvs.length;
-      if (!more) return count;
-      from = Buffer.concat([kvs.at(-1).key, Buffer.of(0)]);
-    }
-  }
-
-  async delete(key) {
-    const { succeeded } = await this.client.kv.txn({
-      compare: [compare.modRevision(key, "=", this.revisions.get(key))],
-      success: [op.delete(key)],
-      failure: [op.get(key)],
-    });
-    if (!succeeded) throw new Error(`${key} has changed`);
-    this.revisions.delete(key);
-  }
-
-  /** Creates the objects of the nodes in [from, to). */
-  addNodes(from, to) {
-    const objects = PODS + OF_EACH_NODE.length;
-    return inParallel((to - from) * objects, (i) => {
-      const node = from + Math.floor(i / objects);
-      const which = i % objects;
-      if (which < PODS) return this.pod(node, which);
-      const kind = OF_EACH_NODE[which - PODS];
-      return this.write(`/registry/${kind}/node-${node}`, BYTES[kind](node));
-    });
+  /**
+   * @param {string} program what `buildApiServer` has returned
+   * @param {import("./members.mjs").Members} members running, with TLS
+   * @param {number} pods
+   */
+  constructor(program, members, pods) {
+    this.members = members;
+    this.pods = pods;
+    const endpoints = members.all.map(({ origin }) => origin).join(",");
+    const flags = ["-endpoints", endpoints, "-ca", members.certificate.cert, "-pods", String(pods)];
+    flags.push("-size", String(POD_BYTES));
+    this.child = spawn(program, flags, { stdio: ["pipe", "pipe", "inherit"] });
+    this.results = createInterface({ input: this.child.stdout })[Symbol.asyncIterator]();
   }
 
   /**
-   * Sends the writes of this many nodes on schedule, without waiting for responses, and lists their config
-   * maps meanwhile.
-   * @returns the latencies in ms, sorted
+   * Runs a step of api-server/main.go. `cpu` is the sum over the members in seconds, `ownCpu` that of the
+   * API server, and `mebibytes` the anonymous memory of the largest member afterwards.
+   * @param {object} step
+   * @returns {Promise<{seconds: number, cpu: number, ownCpu: number, mebibytes: number}>} with the step's own result
    */
-  async serve(nodes, seconds) {
-    const latencies = [];
-    const pending = [this.list("configmaps")];
-    const began = performance.now();
-    // How many writes of each kind have been sent. The objects are written round robin.
-    const sent = WRITES.map(() => 0);
-    for (let now = began; now < began + seconds * 1000; now = performance.now()) {
-      for (const [i, { kind, each, everySeconds }] of WRITES.entries()) {
-        const perSecond = (nodes * each) / everySeconds;
-        for (; sent[i] < ((now - began) / 1000) * perSecond; sent[i]++) {
-          const due = began + (sent[i] / perSecond) * 1000;
-          const key = this.keyOf(kind, sent[i], nodes);
-          const options = kind === "events" ? { lease: this.lease.id } : {};
-          const written = this.write(key, BYTES[kind](sent[i]), options);
-          const took = written.then(() => performance.now() - due, tookForEver);
-          pending.push(took.then((ms) => latencies.push(ms)));
-        }
-      }
-      await new Promise((resolve) => setTimeout(resolve, 2));
-    }
-    await Promise.all(pending);
-    return latencies.sort((a, b) => a - b);
+  async run(step) {
+    const pids = this.members.all.map(({ pid }) => pid);
+    const cpu = () => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+    const [began, before, ownBefore] = [performance.now(), cpu(), cpuSeconds(this.child.pid)];
+    this.child.stdin.write(`${JSON.stringify(step)}\n`);
+    const { value, done } = await this.results.next();
+    if (done) throw new Error(`${this.members.name}: the API server failed in ${JSON.stringify(step)}`);
+    return {
+      ...JSON.parse(value),
+      seconds: (performance.now() - began) / 1000,
+      cpu: cpu() - before,
+      ownCpu: cpuSeconds(this.child.pid) - ownBefore,
+      mebibytes: Math.max(...pids.map((pid) => memory(pid).anonymous)) / MEBIBYTE,
+    };
   }
 
-  keyOf(kind, i, nodes) {
-    if (kind === "events") return `/registry/events/default/s${this.created}`;
-    if (kind !== "pods") return `/registry/${kind}/node-${i % nodes}`;
-    return `/registry/pods/ns-${i % nodes}/pod-${Math.floor(i / nodes) % PODS}`;
+  /** Calls `work` while the members run. They are suspended afterwards, so that they disturb no other figures. */
+  async thawed(work) {
+    this.members.thaw();
+    await this.members.ready();
+    const result = await work(this);
+    this.members.freeze();
+    return result;
   }
-}
 
-/** Returns an infinite latency for a write that failed because of overload, and rethrows other errors. */
-function tookForEver(error) {
-  if (!/too many requests|timed out/.test(error.message)) throw error;
-  return Number.POSITIVE_INFINITY;
-}
-
-/** Calls `work(i)` for every i below `count`, `width` at a time. */
-export async function inParallel(count, work, width = 32) {
-  let next = 0;
-  const one = async () => {
-    while (next < count) await work(next++);
-  };
-  await Promise.all(Array.from({ length: width }, one));
+  kill() {
+    this.child.kill();
+  }
 }

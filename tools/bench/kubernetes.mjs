@@ -1,185 +1,215 @@
-// The benchmark's kubernetes section. It first measures puts of several value sizes on one member. It then
-// runs the load of an API server (api-server.mjs) against three members over TLS, and finds out how many
-// nodes each cluster can serve.
+// The benchmark's kubernetes section sends an API server's calls (api-server.mjs) over TLS: lists of all pods,
+// and gets and updates at fixed rates. It compares etcd-ts with the reference, a bare TLS server and an earlier
+// release, a small cluster with a large one, and three members of each kind.
 
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { ApiServer, inParallel } from "./api-server.mjs";
-import { bytesWritten, calmDisk } from "./disk.mjs";
-import { cpuSeconds, Ports } from "./endpoints.mjs";
-import { putMany } from "./keys.mjs";
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
+import { ApiServer, buildApiServer, POD_BYTES } from "./api-server.mjs";
+import { sendByBareTls } from "./bare-tls.mjs";
+import { calmDisk } from "./disk.mjs";
 import { Members } from "./members.mjs";
-import { putRequest } from "./messages.mjs";
-import { percentile } from "./report.mjs";
-import { atLeast, NO_WORSE } from "./targets.mjs";
+import { median } from "./report.mjs";
+import { atMostPart, NO_WORSE, NONE } from "./targets.mjs";
 import { makeCertificate } from "./tls.mjs";
 
-const KB = 1024;
-/** Size of the value in KB, and puts of a round. */
-const SIZES = [
-  [1, 15_000],
-  [15, 5000],
-  [100, 1000],
-  [300, 400],
-  [1000, 150],
-];
-const IN_FLIGHT = 16;
-const EVENTS = 300;
-/** The warm-up between the two measurements. V8 fully optimizes a function after about 3000 calls. */
-const EVENTS_BETWEEN = 3000;
-const PODS = 1000;
+const LISTS = {
+  RangeStream: { do: "stream" },
+  "pages of 10 000": { do: "pages", limit: 10_000 },
+  "pages of 500": { do: "pages", limit: 500 },
+};
+const WATCHERS = 3;
+/** Gets per second, each with a tenth as many updates. The reference cannot serve the higher rate. */
+const LOW_RATE = 1000;
+const HIGH_RATE = 3000;
+const STEADY_SECONDS = 10;
 const P99_MS_MAX = 100;
-const NODES_FIRST = 400;
-const NODES_FACTOR = 1.25;
-const SERVE_SECONDS = 10;
-const TRIES = 3;
+/** The small and the large cluster, as multiples of --pods. */
+const SMALL = 0.3;
+const LARGE = 3;
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
-export async function measureKubernetes(pair, report, { rounds, loadShare }) {
+export async function measureKubernetes(pair, report, sizes, directory, ports) {
   if (!pair.other.owned)
     throw new Error("the kubernetes section starts all members itself: leave out --other");
-  report.begin("Kubernetes");
-  await measureSizes(pair, report, rounds, loadShare);
-  const directory = mkdtempSync(join(tmpdir(), "bench-kubernetes-"));
-  try {
-    const certificate = makeCertificate(directory);
-    const results = [];
-    for (let round = 0; round < rounds; round++) {
-      console.log(`  (${await calmDisk(dirname(pair.ours.dataDir))})`);
-      const result = [];
-      for (const endpoint of pair.both) result.push(await onCluster(endpoint, certificate, asFirstSeen));
-      results.push(result);
-    }
-    const nodes = await onCluster(pair.ours, certificate, (our) =>
-      onCluster(pair.other, certificate, (their) => nodesOf([our, their], SERVE_SECONDS * loadShare)),
-    );
-    addRows(report, results, nodes);
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+  for (const endpoint of pair.both) endpoint.freeze();
+  const bench = new Bench(report, sizes, directory, ports);
+  const [ours, other] = pair.both.map(({ command }) => command);
+  const { pods, earlier } = sizes;
+  const commands = earlier === undefined ? [ours, other] : [ours, other, [process.execPath, earlier]];
+  const single = commands.map((command) => ({ command, members: 1, pods }));
+  await bench.on(single, (servers, loads) => oneMember(bench, servers, loads));
+  const scaled = [LARGE, SMALL].map((share) => ({
+    command: ours,
+    members: 1,
+    pods: Math.round(pods * share),
+  }));
+  await bench.on(scaled, (servers) => twoSizes(bench, servers));
+  const triple = [ours, other].map((command) => ({ command, members: 3, pods }));
+  await bench.on(triple, async (servers) => {
+    report.begin(`Kubernetes on three members: ${pods} pods`);
+    addLists(bench, await bench.inRounds(servers, LISTS));
+  });
 }
 
-async function measureSizes(pair, report, rounds, loadShare) {
-  for (const [size, full] of SIZES) {
-    const value = Buffer.alloc(size * KB, "v");
-    const puts = Math.ceil(full * loadShare);
-    const results = [];
-    // The first round only warms up the JIT compiler.
-    for (let round = 0; round <= rounds; round++) {
-      const result = await pair.each(async (endpoint) => {
-        const [cpu, disk, began] = [
-          cpuSeconds(endpoint.pid),
-          bytesWritten(endpoint.dataDir),
-          performance.now(),
-        ];
-        await putMany(endpoint, puts, (i) => putRequest(Buffer.from(`size/${size}/${i}`), value), IN_FLIGHT);
-        const seconds = (performance.now() - began) / 1000;
-        return {
-          rate: puts / seconds,
-          cpu: ((cpuSeconds(endpoint.pid) - cpu) / puts) * 1000,
-          disk: (bytesWritten(endpoint.dataDir) - disk) / puts / KB,
-        };
+class Bench {
+  constructor(report, { rounds, loadShare }, directory, ports) {
+    Object.assign(this, { report, rounds, directory, ports });
+    this.seconds = Math.max(2, Math.round(STEADY_SECONDS * loadShare));
+    this.certificate = makeCertificate(directory);
+    this.program = buildApiServer(directory);
+  }
+
+  /** Calls `work` with an API server for each of these new clusters, and the results of loading their pods. */
+  async on(clusters, work) {
+    const [all, servers, loads] = [[], [], []];
+    const kill = () => [...servers, ...all].map((one) => one.kill());
+    process.once("exit", kill); // the bench may be interrupted
+    try {
+      for (const { command, members: count, pods } of clusters) {
+        const members = new Members(`side${all.length}-`, command);
+        all.push(members);
+        members.certificate = this.certificate;
+        await members.start(count, mkdtempSync(join(this.directory, "cluster-")), this.ports);
+        const server = new ApiServer(this.program, members, pods);
+        servers.push(server);
+        loads.push(await server.thawed(() => server.run({ do: "load" })));
+      }
+      console.log(`\n(${await calmDisk(this.directory)})`);
+      await work(servers, loads);
+    } finally {
+      process.removeListener("exit", kill);
+      for (const server of servers) server.kill();
+      for (const members of all) await members.stop("SIGKILL");
+      for (const members of all) members.removeData();
+    }
+  }
+
+  /**
+   * Runs the steps on each server in turn, in rounds. Returns the results by step, round and server.
+   * @param {() => Promise<void>} [afterRound]
+   */
+  async inRounds(servers, steps, afterRound) {
+    const names = Object.keys(steps);
+    const results = Object.fromEntries(names.map((name) => [name, []]));
+    for (let round = 0; round < this.rounds; round++) {
+      for (const name of names) results[name].push([]);
+      for (const server of servers)
+        await server.thawed(async () => {
+          for (const name of names) results[name][round].push(await server.run(steps[name]));
+        });
+      await afterRound?.();
+    }
+    return results;
+  }
+
+  steady(gets, during = "") {
+    return { do: "steady", gets, updates: gets / 10, seconds: this.seconds, during };
+  }
+
+  /** Starts the watchers, and runs the steady load once, so that V8 compiles its code. */
+  async warmUp(servers) {
+    for (const server of servers)
+      await server.thawed(async () => {
+        for (let i = 0; i < WATCHERS; i++) await server.run({ do: "watch" });
+        await server.run(this.steady(LOW_RATE));
       });
-      if (round > 0) results.push(result);
-    }
-    const name = `put of ${size} KB`;
-    const target = size < 100 ? atLeast(1.5) : NO_WORSE;
-    report.addMedian({ name, unit: "req/s", better: "higher", target }, results, "rate");
-    const ofProcessor = { name: `${name}: CPU time`, unit: "ms/req", better: "lower", target: NO_WORSE };
-    report.addMedian(ofProcessor, results, "cpu");
-    // This is a mean, because the last database commit of a round falls into the next one.
-    const [ours, other] = [0, 1].map(
-      (side) => results.reduce((sum, round) => sum + round[side].disk, 0) / rounds,
+  }
+
+  /**
+   * Adds the medians of a figure for which less is better.
+   * @param {(result: object, side: number) => number} figureOf
+   */
+  row(name, unit, rounds, figureOf, target) {
+    const figures = rounds.map((round) => round.map((result, side) => ({ figure: figureOf(result, side) })));
+    this.report.addMedian({ name, unit, better: "lower", target, isShown: true }, figures, "figure");
+  }
+}
+
+const cpuOf = ({ cpu }) => cpu;
+const corePercentOf = ({ cpu, seconds }) => (100 * cpu) / seconds;
+const p99Of = ({ gets, updates }) => Math.max(gets.p99, updates.p99);
+const rateName = (gets) => `${gets} gets and ${gets / 10} updates per second`;
+
+function addLists(bench, lists) {
+  for (const [name, rounds] of Object.entries(lists)) {
+    bench.row(name, "s", rounds, ({ seconds }) => seconds);
+    bench.row(`${name}: CPU time`, "s", rounds, cpuOf, NO_WORSE);
+  }
+}
+
+async function oneMember(bench, servers, loads) {
+  const { report } = bench;
+  const [ours, other, earlier] = servers;
+  const bare = [];
+  const lists = await bench.inRounds(servers, LISTS, async () => {
+    bare.push({ cpu: await sendByBareTls(bench.certificate, ours.pods * POD_BYTES) });
+  });
+  await bench.warmUp(servers);
+  const { low } = await bench.inRounds([ours, other], { low: bench.steady(LOW_RATE) });
+  const { high } = await bench.inRounds(earlier ? [ours, earlier] : [ours], {
+    high: bench.steady(HIGH_RATE),
+  });
+  const disturbed = await bench.inRounds([ours], {
+    RangeStream: bench.steady(HIGH_RATE, "stream"),
+    compaction: bench.steady(HIGH_RATE, "compact"),
+  });
+
+  report.begin(`Kubernetes: ${ours.pods} pods`);
+  bench.row("loading the pods", "s", [loads], ({ seconds }) => seconds);
+  addLists(bench, lists);
+  bench.row(`${rateName(LOW_RATE)}: CPU`, "% of a core", low, corePercentOf, NO_WORSE);
+  bench.row(`${rateName(LOW_RATE)}: p99`, "ms", low, p99Of, NO_WORSE);
+  bench.row("anonymous memory", "MiB", low, ({ mebibytes }) => mebibytes);
+
+  report.begin("Kubernetes lists against TLS alone", "a bare Node TLS server");
+  for (const [name, rounds] of Object.entries(lists)) {
+    const pairs = rounds.map(([own], round) => [own, bare[round]]);
+    bench.row(`${name}: CPU time`, "s", pairs, cpuOf, atMostPart(2.5));
+  }
+
+  report.begin(`Kubernetes during maintenance: ${rateName(HIGH_RATE)}`, "the same without");
+  for (const [name, rounds] of Object.entries(disturbed)) {
+    const pairs = rounds.map(([own], round) => [own, high[round][0]]);
+    bench.row(`p99 with a ${name}`, "ms", pairs, p99Of, atMostPart(3));
+  }
+  const all = [low, high, ...Object.values(disturbed)].flat();
+  const failed = all.reduce((sum, [{ gets, updates }]) => sum + gets.failed + updates.failed, 0);
+  report.add({ name: "failed calls", unit: "calls", better: "lower", ours: failed, target: NONE });
+
+  if (earlier === undefined) return;
+  report.begin("Kubernetes against an earlier release", "that release");
+  for (const [name, rounds] of Object.entries(lists)) {
+    const pairs = rounds.map((round) => [round[0], round[2]]);
+    bench.row(`${name}: CPU time`, "s", pairs, cpuOf, NO_WORSE);
+  }
+  bench.row(`${rateName(HIGH_RATE)}: CPU`, "% of a core", high, corePercentOf, atMostPart(0.67));
+  bench.row(`${rateName(HIGH_RATE)}: p99`, "ms", high, p99Of);
+}
+
+async function twoSizes(bench, servers) {
+  const { report } = bench;
+  const [large, small] = servers;
+  const lists = await bench.inRounds(servers, LISTS);
+  await bench.warmUp(servers);
+  const { high } = await bench.inRounds(servers, { high: bench.steady(HIGH_RATE) });
+  report.begin(`Kubernetes by size: ${large.pods} pods`, `${small.pods} pods`);
+  const perGigabyte = ({ cpu }, side) => (cpu * 1e9) / (servers[side].pods * POD_BYTES);
+  for (const [name, rounds] of Object.entries(lists))
+    bench.row(`${name}: CPU time`, "s/GB", rounds, perGigabyte, NO_WORSE);
+  bench.row(`${rateName(HIGH_RATE)}: CPU`, "% of a core", high, corePercentOf, NO_WORSE);
+  await large.thawed(() => raiseRate(bench, large));
+}
+
+/** Raises the rate until the p99 reaches its limit, and shows whether the member or the API server is busy. */
+async function raiseRate(bench, server) {
+  for (let gets = HIGH_RATE, p99 = 0; p99 < P99_MS_MAX; gets += LOW_RATE) {
+    const results = [];
+    for (let i = 0; i < Math.min(bench.rounds, 3); i++) results.push(await server.run(bench.steady(gets)));
+    p99 = median(results.map(p99Of));
+    const [member, own] = ["cpu", "ownCpu"].map((field) =>
+      Math.round(median(results.map((result) => (100 * result[field]) / result.seconds))),
     );
-    report.add({
-      name: `${name}: written to the disk`,
-      unit: "KB/req",
-      better: "lower",
-      ours,
-      other,
-      target: NO_WORSE,
-    });
+    const note = `the member takes ${member} % of a core, and the API server ${own} %`;
+    bench.report.add({ name: `${rateName(gets)}: p99`, unit: "ms", better: "lower", ours: p99, note });
   }
-}
-
-/** Calls `work` with an API server on a new cluster of three members. */
-async function onCluster({ name, command, dataDir }, certificate, work) {
-  const members = new Members(name, command);
-  members.certificate = certificate;
-  const killAll = () => members.kill();
-  process.once("exit", killAll); // the bench may be interrupted
-  try {
-    await members.create(mkdtempSync(join(dirname(dataDir), "kubernetes-")), new Ports());
-    const server = new ApiServer(members, readFileSync(certificate.cert));
-    await server.begin();
-    const result = await work(server);
-    await server.end();
-    await members.stop();
-    return result;
-  } finally {
-    killAll();
-    process.removeListener("exit", killAll);
-    members.removeData();
-  }
-}
-
-/** Measures the same calls twice: on a new cluster, and after it has served for a few seconds. */
-async function asFirstSeen(server) {
-  const result = {};
-  for (const when of ["new", "warm"]) {
-    if (when === "warm") for (let i = 0; i < EVENTS_BETWEEN; i++) await server.event(`between-${i}`);
-    const timed = async (name, work) => {
-      const began = performance.now();
-      await work();
-      result[`${name} ${when}`] = performance.now() - began;
-    };
-    await timed("events", async () => {
-      for (let i = 0; i < EVENTS; i++) await server.event(`${when}-${i}`);
-    });
-    await timed("pods", () => inParallel(PODS, (i) => server.pod(when, i)));
-    await timed("list", () => server.list());
-    await timed("delete", () => inParallel(PODS, (i) => server.delete(`/registry/pods/ns-${when}/pod-${i}`)));
-  }
-  return result;
-}
-
-/**
- * Returns how many nodes each cluster can serve within the limit on p99 write latency. The clusters take
- * turns at each size, because the speed of a virtual machine varies from minute to minute.
- */
-async function nodesOf(servers, seconds) {
-  const served = servers.map(() => 0);
-  for (let added = 0, nodes = NODES_FIRST; served.includes(added); nodes = Math.round(nodes * NODES_FACTOR)) {
-    for (const [side, server] of servers.entries()) {
-      if (served[side] !== added) continue;
-      await server.addNodes(added, nodes);
-      const keepsUp = async () => {
-        const p99 = percentile(await server.serve(nodes, seconds), 0.99);
-        console.log(`  ${side === 0 ? "ours" : "other"}, ${nodes} nodes: p99 of writes ${p99.toFixed(0)} ms`);
-        return p99 < P99_MS_MAX;
-      };
-      // Retry, because a single stall of a virtual disk is enough to spoil the p99.
-      for (let i = 0; i < TRIES && served[side] < nodes; i++) if (await keepsUp()) served[side] = nodes;
-    }
-    added = nodes;
-  }
-  return served;
-}
-
-function addRows(report, results, [ours, other]) {
-  const row = (name, field, target) =>
-    report.addMedian({ name, unit: "ms", better: "lower", target, isShown: true }, results, field);
-  // A new cluster has no targets, because V8 has not yet optimized its code.
-  for (const [when, text, eventsTarget, target] of [
-    ["new", "of a new cluster"],
-    ["warm", "when warm", atLeast(1.3), NO_WORSE],
-  ]) {
-    row(`${EVENTS} events, one after another, ${text}`, `events ${when}`, eventsTarget);
-    row(`${PODS} pods of 15 KB ${text}`, `pods ${when}`, target);
-    row(`a list of ${PODS} pods ${text}`, `list ${when}`, target && atLeast(1.2));
-    row(`their deletion ${text}`, `delete ${when}`, target);
-  }
-  const name = `nodes with 30 pods each, p99 of writes below ${P99_MS_MAX} ms`;
-  report.add({ name, unit: "nodes", better: "higher", ours, other, target: NO_WORSE, isShown: true });
 }

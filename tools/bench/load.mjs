@@ -25,7 +25,7 @@ const H2LOAD_TIMEOUT_MS = 120_000;
 /** The shortest response: 5 bytes of gRPC framing, and a header with two IDs, a revision and a term. */
 const RESPONSE_BYTES_MIN = 24;
 /** Only this cipher suite is offered, so that all servers use the same one. */
-const TLS_CIPHER = "TLS_AES_128_GCM_SHA256";
+export const TLS_CIPHER = "TLS_AES_128_GCM_SHA256";
 
 /** @param {import("./endpoints.mjs").Pair} pair @param {import("./report.mjs").Report} report */
 export async function measureLoad(pair, report, sizes) {

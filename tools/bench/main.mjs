@@ -31,6 +31,7 @@ import { measureRestarts } from "./restarts.mjs";
 import { measureScale } from "./scale.mjs";
 import { measureStreams } from "./streams.mjs";
 import { measureTls } from "./tls.mjs";
+import { measureValues } from "./values.mjs";
 import { measureWatch } from "./watch.mjs";
 
 const USAGE = `usage: npm run bench -- [options]
@@ -45,6 +46,8 @@ const USAGE = `usage: npm run bench -- [options]
   --scale-keys N        keys of the scale, restarts and restore sections; undo has 1.6 times as many (default 1000000)
   --revisions N         revisions added before the compaction (default half of the keys)
   --objects N           objects of 15 KB in the large section (default 1000000)
+  --pods N              pods of 15 KB in the kubernetes section (default 50000)
+  --earlier FILE        bin/etcd of an earlier release, which the kubernetes section also measures
   --name NAME           name of the result (default: bench and the time)
   --json FILE           where the result goes (default bench-results/NAME.json)
   --markdown FILE       also write the main figures, and those that fail a target, into the table at the end of FILE
@@ -96,6 +99,7 @@ const SECTIONS = {
   "catch-up": measureCatchUp,
   cold: measureCold,
   archive: measureArchive,
+  values: measureValues,
   kubernetes: measureKubernetes,
   restore: measureRestore,
   undo: measureUndo,
@@ -119,6 +123,8 @@ function options() {
       "scale-keys": string,
       revisions: string,
       objects: string,
+      pods: string,
+      earlier: string,
       scenarios: string,
       "flood-seconds": string,
       name: string,
@@ -159,6 +165,8 @@ function options() {
       floodRounds: count(values.rounds, 1),
       floodSeconds: count(values["flood-seconds"], values.quick ? 3 : 15),
       revisions: count(values.revisions, keys / 2),
+      pods: count(values.pods, values.quick ? 2000 : 50_000),
+      earlier: values.earlier && resolve(values.earlier),
       objects: count(values.objects, values.quick ? 10_000 : 1_000_000),
     },
     json: values.json ?? join("bench-results", `${name}.json`),
