@@ -8,7 +8,7 @@ import { StatusCode } from "#proto";
 import { Http2Connection } from "../http2/connection.js";
 import type { ConnectionGroup } from "../http2/connection-group.js";
 import type { FrameReader } from "../http2/frame-reader.js";
-import { writeHeaders } from "../http2/frame-writer.js";
+import { writeHeaders, writePing } from "../http2/frame-writer.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
 import { type HeaderPair, literalBlock } from "../http2/hpack-encoder.js";
 import { IncomingFrames } from "../http2/incoming-frames.js";
@@ -259,7 +259,8 @@ export class ClientConnection extends Http2Connection {
     this.onUsable?.();
   }
 
-  override onPing(): boolean {
+  override onPing(buf: Buffer, start: number): boolean {
+    writePing(this.out, true, buf, start);
     return true;
   }
 

@@ -10,6 +10,7 @@ import { BUDGETS, DEFAULTS } from "../budgets.js";
 import { CLOSED_BY_US } from "../http2/closed-streams.js";
 import { Http2Connection } from "../http2/connection.js";
 import { type ConnectionGroup, sweeps } from "../http2/connection-group.js";
+import { DelayedAck } from "../http2/delayed-ack.js";
 import type { FrameReader } from "../http2/frame-reader.js";
 import { writeGoaway, writeHeaders, writePing } from "../http2/frame-writer.js";
 import type { HeaderBlock } from "../http2/hpack-decoder.js";
@@ -97,6 +98,7 @@ export class ServerConnection extends Http2Connection {
   private readonly heavyWatch = new StallWatch(BUDGETS.heavyStallMs);
   private readonly queueWatch = new QueueWatch();
   private lastPingAt = Number.NEGATIVE_INFINITY;
+  private readonly delayedAck: DelayedAck = new DelayedAck(this, this.group.clock);
   private pingStrikes = 0;
   private sentAtLastPing = 0;
   private drain = DRAIN_NONE;
@@ -363,11 +365,16 @@ export class ServerConnection extends Http2Connection {
    * Enforces the keepalive policy as Go's gRPC does: a ping that comes too soon after the previous one is a
    * strike, and sending a response resets the strikes.
    */
-  override onPing(): boolean {
+  override onPing(buf: Buffer, start: number): boolean {
     const now = this.group.clock.now();
     const since = now - this.lastPingAt;
     this.lastPingAt = now;
-    if (this.sender.framesSent !== this.sentAtLastPing) {
+    const followsResponse = this.sender.framesSent !== this.sentAtLastPing;
+    // A timer pays off only for frequent pings. While output is queued, the client needs an exact estimate to
+    // size its windows.
+    const isBusy = followsResponse && since < 2 * BUDGETS.pingAckDelayMs;
+    this.delayedAck.acknowledge(buf, start, isBusy && this.sender.queuedBytes === 0);
+    if (followsResponse) {
       this.sentAtLastPing = this.sender.framesSent;
       this.pingStrikes = 0;
       return true;

@@ -114,8 +114,8 @@ export abstract class Http2Connection {
   abstract onHeaders(streamId: number, block: HeaderBlock, endStream: boolean): void;
   /** Whether the stream with this ID has never been opened (RFC 9113 §5.1.1). */
   abstract isIdle(streamId: number): boolean;
-  /** Handles a PING that is not an ACK. Returns false if it violates the keepalive policy. */
-  abstract onPing(): boolean;
+  /** Acknowledges a PING. Returns false if it violates the keepalive policy. */
+  abstract onPing(buf: Buffer, start: number): boolean;
   abstract onPingAck(buf: Buffer, start: number): void;
   abstract onGoaway(lastStreamId: number, code: number, debug: string): void;
   /** Called when the peer's first SETTINGS frame has arrived. */
