@@ -13,7 +13,7 @@
 // applied afterwards. With sort order NONE and a sort target other than KEY, however, only the first limit +
 // 1 keys in key order are read and sorted.
 
-import { copyBytes, EMPTY_BYTES, panic, type WireWriter } from "#base";
+import { copyBytes, EMPTY_BYTES, panic, varintSize, type WireWriter } from "#base";
 import {
   beginMessage,
   ErrCompacted,
@@ -31,6 +31,7 @@ import { KeyCursor } from "./keys/cursor.js";
 import type { KeyRevision } from "./keys/history.js";
 import { RangeSort } from "./range-sort.js";
 import { readRecord, valueOfRecord } from "./record.js";
+import { RecordLengths } from "./record-lengths.js";
 import type { Pin, StoreState } from "./state.js";
 
 const TAG_KVS = 0x12;
@@ -57,6 +58,8 @@ export class RangeReader implements Pin, RangeSource {
   error: RpcError | undefined = undefined;
   /** The number of keys that the last step visited. */
   visited = 0;
+  /** The bytes of the response that `omitKnownRecords` has kept out of the output. */
+  omittedBytes = 0;
   /** The request being read. Its key and range end buffers belong to the caller of `open`. */
   req = new RangeRequest();
   private out: WireWriter | undefined = undefined;
@@ -74,6 +77,7 @@ export class RangeReader implements Pin, RangeSource {
   private filtered = false;
   private paused = false;
   private epoch = 0;
+  private isMeasuring = false;
 
   /** @param holdsCompaction whether compaction waits for a read that is paused */
   constructor(
@@ -110,6 +114,8 @@ export class RangeReader implements Pin, RangeSource {
     this.passed = 0;
     this.written = 0;
     this.more = false;
+    this.isMeasuring = false;
+    this.omittedBytes = 0;
     this.filtered = hasRevisionFilters(req);
     this.begin();
     return undefined;
@@ -144,6 +150,14 @@ export class RangeReader implements Pin, RangeSource {
     if (this.paused) return;
     this.paused = true;
     if (this.holdsCompaction) this.state.pin(this);
+  }
+
+  /**
+   * For a caller that only wants the length of the response: from now on, a record whose length is known is
+   * not read, but counted in `omittedBytes`.
+   */
+  omitKnownRecords(): void {
+    this.isMeasuring = true;
   }
 
   /** Stops holding up compaction. The read continues, unless a compaction has passed its revision. */
@@ -283,7 +297,7 @@ export class RangeReader implements Pin, RangeSource {
     const { out, req } = this;
     if (out === undefined) return;
     this.written++;
-    if (!req.keysOnly) out.bytesField(TAG_KVS, readStored(this.state, main, sub));
+    if (!req.keysOnly) this.writeRecord(out, main, sub);
     else if (revision !== undefined && req.sortTarget !== SortTarget.Value) {
       writeBareKey(out, key, revision.created, main, revision.version, NO_LEASE);
     } else {
@@ -293,6 +307,20 @@ export class RangeReader implements Pin, RangeSource {
       const lease = req.sortTarget === SortTarget.Value ? kv.lease : NO_LEASE;
       writeBareKey(out, kv.key, kv.createRevision, kv.modRevision, kv.version, lease);
     }
+  }
+
+  private writeRecord(out: WireWriter, main: number, sub: number): void {
+    const { state } = this;
+    if (!this.isMeasuring) return out.bytesField(TAG_KVS, readStored(state, main, sub));
+    state.recordLengths ??= new RecordLengths();
+    const known = state.recordLengths.get(main, sub);
+    if (known > 0) {
+      this.omittedBytes += 1 + varintSize(known) + known;
+      return;
+    }
+    const record = readStored(state, main, sub);
+    state.recordLengths.set(main, sub, record.length);
+    out.bytesField(TAG_KVS, record);
   }
 
   /** Returns an error if the read's revision is no longer available. */

@@ -40,6 +40,7 @@ export function restoreState(
   const finished = readMark(backend, FINISHED_COMPACTION);
   const scheduled = readMark(backend, SCHEDULED_COMPACTION);
   state.index = new KeyIndex();
+  state.recordLengths = undefined;
   state.epoch++;
   const newest = Math.max(1, loadIndex(state, kept) ?? restoreIndex(state), finished, scheduled);
   state.currentRevision = newest;

@@ -5,6 +5,7 @@ import type { Backend } from "#proto";
 import { KeyRevision } from "./keys/history.js";
 import { KeyIndex } from "./keys/key-index.js";
 import { keyOfRecord } from "./record.js";
+import type { RecordLengths } from "./record-lengths.js";
 
 /**
  * A read that spans several event-loop iterations, and whose revision must not be compacted until it
@@ -37,6 +38,8 @@ export class StoreState {
    * replaced.
    */
   epoch = 0;
+  /** Created when the first range is measured. */
+  recordLengths: RecordLengths | undefined = undefined;
   readonly counters = new StoreCounters();
   private readonly pins = new Set<Pin>();
   private readonly revision = new KeyRevision();

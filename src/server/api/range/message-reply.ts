@@ -1,5 +1,5 @@
 // Builds and sends the response to a Range request. A response of up to WHOLE_REPLY_BYTES is built in
-// memory. A longer one is read twice, because a gRPC message begins with its length: MessageReply measures
+// memory. A longer one takes two passes, because a gRPC message begins with its length: MessageReply measures
 // it, and ChunkedReply then sends it in chunks.
 
 import { assert, type Timer, WireWriter } from "#base";
@@ -18,9 +18,6 @@ import { RangeReply, slice } from "./range-reply.js";
 import type { Ranges } from "./ranges.js";
 
 const NO_BUFFER = new WireWriter(0);
-
-/** Shorter responses are copied, which is cheaper than lending their buffer to the transport. */
-const LENT_BYTES_MIN = 64 * 1024;
 
 /** The first size of the buffer of a response that needs more than one slice. */
 const MEDIUM_BYTES = 1024 * 1024;
@@ -86,6 +83,7 @@ class MessageReply extends RangeReply implements Work {
     this.measured += out.length - headerBytes;
     out.length = headerBytes;
     if (isLast) this.sendInChunks();
+    else this.reader!.omitKnownRecords();
     return true;
   }
 
@@ -110,15 +108,16 @@ class MessageReply extends RangeReply implements Work {
   private reply(): void {
     const { call, out } = this;
     const { buffers } = this.ranges;
-    if (out.length < LENT_BYTES_MIN || !buffers.mayLend) return call.reply(out.view());
+    if (!buffers.mayLend(out.length)) return call.reply(out.view());
     this.out = NO_BUFFER;
     call.replyLent(out.view(), () => buffers.giveBack(out));
   }
 
   private sendInChunks(): void {
     const { call, epoch, measured, out, ranges, reader } = this;
+    const length = measured + reader!.omittedBytes;
     const again = ranges.store.reopenRange(reader!, slice);
-    ranges.sending.add(new ChunkedReply(ranges, call, again, epoch, out.finish(), measured));
+    ranges.sending.add(new ChunkedReply(ranges, call, again, epoch, out.finish(), length));
   }
 }
 

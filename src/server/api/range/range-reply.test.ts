@@ -6,10 +6,11 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 import { concatBytes, copyBytes, NODE_CLOCK, utf8, utf8Text } from "#base";
 import { messageBytes, Operation, rpcpb } from "#proto";
 import type { CallObserver } from "#rpc";
-import { MemoryDisk } from "#storage";
+import { BboltBackend, MemoryDisk } from "#storage";
 import { until } from "#testing";
+import { REPLY_BUFFERS_MAX } from "../../limits.js";
 import { Life } from "../../testkit.js";
-import type { StreamCall, UnaryCall } from "../call.js";
+import type { SharingCall, UnaryCall } from "../call.js";
 
 const PIECE_BYTES = 8 * 1024;
 const MESSAGE_BYTES = 20_000;
@@ -77,12 +78,13 @@ class SlowCall implements UnaryCall {
 }
 
 /** A client of RangeStream that takes one message at a time. */
-class SlowStream implements StreamCall {
+class SlowStream implements SharingCall {
   /** Messages that it takes. */
   takes = Number.POSITIVE_INFINITY;
   cancelled = false;
   observer: CallObserver | undefined;
   readonly messages: Uint8Array[] = [];
+  readonly lentBodies: (() => void)[] = [];
   ended = "";
 
   send(message: Uint8Array): boolean {
@@ -91,7 +93,22 @@ class SlowStream implements StreamCall {
     return false;
   }
 
+  sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean {
+    return this.send(concatBytes([head.subarray(start, end), body]));
+  }
+
+  /** Reads the body as late as a transport may: just before it gives it back. */
+  sendLent(head: Uint8Array, body: Uint8Array, giveBack: () => void): boolean {
+    const at = this.messages.length;
+    this.lentBodies.push(() => {
+      this.messages[at] = concatBytes([this.messages[at], body]);
+      giveBack();
+    });
+    return this.send(head);
+  }
+
   end(): void {
+    for (const read of this.lentBodies) read();
     this.ended = "OK";
   }
 
@@ -159,6 +176,26 @@ test("a response that is too large for memory is sent in chunks, all from one re
   expect(kvs.every((kv) => kv.value.length === 3000)).toBe(true);
   expect(call.pieces.length).toBeGreaterThan(15);
   for (const piece of call.pieces) expect(piece.length).toBeLessThan(PIECE_BYTES + 3100);
+});
+
+test("a long range is measured from known lengths, which never stand for a newer value", async () => {
+  await fill(60, 3000);
+  const reads = vi.spyOn(BboltBackend.prototype, "readRevision");
+  onTestFinished(() => reads.mockRestore());
+  const list = async () => {
+    reads.mockClear();
+    const call = ask(new SlowCall());
+    await call.drain();
+    return answerOf(call).kvs.map(({ value }) => value.length);
+  };
+  await list();
+  expect(reads.mock.calls.length).toBe(120);
+  await life.propose(
+    Operation.Put,
+    messageBytes(rpcpb.PutRequestSchema, { key: utf8("k059"), value: utf8("x") }),
+  );
+  expect(await list()).toEqual([...Array(59).fill(3000), 1]);
+  expect(reads.mock.calls.length).toBeLessThan(70);
 });
 
 test("a response with a key limit is still chunked if its values are large", async () => {
@@ -299,6 +336,19 @@ test("a stream with any sort target returns what Range does, in messages of boun
       expect(Math.max(...sizes)).toBeLessThanOrEqual(MESSAGE_BYTES + HEADER_BYTES);
     }
   }
+});
+
+test("long messages of a stream are lent to the transport, or copied once it holds too many", async () => {
+  await life.server.stop();
+  life = await Life.begin(new MemoryDisk(), { config: { maxRequestBytes: 100_000 } });
+  await fill(200, 8000);
+  const stream = askStream({});
+  await until(() => stream.ended !== "", "the end of the stream");
+  const values = stream.messages
+    .flatMap((bytes) => fromBinary(rpcpb.RangeStreamResponseSchema, bytes).rangeResponse!.kvs)
+    .map(({ value }) => Number(utf8Text(value)));
+  expect(values.sort((a, b) => a - b)).toEqual([...Array(200).keys()]);
+  expect([stream.lentBodies.length, stream.messages.length]).toEqual([REPLY_BUFFERS_MAX, 20]);
 });
 
 test("a stream whose client has gone gets no more messages", async () => {
