@@ -2,7 +2,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { networkInterfaces } from "node:os";
 import { expect, test } from "vitest";
-import { listenOn } from "./bound-port.js";
+import { SILENT } from "#base";
+import { BoundPort, listenOn } from "./bound-port.js";
 
 const hasIpv6 = networkInterfaces()["lo"]?.some(({ family }) => family === "IPv6") ?? true;
 const V6 = { address: "::1", family: 6 };
@@ -31,6 +32,17 @@ test.runIf(hasIpv6).each(["127.0.0.1", "::1"])(
     server.close();
   },
 );
+
+test("logs a connection that is closed because the port has reached its limit", async () => {
+  const warnings: unknown[] = [];
+  const logger = { ...SILENT, warn: (_: string, fields?: unknown) => void warnings.push(fields) };
+  const bound = await BoundPort.bind({ host: "127.0.0.1", port: 0 }, logger, 1);
+  const clients = [1, 2].map(() => connect({ host: "127.0.0.1", port: bound.port }).resume());
+  await Promise.race(clients.map((client) => once(client, "close")));
+  expect(warnings).toMatchObject([{ "remote-addr": "127.0.0.1", "connections-max": 1 }]);
+  for (const client of clients) client.destroy();
+  await bound.close();
+});
 
 test("rejects when the address cannot be bound", async () => {
   const server = createServer();

@@ -4,7 +4,7 @@
 
 import { lookup } from "node:dns/promises";
 import { createServer, isIP, type ListenOptions, type Server, type Socket } from "node:net";
-import { errorCode, type Logger, SILENT } from "#base";
+import { errorCode, LimitedLog, type Logger, NODE_CLOCK, SILENT } from "#base";
 import { BUDGETS } from "../budgets.js";
 
 export type ListenAddress =
@@ -40,6 +40,15 @@ export class BoundPort {
   ): Promise<BoundPort> {
     const bound = new BoundPort();
     bound.server.maxConnections = connectionsMax;
+    const log = new LimitedLog(logger, NODE_CLOCK);
+    bound.server.on("drop", (peer) =>
+      log.warn("closed a new connection, because the port has reached its limit", () => ({
+        "remote-addr": peer?.remoteAddress,
+        "connections-max": connectionsMax,
+        remedy:
+          "find the client that leaks connections with `ss -tn`, or raise the memory or open files limit",
+      })),
+    );
     await listenOn(bound.server, { ...address, backlog: BUDGETS.listenBacklog });
     bound.server.on("error", (error) => logger.error("listener failed", { error: error.message }));
     return bound;
