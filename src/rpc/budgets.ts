@@ -71,6 +71,12 @@ export const BUDGETS = {
    */
   queuedCalls: 4_096,
   queuedCallBytes: 4 * MIB,
+  /**
+   * A connection whose calls have waited for a whole sweep, as for a hung disk or a throttle, is read on, because
+   * its lease renewals arrive behind its other calls. That stops at this much request memory.
+   */
+  stuckCallBytesPerConnection: 64 * MIB,
+  stuckCallBytesTotal: 256 * MIB,
   /** The number and total message size of one connection's calls in flight. */
   callsInFlight: 1_024,
   callBytesInFlight: 4 * MIB,

@@ -32,12 +32,19 @@ export class CallQueue {
   private callsInFlight = 0;
   private bytesInFlight = 0;
   private urgentInFlight = 0;
+  /** How many of the calls that waited at the last sweep are still waiting. */
+  private waitingSinceSweep = 0;
+  /** True while the queue is long and does not move: see `BUDGETS.stuckCallBytesPerConnection`. */
+  private isStuck = false;
 
   /** The connection's part of the memory of all requests, and of those in flight. */
   readonly memory: Holding;
   private readonly inFlight: Holding;
 
-  constructor(group: ConnectionGroup, connection: { readonly account: Account }) {
+  constructor(
+    private readonly group: ConnectionGroup,
+    connection: { readonly account: Account },
+  ) {
     this.memory = new Holding(group.requests, connection);
     this.inFlight = new Holding(group.inFlight, connection);
   }
@@ -48,6 +55,14 @@ export class CallQueue {
 
   /** While true, the connection is not read and its flow-control window is not replenished. */
   get isFull(): boolean {
+    if (!this.isStuck || !this.isLong) return this.isLong;
+    return (
+      this.memory.bytes >= BUDGETS.stuckCallBytesPerConnection ||
+      this.group.requests.bytes >= BUDGETS.stuckCallBytesTotal
+    );
+  }
+
+  private get isLong(): boolean {
     return this.calls.length >= BUDGETS.queuedCalls || this.bytes >= BUDGETS.queuedCallBytes;
   }
 
@@ -60,6 +75,12 @@ export class CallQueue {
       this.bytesInFlight < BUDGETS.callBytesInFlight &&
       this.inFlight.admits(0)
     );
+  }
+
+  /** Calls that only wait for their client to read its responses do not count as stuck. */
+  onSweep(): void {
+    this.isStuck = this.isLong && (this.isStuck || (this.waitingSinceSweep > 0 && !this.hasNext));
+    this.waitingSinceSweep = this.calls.length;
   }
 
   /** Whether there is memory to queue the call. */
@@ -89,6 +110,7 @@ export class CallQueue {
   /** Removes the next call, which must exist, and returns it unless it has been cancelled. */
   shift(): QueuedCall | undefined {
     if (this.urgent.length === 0 && this.owned > 0) this.owned--;
+    if (this.urgent.length === 0 && this.waitingSinceSweep > 0) this.waitingSinceSweep--;
     const call = this.urgent.shift() ?? this.calls.shift()!;
     this.bytes -= call.messageBytes;
     this.memory.add(-memoryOf(call));

@@ -20,6 +20,7 @@ import { BUDGETS } from "../budgets.js";
 import { RpcListener } from "../net/listener.js";
 import { RpcServer } from "./server.js";
 import type { ServerCall } from "./server-call.js";
+import type { ServerConnection } from "./server-connection.js";
 
 vi.mock("../budgets.js", async (original) => {
   const budgets = await original<typeof import("../budgets.js")>();
@@ -213,6 +214,27 @@ test("a connection has a bounded number of calls in progress, and the others wai
   }
   expect(await answered(client, 2 * count - 1)).toBe(true);
   expect(server.group.counters.cuts.size).toBe(0);
+});
+
+test("a connection whose calls are stuck is read on, so that its streams are served, up to a bound", async () => {
+  const client = await open();
+  const count = BUDGETS.callsInFlight + 2 * BUDGETS.queuedCalls;
+  const chat = 2 * count + 1;
+  client.send(
+    windowUpdate(0, 1_000_000),
+    all(count, (stream) => call(stream, "x", "/t.S/Hold")),
+    headers(chat, requestFields("/t.S/Chat")),
+    data(chat, message("renewal")),
+  );
+  const { queue } = [...server.group.members][0] as ServerConnection;
+  await expect.poll(() => queue.isFull && held.length).toBe(BUDGETS.callsInFlight);
+  for (let i = 0; i < 2; i++) clock.advance(BUDGETS.sweepMs);
+  expect(queue.isFull).toBe(false);
+  expect(await answered(client, chat)).toBe(true);
+  expect(held.length).toBe(BUDGETS.callsInFlight + 1);
+  queue.memory.add(BUDGETS.stuckCallBytesPerConnection);
+  expect(queue.isFull).toBe(true);
+  queue.memory.add(-BUDGETS.stuckCallBytesPerConnection);
 });
 
 test("the calls in flight of all connections are bounded, and a light client may always send a burst", async () => {

@@ -445,6 +445,7 @@ export class ServerConnection extends Http2Connection {
     if (this.heavyWatch.isStuck(isHeavy, out.bytesWritten - socket.writableLength, second))
       return this.cut("socket-stalled", "the peer does not read");
     this.queueWatch.sample(sender.queuedBytes, sender.bytesSent, second);
+    this.queue.onSweep();
     // Queued calls may be waiting for capacity that other connections have freed in the meantime.
     if (this.queue.length > 0) this.awaitTurn();
     if (this.drain === DRAIN_ANNOUNCED && second - this.drainAnnouncedAt > sweeps(BUDGETS.drainPingMs)) {
