@@ -57,8 +57,9 @@ export const LIGHT_CLIENT_EPOCH_MS = 1000;
 export const LIGHT_CLIENT_MEMORY_MS = 10_000;
 /** How often the unloaded latency is measured again while clients wait. */
 export const PROBE_INTERVAL_MS = 5000;
-/** The requests that may wait for the log or for a ReadIndex, and their size. */
-export const PIPELINE_BACKLOG = { length: 256 * KIB, bytes: 256 * MIB };
+/** The requests that may wait for the log or for a ReadIndex, and their size in largest windows. */
+export const PIPELINE_BACKLOG_MAX = 256 * KIB;
+export const PIPELINE_BACKLOG_WINDOWS = 4;
 
 /**
  * Calls that may wait for one throttle, and the bytes of their requests. Both are below what one connection
@@ -85,7 +86,6 @@ export const USAGE_PERIOD_MS = 2000;
 export const PREFIX_BYTES_MAX = 64;
 
 assert(2 * QUANTUM <= WINDOW_MIN && WINDOW_MIN < WINDOW_MAX, "a window holds several quanta");
-assert(WINDOW_MAX < PIPELINE_BACKLOG.bytes, "more may wait than is in flight");
 
 /** The cost of a request with a message of this size. */
 export function costOf(bytes: number): number {

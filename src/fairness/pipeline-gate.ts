@@ -8,7 +8,8 @@ import { LightClientDetector } from "./light-clients.js";
 import {
   COST_PER_CPU_MS,
   LONG_WORK_MS,
-  PIPELINE_BACKLOG,
+  PIPELINE_BACKLOG_MAX,
+  PIPELINE_BACKLOG_WINDOWS,
   REST_MS_MAX,
   WINDOW_MAX,
   WINDOW_MIN,
@@ -24,12 +25,16 @@ export class PipelineGate extends Gate {
   private isPaused = false;
   private rests = 0;
 
-  /** @param stallMs if the backlog does not move for this long, the gate opens: see `open` */
+  /**
+   * @param stallMs if the backlog does not move for this long, the gate opens: see `open`
+   * @param openLimit what may be in flight then. The backlog may hold PIPELINE_BACKLOG_WINDOWS times as much.
+   */
   constructor(
     readonly window: AdaptiveWindow,
     private readonly stallMs: number,
+    private readonly openLimit = WINDOW_MAX,
   ) {
-    super(0, 0, PIPELINE_BACKLOG);
+    super(0, 0, { length: PIPELINE_BACKLOG_MAX, bytes: PIPELINE_BACKLOG_WINDOWS * openLimit });
     this.followWindow();
   }
 
@@ -74,11 +79,11 @@ export class PipelineGate extends Gate {
   }
 
   /**
-   * Lets the backlog enter, up to the largest window, because the pipeline has stalled, as during an
+   * Lets the backlog enter, up to `openLimit`, because the pipeline has stalled, as during an
    * election. Requests then get their usual timeouts and errors at the usual time.
    */
   open(): void {
-    this.release(WINDOW_MAX);
+    this.release(this.openLimit);
   }
 
   /** To be called a few times per second. */

@@ -311,6 +311,11 @@ export class RawNode {
     return this.raft.log.committed;
   }
 
+  /** Leader only: a lower bound on the payload bytes that are appended but not yet applied. */
+  get uncommittedBytes(): number {
+    return this.raft.uncommittedBytes;
+  }
+
   /** The entries up to here are durable on this member. */
   get durableIndex(): number {
     return this.raft.log.unstable.firstIndex - 1;

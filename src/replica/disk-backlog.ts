@@ -7,10 +7,13 @@
 // - A leader stops taking proposals at half of the bound, so that equally slow followers are never overrun.
 //   Long before that, it lets proposals wait for its database, which keeps commits short under a flood of
 //   writes. It does not wait for a disk that has stalled while the others keep working.
+// - A leader also stops when as much waits for the disks of the others. Followers whose disks hang still
+//   respond to heartbeats, so it stays the leader, and it cannot drop an entry that it has appended.
 
 import type { Logger } from "#base";
 import type { RaftMessage } from "#proto";
-import { DATABASE_STALL_MS, WAL_STALL_MS } from "./limits.js";
+import type { RawNode } from "#raft";
+import { DATABASE_STALL_MS, QUEUED_ENTRY_BYTES, WAL_STALL_MS } from "./limits.js";
 
 /** A queue in front of the disk. */
 export interface PendingWrites {
@@ -27,7 +30,7 @@ export class DiskBacklog {
   constructor(
     private readonly wal: PendingWrites,
     private readonly database: PendingWrites & { readonly keepsUp: boolean },
-    private readonly log: { readonly commitIndex: number; readonly durableIndex: number },
+    private readonly log: Pick<RawNode, "commitIndex" | "durableIndex" | "last" | "uncommittedBytes">,
     private readonly bytesMax: number,
     private readonly logger: Logger,
   ) {}
@@ -46,9 +49,15 @@ export class DiskBacklog {
     return this.bytes >= this.bytesMax / 2;
   }
 
+  /** Whether a leader's uncommitted entries have reached the same bound. */
+  get awaitsQuorum(): boolean {
+    const { commitIndex, last, uncommittedBytes } = this.log;
+    return uncommittedBytes + (last.index - commitIndex) * QUEUED_ENTRY_BYTES >= this.bytesMax / 2;
+  }
+
   /** Whether a leader may append new entries now. */
   get admitsProposals(): boolean {
-    if (this.stopsLeader) return false;
+    if (this.stopsLeader || this.awaitsQuorum) return false;
     return this.database.keepsUp || this.hasStalled;
   }
 

@@ -6,6 +6,7 @@ import type { LogWriter } from "./append-queue.js";
 import {
   DATABASE_STALL_MS,
   DISK_BACKLOG_BYTES_MAX,
+  HELD_MESSAGES_MAX,
   PROPOSAL_BATCH_ENTRIES_MIN,
   REQUEST_TIMEOUT_MS,
   RESPONSES_TOGETHER,
@@ -53,9 +54,9 @@ function append(index: number, commit: number): RaftMessage {
 }
 
 /** Member 1 leads three members, and then its disk hangs. */
-async function hungLeader() {
+async function hungLeader(diskBacklogBytes = DISK_BACKLOG_BYTES_MAX) {
   const log = new HeldLog();
-  const member = new PlayedReplica([1n, 2n, 3n], log);
+  const member = new PlayedReplica([1n, 2n, 3n], log, { diskBacklogBytes });
   const from = async (id: bigint, type: MessageType, index = 0) => {
     member.driver.receive(Object.assign(message(type), { from: id, term: 1, index }));
     await turn();
@@ -215,6 +216,23 @@ describe("RaftDriver", () => {
       expect(member.node.last.index).toBe(3);
     },
   );
+
+  test("a leader holds proposals while too much waits for the disks of a quorum", async () => {
+    const { acknowledge, member } = await hungLeader(2_000_000);
+    const { driver, node } = member;
+    // Its own disk is not what stops it.
+    vi.spyOn(driver.backlog, "stopsLeader", "get").mockReturnValue(false);
+    driver.receive(forwarded("x".repeat(1_000_000)));
+    await member.propose("own");
+    for (let i = 0; i <= HELD_MESSAGES_MAX; i++) driver.receive(forwarded("held"));
+    await turn();
+    expect(node.last.index).toBe(2);
+    for (let round = 0; round < 3; round++) {
+      for (const id of [2n, 3n]) await acknowledge(id);
+      await turn();
+    }
+    expect(node.last.index).toBe(3 + HELD_MESSAGES_MAX);
+  });
 
   test("a follower with a hung disk applies and responds to heartbeats, but neither acknowledges nor votes", async () => {
     const { driver, log, member, sent } = hungFollower();

@@ -117,6 +117,7 @@ export class RaftDriver implements AppendListener {
     if (message.type === MessageType.TimeoutNow) return this.campaignIfDiskWorks(message);
     const mustWait = message.type === MessageType.Prop && !this.mayAppend;
     if (mustWait && this.forwarded.hold(message, this.environment.clock.now())) return;
+    if (mustWait && this.backlog.awaitsQuorum) return;
     this.report(() => this.step(message));
   }
 

@@ -17,7 +17,8 @@ export const PROPOSAL_BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
 export const PROPOSED_BYTES_MAX = 256 * 1024 * 1024;
 /**
  * How many forwarded proposal messages may wait at the leader. Further ones are lost during a leadership
- * transfer, and are proposed immediately if the leader is only waiting for its disk.
+ * transfer and while too much is uncommitted. They are proposed immediately if the leader is only waiting for
+ * its own disk.
  */
 export const HELD_MESSAGES_MAX = 10_000;
 /** How many linearizable reads may wait for a confirmation before further ones are rejected. */

@@ -92,13 +92,13 @@ export class PlayedReplica implements DriverHost {
   };
   readonly statistics = new ReplicaStatistics(this.clock);
 
-  constructor(voters: MemberId[], log: LogWriter = new HeldLog()) {
+  constructor(voters: MemberId[], log: LogWriter = new HeldLog(), bounds?: Environment["bounds"]) {
     const failure = new Failure();
     failure.listen((error) => this.errors.push(error));
     const environment = environmentOf(
       this.clock,
       {},
-      { failure, logger: { ...SILENT, warn: (_, fields) => this.rejections.push(fields) } },
+      { bounds, failure, logger: { ...SILENT, warn: (_, fields) => this.rejections.push(fields) } },
     );
     this.storage.setConfState(new ConfState(voters));
     this.node = new RawNode({

@@ -2,13 +2,13 @@
 
 import { expect, test } from "vitest";
 import { SILENT } from "#base";
-import { defaultConfig } from "#config";
+import { type Bounds, defaultConfig, MEMORY_LIMIT_MIN, planMemory } from "#config";
 import { Entry, EntryType, type MemberId, MessageType, RaftMessage } from "#proto";
 import { ManualClock, turns } from "#testing";
 import { CONGESTION_POLL_MS, REQUEST_TIMEOUT_MS } from "./limits.js";
 import { WriteGate } from "./write-gate.js";
 
-function leader() {
+function leader(bounds?: Bounds) {
   const clock = new ManualClock();
   const node = { isLeader: true, last: { term: 1, index: 0 } };
   const database = { isCongested: false };
@@ -18,6 +18,7 @@ function leader() {
     node.last.index += message.entries.length;
   };
   const gate = new WriteGate(node, database, (id) => id <= 3n, deliver, {
+    bounds,
     clock,
     config: defaultConfig(),
     logger: SILENT,
@@ -57,6 +58,19 @@ test("a leader that steps down passes its backlog on to Raft, which forwards it"
     await turns();
   }
   expect(log).toHaveLength(100);
+});
+
+test("under a memory limit, a stalled log holds no more than the plan allows", async () => {
+  const memory = planMemory(MEMORY_LIMIT_MIN, 0);
+  const { clock, gate, forward } = leader({ memory });
+  for (let i = 0; i < 30; i++) {
+    for (let j = 0; j < 4; j++) forward(2n, 1_000_000);
+    clock.advance(100);
+    gate.tick(clock.now());
+    await turns();
+  }
+  expect(gate.gate.inFlight / memory.requestBytes).toBeCloseTo(1, 0);
+  expect((gate.gate.backlog.length * 1_000_000) / memory.requestBytes).toBeCloseTo(4, 0);
 });
 
 test("proposals that have timed out at their follower are not appended", async () => {

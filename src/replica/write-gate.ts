@@ -7,8 +7,8 @@
 // goes first.
 
 import { type Clock, Ring } from "#base";
-import type { Environment } from "#config";
-import { type Account, AdaptiveWindow, costOf, OverloadLog, PipelineGate } from "#fairness";
+import { type Environment, lowered } from "#config";
+import { type Account, AdaptiveWindow, costOf, OverloadLog, PipelineGate, WINDOW_MAX } from "#fairness";
 import { EntryType, type MemberId, MessageType, type RaftMessage } from "#proto";
 import type { RawNode } from "#raft";
 import { CONGESTION_POLL_MS, REQUEST_TIMEOUT_MS } from "./limits.js";
@@ -21,13 +21,12 @@ interface Appended {
 }
 
 /** A gate with a window of its own, which opens when its backlog has not moved for an election timeout. */
-export function createGate({
-  bounds,
-  clock,
-  config,
-}: Pick<Environment, "bounds" | "clock" | "config">): PipelineGate {
+export function createGate(
+  { bounds, clock, config }: Pick<Environment, "bounds" | "clock" | "config">,
+  openLimit = WINDOW_MAX,
+): PipelineGate {
   const window = new AdaptiveWindow(clock.wallTime() - clock.now(), bounds?.windowMax);
-  return new PipelineGate(window, config.electionTimeoutMs);
+  return new PipelineGate(window, config.electionTimeoutMs, openLimit);
 }
 
 export class WriteGate {
@@ -50,7 +49,8 @@ export class WriteGate {
     environment: Pick<Environment, "bounds" | "clock" | "config" | "logger">,
   ) {
     this.clock = environment.clock;
-    this.gate = createGate(environment);
+    // A write that its client has given up no longer counts as request memory, but stays until it times out.
+    this.gate = createGate(environment, lowered(WINDOW_MAX, environment.bounds?.memory?.requestBytes));
     this.overloadLog = new OverloadLog(environment.logger, environment.clock);
   }
 
