@@ -7,7 +7,7 @@
 
 import { randomInt } from "node:crypto";
 import { type Clock, errorText, type Logger, systemErrorText, type Timer } from "#base";
-import { dataDirOf, type EtcdConfig, withDefaults } from "#config";
+import { dataDirOf, type EtcdConfig, withDefaults, withoutUrlPassword } from "#config";
 import { ErrNoLeader, type MemberId } from "#proto";
 import { confirmed, type Server } from "#server";
 import { DataReserve } from "#storage";
@@ -119,7 +119,8 @@ export class Backups {
         encoding,
       );
       const archiveStore = backupContinuous ? (ports?.openBucket() ?? openStore(backupUrl)) : undefined;
-      const settings = { ...common, archiveStore, where: { "backup-url": backupUrl }, remedy: BUCKET_REMEDY };
+      const where = { "backup-url": withoutUrlPassword(backupUrl) };
+      const settings = { ...common, archiveStore, where, remedy: BUCKET_REMEDY };
       return new Backups(bucket, settings, server, clock, logger);
     }
     const reserve = new DataReserve(backupDir, {

@@ -10,7 +10,13 @@ const HIDDEN = "***";
  */
 export function withoutPassword(name: string, value: string): string {
   if (/password/i.test(name) || hasPrivateKey(value)) return HIDDEN;
+  if (/backup[-_]url$/i.test(name)) return withoutUrlPassword(value);
   return /discovery[-_]user$/i.test(name) ? value.replace(/:.*/s, `:${HIDDEN}`) : value;
+}
+
+/** Redacts `SCHEME://USER:PASSWORD@`. A secret key often contains an unescaped slash. An ARN has no password. */
+export function withoutUrlPassword(url: string): string {
+  return url.replace(/^(\w+:\/\/(?!arn:)[^/:]*):.*@/s, `$1:${HIDDEN}@`);
 }
 
 /** Whether a string contains a private key, as it does if one was mistaken for a public key or a path. */

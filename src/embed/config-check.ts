@@ -19,6 +19,7 @@ import {
   type Tracing,
   type TransportSecurity,
   withDefaults,
+  withoutUrlPassword,
 } from "#config";
 import { parseLimit } from "#fairness";
 import { AUDIT_STREAMS, checkRotated, logFiles, parseCollector, parseRotation } from "#observability";
@@ -101,12 +102,8 @@ function checkBackups(config: Required<EtcdConfig>): void {
   const { backupContinuous, backupDir, backupIntervalMs, backupKeep, backupUrl } = config;
   demand(backupUrl === "" || backupDir === "", "--backup-dir and --backup-url exclude each other");
   demand(
-    !/^\w+:\/\/(?!arn:)[^/]*:.*@/.test(backupUrl),
-    "--backup-url cannot carry credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead",
-  );
-  demand(
     backupUrl === "" || parseBucketUrl(backupUrl) !== undefined,
-    `--backup-url must be s3://BUCKET/PREFIX, not ${JSON.stringify(backupUrl)}`,
+    `--backup-url must be s3://BUCKET/PREFIX, not ${JSON.stringify(withoutUrlPassword(backupUrl))}`,
   );
   demand(backupIntervalMs > 0, "--backup-interval must be longer than 0");
   demand(backupKeep >= 1, "--backup-keep must be at least 1");

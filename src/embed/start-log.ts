@@ -15,6 +15,7 @@ import {
   SETTINGS,
   walDirOf,
   withoutPassword,
+  withoutUrlPassword,
 } from "#config";
 import { BUILD, ETCD_VERSION } from "#proto";
 import { RECOMMENDED_QUOTA_BYTES_MAX, RECOMMENDED_REQUEST_BYTES_MAX } from "#server";
@@ -31,6 +32,12 @@ export function logStart(config: EtcdConfig, logger: Logger): void {
     logger.warn("quota exceeds the maximum value", {
       "quota-size-bytes": config.quotaBackendBytes,
       "quota-maximum-size-bytes": RECOMMENDED_QUOTA_BYTES_MAX,
+    });
+  }
+  const { backupUrl = "" } = config;
+  if (withoutUrlPassword(backupUrl) !== backupUrl) {
+    logger.warn("--backup-url contains credentials, with which no backup can be saved", {
+      remedy: "remove them from the URL, and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead",
     });
   }
   if (config.unsafeNoFsync) {

@@ -4,6 +4,7 @@
 
 import { createHash } from "node:crypto";
 import { type Clock, errorText, NODE_CLOCK, piecesOf } from "#base";
+import { withoutUrlPassword } from "#config";
 import { CLEANUP_MS, Deadlines, SILENCE_MS } from "./deadlines.js";
 import {
   loadLibrary,
@@ -34,7 +35,12 @@ const UPLOAD_BYTES_PER_MS_MIN = 16;
 /** The server may need minutes to assemble the parts of a large object. */
 const COMPLETE_MS = 900_000;
 
+const CREDENTIALS_IN_URL =
+  "an S3 URL cannot carry credentials: remove them, and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead";
+
 export class BucketStore implements BackupStore {
+  readonly location: string;
+  private readonly hasPassword: boolean;
   private readonly Bucket: string;
   private readonly prefix: string;
   private readonly client: S3Client;
@@ -42,11 +48,14 @@ export class BucketStore implements BackupStore {
 
   /** @throws Error if the location is not an S3 URL, or if the SDK is not installed */
   constructor(
-    readonly location: string,
+    url: string,
     clock: Clock = NODE_CLOCK,
     private readonly library: S3Library = loadLibrary(),
   ) {
-    const parsed = parseBucketUrl(location);
+    const location = withoutUrlPassword(url);
+    this.location = location;
+    this.hasPassword = location !== url;
+    const parsed = parseBucketUrl(url);
     if (parsed === undefined)
       throw new Error(`a bucket URL must have the form s3://BUCKET/PREFIX, not ${location}`);
     ({ Bucket: this.Bucket, prefix: this.prefix } = parsed);
@@ -163,8 +172,21 @@ export class BucketStore implements BackupStore {
     return { Bucket: this.Bucket, Key: this.prefix + name };
   }
 
-  private send(command: object, timeoutMs = SILENCE_MS): Promise<S3Fields> {
-    return this.deadlines.within(timeoutMs, (abortSignal) => this.client.send(command, { abortSignal }));
+  /**
+   * Credentials in the URL are not simply dropped: what follows them is often a host name, and a bucket of that
+   * name may be a stranger's. But `s3://a:b/c@d` is tried, because it can also be the bucket `b` of a Ceph tenant.
+   */
+  private async send(command: object, timeoutMs = SILENCE_MS): Promise<S3Fields> {
+    if (this.hasPassword && this.Bucket.includes("@")) throw new Error(CREDENTIALS_IN_URL);
+    try {
+      return await this.deadlines.within(timeoutMs, (abortSignal) =>
+        this.client.send(command, { abortSignal }),
+      );
+    } catch (error) {
+      // The server's message may quote the bucket and the key.
+      if (this.hasPassword && error instanceof Error) error.message = CREDENTIALS_IN_URL;
+      throw error;
+    }
   }
 
   private sendBody(

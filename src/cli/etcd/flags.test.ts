@@ -118,9 +118,10 @@ test("passwords are never logged", () => {
     "-discovery-password",
     "secret",
     "--discovery-user=u:secret",
+    "--backup-url=s3://k:se/cret@b/p",
   ];
   expect(withoutPasswords(args).join(" ")).toBe(
-    "--name a --discovery-password=*** -discovery-password *** --discovery-user=u:***",
+    "--name a --discovery-password=*** -discovery-password *** --discovery-user=u:*** --backup-url=s3://k:***@b/p",
   );
 });
 
