@@ -35,6 +35,7 @@ const UPLOAD_BYTES_PER_MS_MIN = 16;
 /** The server may need minutes to assemble the parts of a large object. */
 const COMPLETE_MS = 900_000;
 
+const CHECK_GATEWAY = "check AWS_ENDPOINT_URL, and any gateway in front of the server";
 const CREDENTIALS_IN_URL =
   "an S3 URL cannot carry credentials: remove them, and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead";
 
@@ -98,12 +99,16 @@ export class BucketStore implements BackupStore {
       while (bytes < PART_BYTES) {
         const next = await chunks.next();
         if (next.done === true) {
-          await this.sendBody(this.library.PutObjectCommand, this.objectOf(name), Buffer.concat(head));
+          const body = Buffer.concat(head);
+          const md5 = md5Of(body);
+          const response = await this.sendBody(this.library.PutObjectCommand, this.objectOf(name), body, md5);
+          if (!confirms(response, md5)) await this.checkStored(name);
           return bytes;
         }
         head.push(Buffer.from(next.value));
       }
       await this.uploadInParts(name, concatenated(head, chunks), async () => true);
+      await this.checkStored(name);
       return bytes;
     } finally {
       await chunks.return();
@@ -122,6 +127,7 @@ export class BucketStore implements BackupStore {
   ): Promise<boolean> {
     const { library } = this;
     const { UploadId } = await this.send(new library.CreateMultipartUploadCommand(this.objectOf(name)));
+    if (UploadId === undefined) throw new Error(`the server's response has no upload ID: ${CHECK_GATEWAY}`);
     const upload = { ...this.objectOf(name), UploadId };
     let isComplete = false;
     try {
@@ -193,9 +199,17 @@ export class BucketStore implements BackupStore {
     Command: S3Library["PutObjectCommand"],
     fields: S3Fields,
     Body: Uint8Array,
+    md5: Buffer | undefined = md5Of(Body),
   ): Promise<S3Fields> {
-    const command = new Command({ ...fields, Body, ContentMD5: md5Of(Body) });
+    const command = new Command({ ...fields, Body, ContentMD5: md5?.toString("base64") });
     return this.send(command, SILENCE_MS + Body.length / UPLOAD_BYTES_PER_MS_MIN);
+  }
+
+  private async checkStored(name: string): Promise<void> {
+    const at = name.lastIndexOf("/");
+    const entries = await this.list(name.slice(0, Math.max(0, at)), name.slice(at + 1));
+    if (!entries.some((entry) => entry.name === name))
+      throw new Error(`the server accepted ${name}, but does not list it: ${CHECK_GATEWAY}`);
   }
 
   /** It has its own deadline, because it must also run after the store was closed. */
@@ -212,6 +226,16 @@ export class BucketStore implements BackupStore {
 async function* concatenated(head: Uint8Array[], rest: Chunks): AsyncGenerator<Uint8Array, void> {
   yield* head.splice(0);
   yield* rest;
+}
+
+/**
+ * Whether a response shows that the upload was stored. The SDK takes any successful response for that, such as
+ * a gateway's maintenance page. An object's ETag is its MD5 checksum, unless it is encrypted with a KMS key.
+ */
+function confirms({ ETag, ServerSideEncryption }: S3Fields, md5: Buffer | undefined): boolean {
+  if (typeof ETag !== "string") return false;
+  if (md5 === undefined || String(ServerSideEncryption).startsWith("aws:kms")) return true;
+  return ETag.toLowerCase().includes(md5.toString("hex"));
 }
 
 /** The SDK takes any successful response for a listing, such as a web page or an empty object. */
@@ -242,9 +266,9 @@ function nextToken(page: S3Fields, used: Set<string>): string | undefined {
 }
 
 /** Buckets with Object Lock require an MD5 checksum. Returns undefined in FIPS mode, which disables MD5. */
-function md5Of(part: Uint8Array): string | undefined {
+function md5Of(part: Uint8Array): Buffer | undefined {
   try {
-    return createHash("md5").update(part).digest("base64");
+    return createHash("md5").update(part).digest();
   } catch {
     return undefined;
   }

@@ -179,6 +179,28 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     await expect(open().list("")).rejects.toThrow(message);
   });
 
+  test.each([
+    [7, "but does not list it"],
+    [16 * MIB, "has no upload ID"],
+  ])("an upload of %d bytes fails if a gateway responds with a web page", async (bytes, message) => {
+    const gateway = createServer((request, response) => {
+      const listing = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
+      const body = request.method === "GET" ? listing : "<html><body>Maintenance</body></html>";
+      request.resume().on("end", () => response.writeHead(200, { etag: '"5f3a-1c"' }).end(body));
+    });
+    await once(gateway.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void gateway.close());
+    vi.stubEnv("AWS_ENDPOINT_URL", `http://127.0.0.1:${(gateway.address() as AddressInfo).port}`);
+    await expect(open().write("a/lost", [Buffer.alloc(bytes)])).rejects.toThrow(message);
+  });
+
+  test.each([0, 7])("an upload of %d bytes is confirmed without a listing", async (bytes) => {
+    const store = open();
+    const list = vi.spyOn(store, "list");
+    await store.write("confirmed", [Buffer.alloc(bytes)]);
+    expect(list).not.toHaveBeenCalled();
+  });
+
   test("empty variables count as unset", async () => {
     const names =
       "REGION DEFAULT_REGION ENDPOINT_URL_S3 PROFILE ACCESS_KEY_ID SECRET_ACCESS_KEY SESSION_TOKEN ROLE_ARN " +
