@@ -7,7 +7,7 @@
 import { readFile } from "node:fs/promises";
 import { STATUS_CODES } from "node:http";
 import { createRequire } from "node:module";
-import { type Clock, errorCode, errorText } from "#base";
+import { type Clock, errorCode, errorText, unlessAborted } from "#base";
 import { SILENCE_MS } from "./deadlines.js";
 import { S3Connections } from "./s3-connections.js";
 import { type Settings, s3Settings } from "./s3-settings.js";
@@ -72,6 +72,8 @@ export class ReloadingClient implements S3Client {
   private current: { readonly client: Promise<S3Client>; readonly sinceMs: number } | undefined;
   /** Why the CA bundle cannot be read. That matters only if the system's CAs do not suffice. */
   private bundleError: unknown;
+  /** The number of clients in a row that were replaced because a request never ended. */
+  private hangs = 0;
 
   constructor(
     private readonly library: S3Library,
@@ -79,17 +81,29 @@ export class ReloadingClient implements S3Client {
   ) {}
 
   async send(command: object, options: { abortSignal: AbortSignal }): Promise<S3Fields> {
+    const { abortSignal } = options;
     for (let isRetry = false; ; isRetry = true) {
       this.current ??= { client: this.load(), sinceMs: this.clock.now() };
       const used = this.current;
+      const { deadTunnels } = this.connections;
       try {
-        return await (await used.client).send(command, options);
+        // While the SDK waits for credentials, it ignores the signal.
+        const sent = used.client.then((client) => client.send(command, options));
+        const response = await unlessAborted(sent, abortSignal);
+        this.hangs = 0;
+        return response;
       } catch (error) {
+        if (abortSignal.aborted) {
+          if (this.current === used) this.onHung(used.sinceMs);
+          throw error;
+        }
         const status = statusOf(error);
         const isRejected = status !== undefined && REJECTIONS.includes(status);
         const isDue = this.current === used && this.clock.now() - used.sinceMs >= RELOAD_MS;
         if (isDue && (isRejected || status === undefined)) this.current = undefined;
-        if (isRetry || !isRejected || this.current === used) throw this.explained(error);
+        const hasNewKey = isRejected && this.current !== used;
+        const hasNewRoute = status === undefined && this.connections.deadTunnels > deadTunnels;
+        if (isRetry || !(hasNewKey || hasNewRoute)) throw this.explained(error);
       }
     }
   }
@@ -97,6 +111,16 @@ export class ReloadingClient implements S3Client {
   /** The SDK's clients own nothing but these connections. */
   destroy(): void {
     this.connections.close();
+  }
+
+  /**
+   * All requests of a client wait for the same `credential_process`, which has no timeout. Each replacement may
+   * leave such a process behind, so the backoff doubles.
+   */
+  private onHung(sinceMs: number): void {
+    if (this.clock.now() - sinceMs < RELOAD_MS * 2 ** this.hangs) return;
+    this.hangs++;
+    this.current = undefined;
   }
 
   private async load(): Promise<S3Client> {
@@ -112,6 +136,8 @@ export class ReloadingClient implements S3Client {
     return new this.library.S3Client({
       ...settings,
       ignoreCache: true,
+      // The SDK rejects this variable if it is empty.
+      ...(process.env.AWS_DEFAULTS_MODE === "" && { defaultsMode: profile.defaults_mode ?? "legacy" }),
       // Servers other than Amazon's do not support the newer checksums.
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",

@@ -2,7 +2,9 @@
 // names. The SDK supports neither variable, and Node does so only from version 24 on.
 //
 // If the proxy does not provide a tunnel, the server is tried directly. Machines often have a proxy for the
-// internet in their environment, and an S3 server next to them that is missing from NO_PROXY.
+// internet in their environment, and an S3 server next to them that is missing from NO_PROXY. Some proxies grant
+// every tunnel before they dial, or present their own certificate in it. So after a tunnel that the server has
+// never responded in, the order is reversed until a direct connection fails.
 
 import { once } from "node:events";
 import {
@@ -13,18 +15,23 @@ import {
 } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import { connect, isIP, isIPv6, type Socket } from "node:net";
+import { unescape as percentDecoded } from "node:querystring";
 import type { Duplex } from "node:stream";
 import { connect as connectTls, createSecureContext, rootCertificates, type SecureContext } from "node:tls";
 import { errorText } from "#base";
 import { trustOptions } from "#rpc";
+import { SILENCE_MS } from "./deadlines.js";
 import { proxyFor, type Settings } from "./s3-settings.js";
 
-/** How long a proxy may take to provide a tunnel. */
+/** How long the first of the two routes may take to provide a connection. */
 const TUNNEL_MS = 10_000;
 
 export class S3Connections {
   /** Given only options, the SDK would send large bodies through an agent of its own, without them. */
   readonly agents = { httpAgent: this.agent(false), httpsAgent: this.agent(true) };
+  /** Counts the tunnels that ended before the server had responded. */
+  deadTunnels = 0;
+  private prefersDirect = false;
   private readonly connecting = new Set<{ destroy(error: Error): void }>();
   private extraCa: string | undefined;
   private context: SecureContext | undefined;
@@ -49,9 +56,7 @@ export class S3Connections {
       { host, port }: { host: string; port: number | string },
       done: (error: unknown, socket?: Duplex) => void,
     ): void => {
-      this.open(isTls, host, Number(port))
-        .then((socket) => (isTls ? connectTls({ socket, ...this.tlsOptions(host) }) : socket))
-        .then((socket) => done(null, socket), done);
+      this.open(isTls, host, Number(port)).then((socket) => done(null, socket), done);
     };
     return Object.assign(new (isTls ? HttpsAgent : HttpAgent)({ keepAlive: true }), { createConnection });
   }
@@ -68,12 +73,23 @@ export class S3Connections {
 
   private async open(isTls: boolean, host: string, port: number): Promise<Socket> {
     const proxy = proxyFor(this.env, isTls, host, port);
-    if (proxy === undefined) return this.direct(host, port);
+    const secured = (socket: Socket): Socket =>
+      isTls ? connectTls({ socket, ...this.tlsOptions(host) }) : socket;
+    if (proxy === undefined) return secured(await this.direct(host, port));
+    if (this.prefersDirect) {
+      try {
+        return this.watched(secured(await this.direct(host, port, TUNNEL_MS)), false);
+      } catch (error) {
+        if (this.isClosed) throw error;
+        this.prefersDirect = false;
+      }
+    }
     try {
-      return await this.tunnel(proxy, `${isIPv6(host) ? `[${host}]` : host}:${port}`);
+      const target = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+      return this.watched(secured(await this.tunnel(proxy, target)), true);
     } catch (proxyError) {
       if (this.isClosed) throw proxyError;
-      return this.direct(host, port).catch((error: unknown) => {
+      return this.direct(host, port).then(secured, (error: unknown) => {
         // The proxy's URL is left out, because it may contain a password.
         throw new Error(
           `cannot reach ${host} through the proxy of ${isTls ? "HTTPS" : "HTTP"}_PROXY ` +
@@ -83,15 +99,30 @@ export class S3Connections {
     }
   }
 
-  private async direct(host: string, port: number): Promise<Socket> {
+  /** Makes the next connection take the other route first, if this one ends before the server has responded. */
+  private watched(socket: Socket, isTunnel: boolean): Socket {
+    const { bytesRead } = socket;
+    let isJudged = false;
+    const judge = (): void => {
+      if (!isJudged && socket.bytesRead === bytesRead) {
+        this.prefersDirect = isTunnel;
+        if (isTunnel) this.deadTunnels++;
+      }
+      isJudged = true;
+    };
+    return socket.once("end", judge).once("error", judge).once("close", judge);
+  }
+
+  private async direct(host: string, port: number, timeoutMs = SILENCE_MS): Promise<Socket> {
     const socket = connect({ host, port, noDelay: true });
-    await this.connected(socket);
+    const timer = setTimeout(() => socket.destroy(new Error(`${host} did not respond`)), timeoutMs);
+    await this.connected(socket).finally(() => clearTimeout(timer));
     return socket;
   }
 
   private async tunnel(proxy: string, target: string): Promise<Socket> {
     const url = new URL(proxy.includes("://") ? proxy : `http://${proxy}`);
-    const login = Buffer.from(decodeURIComponent(`${url.username}:${url.password}`)).toString("base64");
+    const login = Buffer.from(percentDecoded(`${url.username}:${url.password}`)).toString("base64");
     const headers = { host: target, ...(url.username !== "" && { "proxy-authorization": `Basic ${login}` }) };
     const options = { method: "CONNECT", path: target, headers, agent: false };
     const origin = `${url.protocol}//${url.host}`;

@@ -10,6 +10,7 @@ test.each<[Settings, Settings, Partial<S3Settings>]>([
   [OWN, { region: "b" }, { region: "b" }],
   [{ ...OWN, AWS_ACCESS_KEY_ID: "key" }, { region: "b" }, { region: "us-east-1" }],
   [OWN, { "s3.addressing_style": "virtual" }, { forcePathStyle: false }],
+  [{ ...OWN, AWS_ACCESS_KEY_ID: "key" }, { "s3.addressing_style": "virtual" }, { forcePathStyle: true }],
   [{ AWS_S3_ADDRESSING_STYLE: "path" }, { "s3.addressing_style": "virtual" }, { forcePathStyle: true }],
   [{ AWS_CA_BUNDLE: "" }, { ca_bundle: "ca.pem" }, { caBundle: "ca.pem" }],
   [{ HOME: "/home/a" }, { ca_bundle: "~/ca.pem" }, { caBundle: "/home/a/ca.pem" }],

@@ -17,11 +17,11 @@ export interface S3Settings {
 export function s3Settings(env: Settings, profile: Settings): S3Settings {
   const hasOwnServer = Boolean(env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL);
   // If the variables name both the server and the key, the profile is probably for another provider.
-  const profileRegion = hasOwnServer && env.AWS_ACCESS_KEY_ID ? undefined : profile.region;
+  const provider = hasOwnServer && env.AWS_ACCESS_KEY_ID ? {} : profile;
   const defaultRegion = hasOwnServer || profile.endpoint_url ? "us-east-1" : undefined;
-  const style = env.AWS_S3_ADDRESSING_STYLE || profile["s3.addressing_style"];
+  const style = env.AWS_S3_ADDRESSING_STYLE || provider["s3.addressing_style"];
   return {
-    region: env.AWS_REGION || env.AWS_DEFAULT_REGION || profileRegion || defaultRegion,
+    region: env.AWS_REGION || env.AWS_DEFAULT_REGION || provider.region || defaultRegion,
     // Few self-hosted servers have a DNS name for each bucket.
     forcePathStyle: style === "path" || (style !== "virtual" && hasOwnServer),
     caBundle:

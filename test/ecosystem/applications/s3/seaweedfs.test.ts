@@ -4,7 +4,7 @@
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -24,6 +24,7 @@ import {
 } from "vitest";
 import { ManualClock } from "#testing";
 import { BucketStore } from "../../../../src/backup/store/bucket-store.js";
+import { SILENCE_MS } from "../../../../src/backup/store/deadlines.js";
 import { loadLibrary, RELOAD_MS } from "../../../../src/backup/store/s3-client.js";
 import { eventually, freePort, have, S3_MODULES, SEAWEEDFS } from "../../../support/index.js";
 import { Program } from "../support.js";
@@ -68,14 +69,14 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
   }
 
   /** Starts a proxy that needs a password and leads to the server. Returns the targets that it has tunneled. */
-  async function useProxy(password = "p%40ss"): Promise<string[]> {
+  async function useProxy(password = "p%40ss", leadsTo = port): Promise<string[]> {
     const targets: string[] = [];
     const proxy = createServer().on("connect", ({ url = "", headers }, client) => {
       if (headers["proxy-authorization"] !== `Basic ${btoa("user:p@ss")}`)
         return void client.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n");
       targets.push(url);
       client.write("HTTP/1.1 200 OK\r\n\r\n");
-      pipeline(client, connect(port, "127.0.0.1"), client, () => {});
+      pipeline(client, connect(leadsTo, "127.0.0.1"), client, () => {});
     });
     await once(proxy.listen(0, "127.0.0.1"), "listening");
     onTestFinished(() => void proxy.close());
@@ -208,6 +209,8 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     for (const name of names.split(" ")) vi.stubEnv(`AWS_${name}`, "");
     vi.stubEnv("HTTPS_PROXY", "");
     expect(await open().write("empty", SMALL)).toBe(7);
+    vi.stubEnv("AWS_RETRY_MODE", undefined);
+    expect(await open().write("empty", SMALL)).toBe(7);
   });
 
   test("a large upload goes through the proxy, with the addressing style of the profile", async () => {
@@ -217,6 +220,27 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     await open().write("proxied", [randomBytes(3 * MIB)]);
     expect(targets).toEqual([`localhost:${port}`, `backups.localhost:${port}`]);
     expect(await open().list("", "proxied")).toMatchObject([{ bytes: 3 * MIB }]);
+  });
+
+  test("if the proxy grants a tunnel that leads nowhere, the server is tried directly", async () => {
+    const targets = await useProxy(undefined, await freePort());
+    vi.stubEnv("AWS_MAX_ATTEMPTS", "1");
+    expect(await open().list("", "first")).toHaveLength(1);
+    expect(targets).toHaveLength(1);
+  });
+
+  test("a credential_process that hangs is started again", async () => {
+    const key = JSON.stringify({ Version: 1, AccessKeyId: "writer", SecretAccessKey: "dummy" });
+    const script = `mkdir hung && while [ -d hung ]; do sleep 0.1; done\necho '${key}'\n`;
+    writeFileSync(path("helper"), `cd ${directory}\n${script}`);
+    onTestFinished(() => rmSync(path("hung"), { recursive: true, force: true }));
+    writeFileSync(path("credentials"), `[default]\ncredential_process = sh ${path("helper")}\n`);
+    const store = open();
+    const first = store.list("");
+    await eventually("the program has started", async () => statSync(path("hung")));
+    clock.advance(SILENCE_MS);
+    await expect(first).rejects.toThrow("did not respond");
+    expect(await store.list("", "first")).toHaveLength(1);
   });
 
   test("if the proxy denies the tunnel, the server is tried directly, and an error names both ways", async () => {
