@@ -85,7 +85,11 @@ export class FakeBucket {
       }),
       PutObjectCommand: command(({ Key, Body }) => {
         objects.set(String(Key), Buffer.from(Body as Uint8Array));
-        return { ETag: `"${createHash("md5").update(Body as Uint8Array).digest("hex")}"` };
+        return {
+          ETag: `"${createHash("md5")
+            .update(Body as Uint8Array)
+            .digest("hex")}"`,
+        };
       }),
       DeleteObjectCommand: command(({ Key }) => {
         objects.delete(String(Key));

@@ -96,8 +96,9 @@ export class AuthService {
     const verified = this.passwords.verify(login.password, credentials.passwordHash, this.claimantOf(call));
     this.after(call, verified, (isRight) => {
       if (isRight === true) return this.proposeLogin(call, login, credentials);
-      if (isRight === false)
-        this.environment.logger.warn("invalid authentication was requested", { user: login.name });
+      // The name of a user who does not exist may be a mistyped password.
+      const user = this.state.auth.users.get(login.name) === undefined ? "" : login.name;
+      if (isRight === false) this.environment.logger.warn("invalid authentication was requested", { user });
       failWith(call, isRight === false ? ErrAuthFailed : isRight);
     });
   };
