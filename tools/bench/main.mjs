@@ -4,8 +4,8 @@
 // every write, and are measured in turn. Only the ratio within one run is meaningful. README.md describes how
 // each figure is measured.
 
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -37,7 +37,7 @@ import { measureWatch } from "./watch.mjs";
 const USAGE = `usage: npm run bench -- [options]
 
   --only LIST           sections to run, of load,tls,lists,scale,restarts,watch,streams,clients,queue,cluster,
-                        catch-up,cold,archive,kubernetes,restore,undo,large,bad-day; clients includes queue
+                        catch-up,cold,archive,values,kubernetes,restore,undo,large,bad-day; clients includes queue
                         (default: all but large, which needs 80 GB of disk, and bad-day, which needs root)
   --scenarios LIST      of the bad-day section (default: all); "floods" stands for all floods
   --flood-seconds N     how long each of those floods lasts (default 15)
@@ -59,7 +59,7 @@ const USAGE = `usage: npm run bench -- [options]
   --cpu-prof FOLDER     have our member write a CPU profile whenever it exits (slows it a little)
   --keep                leave data and logs behind
 
-The reference is looked for in REFERENCE_ETCD_BIN, or where scripts/reference-etcd puts it.`;
+The reference is the etcd in REFERENCE_ETCD_BIN, or else the one that scripts/reference-etcd-3.7 builds.`;
 
 const FULL = {
   loadShare: 1,
@@ -192,7 +192,9 @@ function endpoints(given) {
     const pid = given["other-pid"];
     return new Pair(ours, Endpoint.given("other", given.other, pid === undefined ? undefined : count(pid)));
   }
-  const directory = process.env.REFERENCE_ETCD_BIN ?? join(homedir(), ".cache/reference-etcd/usr/bin");
+  const directory =
+    process.env.REFERENCE_ETCD_BIN ||
+    execFileSync(join(root, "scripts/reference-etcd-3.7"), { encoding: "utf8" }).trim();
   return new Pair(ours, new Endpoint("other", [join(directory, "etcd")]));
 }
 
