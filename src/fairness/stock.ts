@@ -53,19 +53,21 @@ export class Holding {
   /** @param bytes negative to give bytes back */
   add(bytes: number): void {
     const { account } = this.owner;
-    if (this.bytes > 0) this.count(-1);
-    if (this.bytes === 0 || account !== this.account) this.holder = this.stock.holders.rowOf(account.client);
+    const held = this.bytes + bytes;
+    if (account !== this.account) this.hold(0);
+    if (this.bytes === 0) this.holder = this.stock.holders.rowOf(account.client);
     this.account = account;
-    this.bytes += bytes;
-    if (this.bytes > 0) this.count(1);
+    this.hold(held);
   }
 
-  private count(by: 1 | -1): void {
-    const { bytes, stock } = this;
-    const holder = this.holder!;
-    stock.clients += Math.sign(holder.connections + by) - Math.sign(holder.connections);
-    stock.bytes += by * bytes;
-    holder.bytes += by * bytes;
-    holder.connections += by;
+  private hold(bytes: number): void {
+    const { holder, stock } = this;
+    if (holder === undefined) return;
+    const wasIdle = holder.isIdle;
+    if (bytes > 0 !== this.bytes > 0) holder.connections += bytes > 0 ? 1 : -1;
+    if (holder.isIdle !== wasIdle) stock.clients += wasIdle ? 1 : -1;
+    stock.bytes += bytes - this.bytes;
+    holder.bytes += bytes - this.bytes;
+    this.bytes = bytes;
   }
 }

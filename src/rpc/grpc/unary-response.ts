@@ -42,7 +42,7 @@ function frameTemplate(type: number, block: Uint8Array, flags: number): Uint8Arr
 }
 
 function writeTemplate(out: Uint8Array, at: number, template: Uint8Array, streamId: number): number {
-  for (let i = 0; i < template.length; i++) out[at + i] = template[i];
+  out.set(template, at);
   writeUint32(out, at + 5, streamId);
   return at + template.length;
 }
