@@ -32,7 +32,9 @@ export async function measureKubernetes(pair, report, sizes, directory, ports) {
   if (!pair.other.owned)
     throw new Error("the kubernetes section starts all members itself: leave out --other");
   if (/^3\.[0-6]\./.test(await pair.other.version()))
-    throw new Error("the kubernetes section needs RangeStream, which etcd has from 3.7: unset REFERENCE_ETCD_BIN");
+    throw new Error(
+      "the kubernetes section needs RangeStream, which etcd has from 3.7: unset REFERENCE_ETCD_BIN",
+    );
   for (const endpoint of pair.both) endpoint.freeze();
   const bench = new Bench(report, sizes, directory, ports);
   const [ours, other] = pair.both.map(({ command }) => command);

@@ -129,7 +129,8 @@ export class Report {
     const processor = m.processor.replace(/\((R|TM)\)| Processor| CPU| @/g, "");
     const [name, ...sizes] = section.split(":");
     const title = [`**${name}**`, ...sizes].join(":");
-    const ours = `${versions.ours.split(/[ ,]+/)[1]}, Node ${process.versions.node.split(".")[0]}`;
+    const version = versions.ours.split(/[ ,]+/)[1].replace(/\+.*/, "-dev");
+    const ours = `${version}, Node ${process.versions.node.split(".")[0]}`;
     const rows = [`| ${title} (${processor}) | ${ours} | ${this.others.get(section) ?? versions.other} | |`];
     for (const figure of this.figures.filter((one) => one.section === section && isOnPage(one))) {
       const { name, unit, ours, other, ratio } = figure;
