@@ -7,7 +7,7 @@
 import { readFile } from "node:fs/promises";
 import { STATUS_CODES } from "node:http";
 import { createRequire } from "node:module";
-import { type Clock, errorCode, errorText, unlessAborted } from "#base";
+import { backoffMs, type Clock, errorCode, errorText, unlessAborted } from "#base";
 import { SILENCE_MS } from "./deadlines.js";
 import { S3Connections } from "./s3-connections.js";
 import { type Settings, s3Settings } from "./s3-settings.js";
@@ -118,7 +118,7 @@ export class ReloadingClient implements S3Client {
    * leave such a process behind, so the backoff doubles.
    */
   private onHung(sinceMs: number): void {
-    if (this.clock.now() - sinceMs < RELOAD_MS * 2 ** this.hangs) return;
+    if (this.clock.now() - sinceMs < backoffMs({ firstMs: RELOAD_MS, maxMs: Infinity }, this.hangs)) return;
     this.hangs++;
     this.current = undefined;
   }
