@@ -13,14 +13,14 @@ const MEMBER = {
   clientUrls: [],
   isLearner: false,
 };
-const OTHERS = [2n, 3n].map((id) => ({ ...MEMBER, id }));
+const OTHERS = [2n, 3n].map((id) => ({ ...MEMBER, id, name: `m${id}` }));
 
 /** The error as it is reported. */
-function reported(error: unknown): unknown {
+function reported(error: unknown, name = "m1"): unknown {
   const reports: unknown[] = [];
   const failure = { report: (one: unknown) => reports.push(one) };
   const members = { member: () => MEMBER, list: () => [MEMBER, ...OTHERS] } as unknown as Membership;
-  withRemedies(environmentOf(new ManualClock(), {}, { failure }), members, MEMBER.id).report(error);
+  withRemedies(environmentOf(new ManualClock(), { name }, { failure }), members, MEMBER.id).report(error);
   return reports[0];
 }
 
@@ -37,6 +37,14 @@ test("data loss that raft detects is reported with the recovery commands", () =>
   }
   const other = new Error("other");
   expect(reported(other)).toBe(other);
+});
+
+test("a member that was started on a copy of another's data does not advise removing that one", () => {
+  for (const error of [new LostEntries(7, 3), new LostDataError("Lost", MEMBER, [MEMBER, ...OTHERS])]) {
+    const text = errorText(reported(error, "m3"));
+    expect(text).toContain("started as m3, but its data directory is an old copy of that of member m1");
+    expect(text.match(/member remove \w+/g)).toEqual(["member remove 3"]);
+  }
 });
 
 test("the recovery commands are those that the member's cluster can carry out", () => {

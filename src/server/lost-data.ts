@@ -87,13 +87,24 @@ export function withRemedies(
     const { name, initialAdvertisePeerUrls: peerUrls } = config;
     // The log may not name this member yet.
     const self = members.member(localId) ?? { id: localId, name, peerUrls };
-    if (error instanceof LostEntries)
+    const meant = self.name === name ? undefined : members.list().find((member) => member.name === name);
+    const isLoss = error instanceof LostEntries || (error instanceof LostDataError && !error.isRestored);
+    if (isLoss && meant !== undefined) failure.report(wrongData(self, meant, members.list()));
+    else if (error instanceof LostEntries)
       failure.report(new LostDataError(errorText(error), self, members.list()));
     else if (error instanceof ForgottenEntries)
       failure.report(forgottenWrites(errorText(error), self, error.fields));
     else failure.report(error);
   };
   return { report };
+}
+
+/** Creates the error for a start on an old copy of the data of `owner`, who may be healthy elsewhere. */
+function wrongData(owner: Named, meant: Member, members: readonly Member[]): Panic {
+  return new Panic(
+    `this member was started as ${meant.name}, but its data directory is an old copy of that of member ${owner.name} (${hexId(owner.id)}). ` +
+      `Remedy: start it on the data of ${meant.name}. If that is lost, ${replacementOf(meant, members)}`,
+  );
 }
 
 /** Creates the error for a member that has acknowledged writes which the rest of the cluster has lost. */

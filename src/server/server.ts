@@ -71,7 +71,7 @@ export class Server {
     const remedying = { ...guarded, failure: withRemedies(guarded, this.state.members, booted.localId) };
     const links = translatingLinks(others.links, this.state.members);
     this.replica = new Replica(booted.origin, this.state, links, remedying);
-    this.tasks = createBackgroundTasks(booted, this.state, this.replica, others, guarded);
+    this.tasks = createBackgroundTasks(booted, this.state, this.replica, others, remedying);
     this.services = new Services(this.state, this.replica, this.tasks, passwords, guarded);
     this.reconciler = booted.joined && this.createReconciler(booted.joined, others, guarded);
     this.peerHost = createPeerHost(
