@@ -4,7 +4,7 @@
 // archive without a base, need one out of turn. Retention keeps those in addition to --backup-keep, so their
 // number is limited, or a member that restarts in a loop would fill the location.
 
-import type { Backup } from "./backup-files.js";
+import { type Backup, stemOf } from "./backup-files.js";
 import { type Holdings, type Owner, Ownership } from "./ownership.js";
 import { copiesOf, isInFuture, type Policy } from "./retention.js";
 
@@ -40,10 +40,17 @@ export function turnOf(
   const isOld = (backup: Backup | undefined): boolean =>
     backup === undefined || nowMs - backup.madeAt >= intervalMs;
   const recent = backups.filter(({ madeAt }) => nowMs - madeAt < keep * intervalMs);
-  // Another history counts once, so that a second cluster with the same ID does not use up the limit.
-  const counted = new Set(
-    recent.map((backup) => (isOwn(backup) ? backup.madeAt : ownership.ofBackup(backup.name))),
+  const directories = new Map(
+    holdings.directories.flatMap(({ name, bases }) => bases.map((base) => [stemOf(base.name), name])),
   );
+  // Of the backups that other processes saved, only the first of a history or directory was surely out of turn.
+  // The rest may be those of a shorter interval, or of a second cluster with the same ID.
+  const causeOf = (backup: Backup): string | undefined => {
+    const stem = stemOf(backup.name);
+    if (!isOwn(backup)) return ownership.ofBackup(stem);
+    return owner.written.has(stem) ? stem : (directories.get(stem) ?? ownership.ownId);
+  };
+  const counted = new Set(recent.map(causeOf));
   return {
     own,
     isInTurn: own.length > 0 ? isOld(own[0]) : isOld(backups.at(0)) || runningMs >= intervalMs,

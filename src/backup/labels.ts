@@ -124,10 +124,19 @@ export function lineageOfBackup(labels: Labels, name: string): Lineage | undefin
 const indexes = new WeakMap<Labels["backups"], ReadonlyMap<string, readonly BackupLabel[]>>();
 
 /** Returns the histories that labels give for a backup, which is normally one. */
-export function idsOfBackup({ backups }: Labels, name: string): string[] {
+export function idsOfBackup(labels: Labels, name: string): string[] {
+  return [...new Set(labelsOfBackup(labels, name).flatMap(({ id }) => id ?? []))];
+}
+
+/** Returns the index of a backup's last entry, if a label has it. Unlike the name, it depends on no clock. */
+export function indexOfBackup(labels: Labels, name: string): number | undefined {
+  return labelsOfBackup(labels, name).find(({ index }) => index !== undefined)?.index;
+}
+
+function labelsOfBackup({ backups }: Labels, name: string): readonly BackupLabel[] {
   const index = indexes.get(backups) ?? byStem(backups, ({ backup }) => backup);
   indexes.set(backups, index);
-  return [...new Set(index.get(stemOf(name))?.flatMap(({ id }) => id ?? []))];
+  return index.get(stemOf(name)) ?? [];
 }
 
 /**

@@ -25,6 +25,8 @@ interface Location {
   readonly causes?: readonly (readonly [string, number])[];
   /** What the ancestors have promised. */
   readonly spanMinutes?: number;
+  /** By minute, the index in a backup's label or base, if it is not the minute. */
+  readonly indexes?: Readonly<Record<number, number>>;
   readonly written?: readonly number[];
   readonly followed?: string;
   readonly now?: number;
@@ -32,6 +34,7 @@ interface Location {
 
 function situationOf(location: Location): { holdings: Holdings; owner: Owner; nowMs: number } {
   const { causes = [["bootstrap", 0]], spanMinutes = 180, archives = {}, written = [] } = location;
+  const indexOf = (minute: number): number => location.indexes?.[minute] ?? minute;
   const origins: Origin[] = causes.map(([cause, minute], i) => ({
     id: idOf("ab"[i]),
     ancestors: cause === "bootstrap" ? [] : [idOf("bc"[i])],
@@ -45,8 +48,8 @@ function situationOf(location: Location): { holdings: Holdings; owner: Owner; no
   const files = location.backups.split(" ").map((text) => {
     const [, minute, letters, suffix] = /^(\d+)([a-d]*)(.*)$/.exec(text)!;
     const backup = nameAt(Number(minute));
-    for (const letter of letters)
-      paths.push(backupLabelPath({ backup, id: idOf(letter), spanMs: spanMinutes * MINUTE, nonce: "1" }));
+    const label = { backup, spanMs: spanMinutes * MINUTE, nonce: "1", index: indexOf(Number(minute)) };
+    for (const letter of letters) paths.push(backupLabelPath({ ...label, id: idOf(letter) }));
     const bytes = { ".sha256": 100, "!empty": 0 }[suffix] ?? 20_000;
     return {
       name: backup + suffix.replace("!empty", ""),
@@ -66,7 +69,7 @@ function situationOf(location: Location): { holdings: Holdings; owner: Owner; no
       bases: bases.map((at) => ({
         path: `${at}`,
         name: nameAt(at),
-        index: at,
+        index: indexOf(at),
         revision: at,
         timeMs: at * MINUTE,
       })),
@@ -112,6 +115,9 @@ const CASES: readonly [string, Location, string][] = [
   ["an empty file does not count", { backups: "10a 70a 130a 190a!empty" }, ""],
   ["a backup counts once while it is being compressed", { backups: "10a 70a 130a 130a.gz" }, ""],
   ["backups from a clock that was ahead do not count", { backups: "10a 70a 130a 9000a 9060a", now: 140 }, "reports 9000 9060"],
+  ["such a backup keeps its archive", { backups: "70a 130a 190a 250a 9000a", now: 250, indexes: { 9000: 5 }, archives: { a: { bases: [9000, 70, 130, 190, 250], end: 250 } } }, "70 a<5 reports 9000"],
+  ["once it is deleted, its base expires with the next one", { backups: "70a 130a 190a 250a", indexes: { 9000: 5 }, archives: { a: { bases: [9000, 70, 130, 190, 250], end: 250 } } }, "70 a<130"],
+  ["the backup with the most entries stays, whatever its date", { backups: "10a 70a 130a 190a 250a", indexes: { 70: 900 } }, "10 reports 70"],
   ["a clock that is ahead now deletes nothing", { backups: "10a 70a 130a", now: 9000 }, ""],
   ["the archive is cut at the oldest backup that stays", { backups: "10a 70a 130a 190a", archives: HOURLY }, "10 a<70"],
   ["a compressed backup keeps its archive", { backups: "10a 70a.gz 130a 190a", archives: HOURLY }, "10 a<70"],
@@ -164,7 +170,11 @@ test.each([24, 1000])("the work for 1,000 backups is linear if %i are kept", (ke
   expect(reads / minutes.length).toBeLessThan(100);
 });
 
-const LOOP = Array.from({ length: 13 }, (_, i) => `${100 + i}a`).join(" ");
+const MINUTES = Array.from({ length: 13 }, (_, i) => 100 + i);
+const LOOP = MINUTES.map((minute) => `${minute}a`).join(" ");
+const DIRECTORIES = Object.fromEntries(
+  MINUTES.map((at, i) => ["efghijklmnopq"[i], { bases: [at], end: at }]),
+);
 
 // biome-ignore format: a table, one case a line
 test.each<[string, Location, [number, boolean, boolean]]>([
@@ -174,7 +184,10 @@ test.each<[string, Location, [number, boolean, boolean]]>([
   ["without an ID, unlabeled backups count as the cluster's", { backups: "10 20d", now: 21, causes: [["none", 0]] }, [1, false, true]],
   ["a backup in an unknown format counts", { backups: "10a.zst", now: 69 }, [1, false, true]],
   ["a checksum file does not count", { backups: "10a 60a.sha256", now: 70 }, [1, true, true]],
-  ["backups out of turn are limited", { backups: LOOP }, [13, false, false]],
+  ["backups out of turn are limited", { backups: LOOP, written: MINUTES }, [13, false, false]],
+  ["so are those for new directories of the archive, across restarts", { backups: LOOP, archives: DIRECTORIES }, [13, false, false]],
+  ["the backups of a shorter interval do not use up that limit", { backups: LOOP }, [13, false, true]],
+  ["nor do they if they are bases", { backups: LOOP, archives: { a: { bases: MINUTES, end: 112 } } }, [13, false, true]],
   ["another cluster's schedule does not use up that limit", { backups: LOOP.replaceAll("a", "d") }, [0, false, true]],
 ])("%s", (_, location, expected) => {
   const { holdings, owner, nowMs } = situationOf(location);

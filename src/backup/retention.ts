@@ -11,7 +11,9 @@
 // This runs on the member's event loop, and a location can hold many thousands of backups, above all if the
 // members may not delete. So nothing here may search one list for each item of another.
 
+import type { Base } from "./archive/index.js";
 import { type Backup, byStem, isCopy, madeAtOf, stemOf } from "./backup-files.js";
+import { indexOfBackup } from "./labels.js";
 import { type ArchiveDirectory, type Holdings, type Owner, Ownership } from "./ownership.js";
 
 export interface Policy {
@@ -50,6 +52,8 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
   const needed = new Set(
     directories.flatMap((one) => neededBases(one, present, ages, ownership.ofDirectory(one.name))),
   );
+  const furthest = furthestOf(holdings, ownership);
+  if (furthest !== undefined) needed.add(stemOf(furthest.name));
   const expired = byStem(
     managed.filter(
       ({ name, madeAt }) => ages.isExpired(madeAt, ownership.ofBackup(name)) && !needed.has(stemOf(name)),
@@ -69,7 +73,17 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
   const cuts = directories.map((directory) => {
     const id = ownership.ofDirectory(directory.name);
     const isBeforeSpan = (timeMs: number): boolean => ages.isBeforeSpan(timeMs, id);
-    return cutOf(directory, (name) => isGone(name, id), isBeforeSpan, directory === newest);
+    // A base that is dated in the future is older than any with a higher index.
+    const goneIndex = directory.bases.reduce(
+      (most, { name, index }) => (isGone(name, id) ? Math.max(most, index) : most),
+      0,
+    );
+    const isOutlived = ({ name, index }: Base): boolean =>
+      index <= goneIndex &&
+      !remaining.has(stemOf(name)) &&
+      isInFuture({ madeAt: madeAtOf(name) }, policy, nowMs);
+    const isBaseGone = (base: Base): boolean => isGone(base.name, id) || isOutlived(base);
+    return cutOf(directory, isBaseGone, isBeforeSpan, directory === newest);
   });
 
   const oldLabels = holdings.labels.backups.filter(
@@ -102,6 +116,21 @@ export function isInFuture(
   nowMs: number,
 ): boolean {
   return madeAt >= nowMs + intervalMs;
+}
+
+/**
+ * Returns this history's backup with the highest index. That is the newest one, unless a clock was wrong or the
+ * disks were rolled back. It is kept then too, because it has writes that all others lack.
+ */
+function furthestOf({ backups, labels }: Holdings, ownership: Ownership): Backup | undefined {
+  let [furthest, highest]: [Backup | undefined, number] = [undefined, 0];
+  for (const backup of backups) {
+    const { name, bytes } = backup;
+    const index = indexOfBackup(labels, name) ?? 0;
+    if (index > highest && bytes > 0 && ownership.ofBackup(name) === ownership.ownId)
+      [furthest, highest] = [backup, index];
+  }
+  return furthest;
 }
 
 /** Measures ages against a series of backups. */
@@ -170,14 +199,14 @@ function neededBases(
 
 function cutOf(
   { name, bases, tip }: ArchiveDirectory,
-  isGone: (backup: string) => boolean,
+  isGone: (base: Base) => boolean,
   isBeforeSpan: (timeMs: number) => boolean,
   isNewest: boolean,
 ): Cut {
-  const held = bases.filter((base) => !isGone(base.name));
+  const held = bases.filter((base) => !isGone(base));
   const cut = {
     directory: name,
-    bases: bases.filter((base) => isGone(base.name)).map(({ path }) => path),
+    bases: bases.filter(isGone).map(({ path }) => path),
   };
   // Without a base, a member that still writes the directory is about to add one.
   const isOver = !isNewest && isBeforeSpan(tip?.timeMs ?? 0);
@@ -210,22 +239,23 @@ function unusedLabels({ labels, directories }: Holdings, ownership: Ownership): 
  * Files that may well be this cluster's are reported when they would have expired.
  */
 function unmanagedOf(
-  { backups, directories }: Holdings,
+  holdings: Holdings,
   copies: readonly Backup[],
   { history }: Owner,
   ownership: Ownership,
   policy: Policy,
   nowMs: number,
 ): Plan["unmanaged"] {
+  const { backups, directories } = holdings;
   const all = [...backups, ...copies].sort((a, b) => b.madeAt - a.madeAt);
   const ages = new Ages(all, policy, nowMs);
-  const converted = new Set(copies);
+  const spared = new Set([...copies, furthestOf(holdings, ownership)]);
   const isOther = (id: string | undefined): boolean =>
     history !== null && id !== undefined && !ownership.manages(id);
   const isReported = (backup: Backup): boolean => {
     const id = ownership.ofBackup(backup.name);
     if (isOther(id) || isInFuture(backup, policy, nowMs)) return true;
-    return (!ownership.manages(id) || converted.has(backup)) && ages.isExpired(backup.madeAt);
+    return (!ownership.manages(id) || spared.has(backup)) && ages.isExpired(backup.madeAt);
   };
   const isLeft = ({ name, tip }: ArchiveDirectory): boolean => {
     const id = ownership.ofDirectory(name);
