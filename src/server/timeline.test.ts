@@ -67,6 +67,40 @@ test("a member that catches up gives no marks, but its entries have an age", () 
   expect(timeline.ageAfter(1)).toBe(300);
 });
 
+test("after a pause, a member does not take the entries that were waiting for the cluster's present state", () => {
+  let [index, nowMs] = [0, 0];
+  const clock = { now: () => nowMs, wallTime: () => nowMs };
+  const timeline = new Timeline(
+    () => ({ index, revision: index }),
+    clock,
+    (wasPaused) => wasPaused,
+    500,
+  );
+  for (nowMs of [0, 1400, 10_000, 10_500, 11_000, 11_500]) {
+    index++;
+    timeline.onTick();
+  }
+  expect(timeline.marksAfter(0).map(({ timeMs, isLate }) => `${timeMs}${isLate ? " late" : ""}`)).toEqual([
+    "0",
+    "1400",
+    "11000 late",
+    "11500",
+  ]);
+});
+
+test("after a restart, the state in the WAL is not taken for the cluster's present state", () => {
+  let nowMs = 0;
+  const clock = { now: () => nowMs, wallTime: () => nowMs };
+  const timeline = new Timeline(
+    () => ({ index: 1 + nowMs, revision: 1 }),
+    clock,
+    (wasPaused) => wasPaused,
+  );
+  timeline.onRestart();
+  for (nowMs of [0, 500, 1000]) timeline.onTick();
+  expect(timeline.marksAfter(0)).toMatchObject([{ timeMs: 1000, isLate: true }]);
+});
+
 const DAY_MS = 86_400_000;
 
 test.each([30, 6000])("a clock that was a day ahead for %i ticks leaves no trace in the marks", (ticks) => {

@@ -6,7 +6,8 @@
 // after it. So marks follow the latest clock that is plausible (time-of-day.ts).
 //
 // Readers also take a mark for the cluster's state at its time. That is wrong while a member catches up, so the
-// samples of such a member only measure the archive's lag, and give no marks.
+// samples of such a member only measure the archive's lag, and give no marks. Its next mark is flagged
+// as late, because the entries before it may have been committed long ago.
 
 import type { Clock } from "#base";
 import { TimeOfDay } from "./time-of-day.js";
@@ -16,10 +17,14 @@ export interface Mark {
   readonly index: number;
   readonly revision: number;
   readonly timeMs: number;
+  /** Set if the member was catching up, so that the entries since the previous mark may be much older. */
+  readonly isLate?: true;
 }
 
 /** With constant writes, at least the last 100 seconds keep a mark for every tick. */
 export const MARKS_MAX = 4096;
+/** A process that was paused for this long needs about as long again to learn what it has missed. */
+const STALL_MS = 1000;
 
 interface Sample {
   readonly index: number;
@@ -34,15 +39,20 @@ interface Sample {
 export class Timeline {
   private samples: Sample[] = [];
   private readonly timeOfDay: TimeOfDay;
+  private markedAtMs = Number.POSITIVE_INFINITY;
+  private resumedAtMs = Number.NEGATIVE_INFINITY;
 
   /**
    * @param applied returns undefined while a snapshot is installed, when index and revision may disagree
-   * @param mayBeBehind whether the applied state may be much older than the cluster's
+   * @param mayBeBehind whether the applied state may be much older than the cluster's. It is told whether the
+   * process has just resumed from a pause.
+   * @param tickMs the interval of `onTick`
    */
   constructor(
     private readonly applied: () => Omit<Mark, "timeMs"> | undefined,
     private readonly clock: Pick<Clock, "now" | "wallTime">,
-    private readonly mayBeBehind: () => boolean = () => false,
+    private readonly mayBeBehind: (wasPaused: boolean) => boolean = () => false,
+    private readonly tickMs = 0,
   ) {
     this.timeOfDay = new TimeOfDay(clock);
   }
@@ -51,14 +61,21 @@ export class Timeline {
     this.mark();
   }
 
+  /** Notes that the member starts on old data, which is like resuming from a pause. */
+  onRestart(): void {
+    this.markedAtMs = Number.NEGATIVE_INFINITY;
+  }
+
   /** Records the present state, and returns it with the present time. */
   mark(): Mark | undefined {
     const { latestMs, establishedMs } = this.timeOfDay.offsets();
     const atMs = this.clock.now();
+    if (atMs - this.markedAtMs > this.tickMs + STALL_MS) this.resumedAtMs = atMs;
+    this.markedAtMs = atMs;
     const applied = this.applied();
     if (applied === undefined) return undefined;
     const { index, revision } = applied;
-    const [last, isBehind] = [this.samples.at(-1), this.mayBeBehind()];
+    const [last, isBehind] = [this.samples.at(-1), this.mayBeBehind(atMs - this.resumedAtMs < STALL_MS)];
     if (index !== last?.index || (last.isBehind && !isBehind)) {
       if (this.samples.length >= MARKS_MAX) this.thin();
       this.samples.push({ index, revision, atMs, offsetMs: establishedMs, isBehind });
@@ -85,12 +102,13 @@ export class Timeline {
   /** Returns the marks with an index above `index`, oldest first. */
   marksAfter(index: number): Mark[] {
     const { latestMs } = this.timeOfDay.offsets();
-    return this.samples
-      .filter((sample) => sample.index > index && !sample.isBehind)
-      .map(({ index, revision, atMs, offsetMs }) => {
-        // If the clock has been stepped forward since, it was probably behind when the sample was taken.
-        return { index, revision, timeMs: Math.ceil(atMs + Math.max(offsetMs, latestMs)) };
-      });
+    return this.samples.flatMap((sample, i, all): Mark | [] => {
+      if (sample.index <= index || sample.isBehind) return [];
+      // If the clock has been stepped forward since, it was probably behind when the sample was taken.
+      const timeMs = Math.ceil(sample.atMs + Math.max(sample.offsetMs, latestMs));
+      const mark = { index: sample.index, revision: sample.revision, timeMs };
+      return all[i - 1]?.isBehind ? { ...mark, isLate: true } : mark;
+    });
   }
 
   /** How long ago the entry after `index` was applied; undefined if no mark has it yet. */

@@ -70,6 +70,9 @@ export class HistoryWriter {
         .marksAfter(tip.last)
         .filter(({ index }) => index <= reached)
         .map((mark) => ({ ...mark, index: Math.min(mark.index, last.index) }));
+      // The timeline has no mark for these entries while it doubts that the member has caught up.
+      if (isFinal && completeMs !== undefined && marks.at(-1)?.index !== last.index)
+        marks.push({ ...applied, index: last.index, isLate: true });
       const revision = isFinal ? applied.revision : (marks.at(-1)?.revision ?? tip.revision);
       const range = { sequence: tip.sequence + 1, first: tip.last + 1, last: last.index };
       await this.write({ ...range, revision, timeMs, checksum: entryChecksum(last) }, entries, marks);

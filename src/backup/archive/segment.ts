@@ -55,11 +55,12 @@ export function encodeSegment({ path, previous, entries, marks }: Segment): Uint
     encodeEntry(out, entry);
   }
   const inner = new WireWriter(64);
-  for (const { index, revision, timeMs } of marks) {
+  for (const { index, revision, timeMs, isLate } of marks) {
     inner.reset();
     inner.field(0x08, index);
     inner.field(0x10, revision);
     inner.field(0x18, timeMs);
+    if (isLate) inner.field(0x20, 1);
     out.byte(0x22);
     out.bytes(inner.view());
   }
@@ -126,12 +127,14 @@ function checkedEnd(content: Uint8Array, path: string): number {
 
 function decodeMark(bytes: Uint8Array): Mark {
   const mark = { index: 0, revision: 0, timeMs: 0 };
+  let isLate = false;
   const reader = new WireReader(bytes, 0, bytes.length);
   for (let tag = reader.tag(); tag > 0; tag = reader.tag()) {
     if (tag === 0x08) mark.index = reader.uint64();
     else if (tag === 0x10) mark.revision = reader.uint64();
     else if (tag === 0x18) mark.timeMs = reader.uint64();
+    else if (tag === 0x20) isLate = reader.uint64() !== 0;
     else reader.skip(tag);
   }
-  return mark;
+  return isLate ? { ...mark, isLate } : mark;
 }

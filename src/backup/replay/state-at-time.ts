@@ -127,6 +127,8 @@ function doubtOf(
   if (firstWrite === undefined) return undefined;
   const { mark, file } = next;
   if (hasRestart) return "the next writes were archived only after a restart, which lost their times";
+  if (mark.isLate && firstWrite <= mark.index)
+    return "the next writes were archived by a member that had fallen behind, so their times are not known";
   const isThinned = file.timeMs - mark.timeMs > THINNED_AFTER_MS && mark.index > reached.index + 1;
   if (isThinned || file.timeMs < mark.timeMs - MEMBER_SKEW_MS)
     return "the next writes were archived late, and their times are not exact";

@@ -89,7 +89,15 @@ export function createBackgroundTasks(
     replica.statistics.isInstalling
       ? undefined
       : { index: replica.appliedIndex, revision: store.currentRevision };
-  const timeline = new Timeline(applied, environment.clock, () => replica.mayBeBehind);
+  const mayBeBehind = (wasPaused: boolean): boolean =>
+    replica.mayBeBehind || (wasPaused && !replica.isOnlyVoter);
+  const timeline = new Timeline(
+    applied,
+    environment.clock,
+    mayBeBehind,
+    environment.config.heartbeatIntervalMs,
+  );
+  if (booted.origin.contents !== undefined) timeline.onRestart();
   const all = together([
     timeline,
     votingRight,
