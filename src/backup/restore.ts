@@ -54,6 +54,7 @@ import {
 import { withSnapshotFile } from "./fetch-backup.js";
 import { type RestoredPoint, withDatabaseAt } from "./replay/database-at.js";
 import { isLocation, type RestorePoint, type SourceOptions } from "./replay/index.js";
+import { freeDiskBytes } from "./replay/scratch.js";
 
 const TERM = 1;
 
@@ -106,13 +107,14 @@ export async function restoreBackup(
   const { snapshotPath, point = "newest", history, clusterId } = options;
   if (point !== "newest" || history || clusterId || (await isLocation(snapshotPath))) {
     const ids = members.members.map(({ id }) => id);
-    const request = { ...options, newClusterId: hexId(clusterIdOf(ids, sha1)) };
+    const request = { ...options, newClusterId: hexId(clusterIdOf(ids, sha1)), memberCount: ids.length };
     return withDatabaseAt(request, logger, (path, history) =>
       restoreFile({ path, history }, options, members, logger),
     );
   }
-  // Download next to the data directory, whose file system must have space for a database anyway.
-  const copy = `${resolve(dataDir)}.download`;
+  // The data directory may be a volume whose parent is small or read-only.
+  const isInside = existsSync(dataDir) && freeDiskBytes(dataDir) >= freeDiskBytes(dirname(resolve(dataDir)));
+  const copy = isInside ? join(dataDir, "snapshot.download") : `${resolve(dataDir)}.download`;
   await new NodeDisk().makeDirectory(dirname(copy));
   const restore = (database: string): Promise<void> => {
     if (!options.skipHashCheck && !checkSnapshotHash(database))

@@ -152,17 +152,12 @@ async function restoreInstructions(given: EtcdConfig): Promise<string | undefine
 /** Returns the arguments that name the newest state, and a description of it. */
 function restoreSource(inventory: Inventory): { source: readonly string[]; what: string } {
   const { location, backups, histories } = inventory;
-  if (histories.length === 0) {
-    const clusters = new Set(backups.map(({ clusterId }) => clusterId)).size;
-    const warning =
-      clusters > 1 ? ` (the backups there are of ${clusters} clusters, so check the ID in its name)` : "";
-    return {
-      source: [`${location.replace(/\/+$/, "")}/${backups[0].name}`],
-      what: `the newest backup${warning}`,
-    };
-  }
+  const clusters = new Set(backups.map(({ clusterId }) => clusterId)).size;
+  const warning =
+    clusters > 1 ? ` (the backups there are of ${clusters} clusters, so check the ID in its name)` : "";
+  const what = histories.length === 0 ? `the newest backup${warning}` : "the newest archived state";
   try {
-    return { source: newestArguments(inventory), what: "the newest archived state" };
+    return { source: newestArguments(inventory), what };
   } catch (error) {
     return { source: [location], what: `a state that you must choose (${errorText(error)})` };
   }

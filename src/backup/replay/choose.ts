@@ -11,6 +11,8 @@ import {
   choicesText,
   hasBackup,
   hasBase,
+  haveSameIds,
+  isBeyond,
   type Line,
   linesOf,
   loneBackups,
@@ -127,7 +129,9 @@ export function assertOneLine(inventory: Inventory, point: RestorePoint, has: (l
   const cause =
     found.length > 1
       ? "has it for several histories or clusters"
-      : "has the backups of several clusters or histories";
+      : rivals.every((rival) => haveSameIds(rival, found[0]))
+        ? "has backups that do not follow one another, as after a wrong clock or a disk that was rolled back"
+        : "has the backups of several clusters or histories";
   throw new OfflineError(
     `${wantedText(point)} is ambiguous, because ${inventory.location} ${cause}: choose ${choicesText([...found, ...rivals])}`,
   );
@@ -183,9 +187,11 @@ function newest(inventory: Inventory, nowMs: number): Choice {
     .reverse()
     .sort((a, b) => b.endMs - a.endMs);
   const { history, backups } = lines[0];
-  assertOneLine(inventory, "newest", (line) => line.history === history && line.backups[0] === backups[0]);
   assertNoneHidden(inventory, lines[0], nowMs);
-  const converted = inventory.converted.find(({ madeAt }) => madeAt > lines[0].endMs);
+  assertOneLine(inventory, "newest", (line) => line.history === history && line.backups[0] === backups[0]);
+  const converted = inventory.converted.find(
+    (one) => one.madeAt > lines[0].endMs || isBeyond(inventory.labels, one, lines[0]),
+  );
   if (converted !== undefined) {
     throw new OfflineError(
       `${convertedText(inventory.location, converted)}. For an older state, name its file, time or revision`,

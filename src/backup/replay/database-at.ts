@@ -5,6 +5,7 @@ import { formatTime, isInFuture, type Logger } from "#base";
 import { HISTORY_CAUSES, type History } from "#cluster";
 import { OfflineError } from "#offline";
 import { allOrNothing, NodeDisk } from "#storage";
+import { IDLE_WAIT_MS } from "../archive/schedule.js";
 import { lineageOfArchive, lineageOfBackup } from "../labels.js";
 import { choose } from "./choose.js";
 import type { Inventory } from "./inventory.js";
@@ -15,6 +16,8 @@ import type { ResolvedPoint, RestorePoint } from "./types.js";
 
 /** The TTL of a lease that a full backup no longer has. Its owner has this long to renew it. */
 const LOST_LEASE_TTL_SECONDS = 60;
+/** A cluster whose archive has not advanced for this long is taken to have stopped. */
+const STOPPED_MS = 4 * IDLE_WAIT_MS;
 
 export interface RestoredPoint extends Omit<ResolvedPoint, "historyId"> {
   /** For a time: when the archive recorded the next entry, if it has one. */
@@ -31,6 +34,7 @@ interface Request extends SourceOptions {
   readonly bumpRevision: number;
   /** The ID of the cluster that the restore creates, in hex. */
   readonly newClusterId: string;
+  readonly memberCount: number;
 }
 
 /**
@@ -131,7 +135,7 @@ function credibleTime(source: BackupSource, { timeMs }: Route): number | undefin
  * same one, whatever their copies of the backups contain.
  */
 function checkBump(source: BackupSource, { backup }: Route, revision: number, request: Request): void {
-  const { bumpRevision, newClusterId } = request;
+  const { bumpRevision, newClusterId, memberCount, point = "newest" } = request;
   if (bumpRevision === 0 || source.listed === undefined) return;
   const bumped = revision + bumpRevision;
   const higher = successorsOf(source.listed, backup)
@@ -142,9 +146,17 @@ function checkBump(source: BackupSource, { backup }: Route, revision: number, re
   const problem =
     `--bump-revision ${bumpRevision} leads to revision ${bumped}, but the archive shows that clients have seen revision ${highest}: ` +
     `restore every member with --bump-revision ${highest - revision + bumpRevision}`;
-  // The other members of this very restore may be running and archiving already.
-  if (higher.some(({ clusterId, from }) => clusterId !== newClusterId || from.revision < bumped))
+  // The other members of this very restore may be running and archiving already, if they are a quorum.
+  if (
+    memberCount < 3 ||
+    higher.some(({ clusterId, from }) => clusterId !== newClusterId || from.revision < bumped)
+  )
     throw new OfflineError(problem);
+  const isPinned = point !== "newest" && "revision" in point && point.index !== undefined;
+  if (!isPinned && higher.every(({ to }) => Date.now() - to.timeMs > STOPPED_MS))
+    throw new OfflineError(
+      `${problem}. To join members that are already restored, use the arguments that their restore printed`,
+    );
   source.warn(`${problem}, unless this member joins others that were restored with the same arguments`);
 }
 

@@ -1,11 +1,19 @@
 // Decides whether the backups at one location can be taken for those of one cluster. It is pure. A cluster ID
 // does not prove that, because a cluster that starts again on empty disks keeps its ID. History IDs do. For
-// backups without one, revisions and times are the only evidence.
+// backups without one, revisions and times are the only evidence. Nor does one history ID prove one log, because
+// a disk that was rolled back keeps it. So the dates count only as long as the indexes agree with them.
 
 import { formatTime } from "#base";
 import type { History } from "../archive/index.js";
 import { type Backup, stemOf } from "../backup-files.js";
-import { type Labels, type Lineage, lineageOfArchive, lineageOfBackup, type Origin } from "../labels.js";
+import {
+  indexOfBackup,
+  type Labels,
+  type Lineage,
+  lineageOfArchive,
+  lineageOfBackup,
+  type Origin,
+} from "../labels.js";
 import type { Inventory } from "./inventory.js";
 import type { RestorePoint } from "./types.js";
 
@@ -14,12 +22,19 @@ const OVERLAP_MS = 60_000;
 /** The name of a full backup has its time in whole seconds. */
 export const NAME_RESOLUTION_MS = 1000;
 
-/** An archived history, or the full backups of one cluster and history ID that belong to no archive. */
+/**
+ * An archived history, or full backups of one cluster and history ID that belong to no archive, and whose
+ * indexes rise with their dates.
+ */
 export interface Line {
   readonly clusterId: string;
   readonly lineage: Lineage | undefined;
   readonly startMs: number;
   readonly endMs: number;
+  /** The index of the last entry, if the names have it. */
+  readonly lastIndex: number | undefined;
+  /** Whether a member with the same history ID has found that this is not its log. */
+  readonly hasDiverged: boolean;
   readonly history: History | undefined;
   /** Newest first; empty for an archived history. */
   readonly backups: readonly Backup[];
@@ -27,21 +42,32 @@ export interface Line {
 
 export function linesOf(inventory: Inventory): Line[] {
   const { histories, labels } = inventory;
+  const diverged = new Set(labels.diverged.map(({ clusterId, name }) => `${clusterId} ${name}`));
   const lines = histories.map((history): Line => {
     const times = [...history.bases, ...history.segments].map(({ timeMs }) => timeMs).sort((a, b) => a - b);
     const { clusterId, id } = history;
     const lineage = lineageOfArchive(labels, clusterId, id);
-    return { clusterId, lineage, startMs: times[0] ?? 0, endMs: times.at(-1) ?? 0, history, backups: [] };
+    const [startMs, endMs] = [times[0] ?? 0, times.at(-1) ?? 0];
+    const lastIndex = Math.max(history.bases.at(-1)?.index ?? 0, history.segments.at(-1)?.last ?? 0);
+    const hasDiverged = diverged.has(`${clusterId} ${id}`);
+    return { clusterId, lineage, startMs, endMs, lastIndex, hasDiverged, history, backups: [] };
   });
-  const groups = new Map<string, Line>();
+  // For each kind of backup, the line that an older one may continue, and the lowest index in it.
+  const open = new Map<string, { readonly at: number; readonly firstIndex: number | undefined }>();
   for (const backup of loneBackups(inventory)) {
     const { clusterId, madeAt, name } = backup;
     const lineage = lineageOfBackup(labels, name);
-    const key = `${clusterId} ${lineage?.id}`;
-    const newer = groups.get(key) ?? { clusterId, lineage, endMs: madeAt, history: undefined, backups: [] };
-    groups.set(key, { ...newer, startMs: madeAt, backups: [...newer.backups, backup] });
+    const [index, hasDiverged] = [indexOfBackup(labels, name), diverged.has(`${clusterId} ${stemOf(name)}`)];
+    const key = `${clusterId} ${lineage?.id} ${hasDiverged}`;
+    const last = open.get(key);
+    const joined = isAbove(index, last?.firstIndex) ? undefined : last;
+    const at = joined?.at ?? lines.length;
+    const newer = lines.at(at) ?? { clusterId, lineage, endMs: madeAt, hasDiverged, history: undefined };
+    const { lastIndex = index, backups = [] } = lines.at(at) ?? {};
+    lines[at] = { ...newer, startMs: madeAt, lastIndex, backups: [...backups, backup] };
+    open.set(key, { at, firstIndex: index ?? joined?.firstIndex });
   }
-  return [...lines, ...groups.values()];
+  return lines;
 }
 
 /** Returns the full backups that belong to no archived history, newest first. */
@@ -68,6 +94,7 @@ export function rivalsOf(
     if (point === "newest" && other.clusterId === line.clusterId && wroteBeside(other, line)) return true;
     // A running cluster has selected its own backups, and checks them against its keys.
     if (inventory.running !== undefined) return false;
+    if (point === "newest" && mayBeNewer(other, line)) return true;
     const own = (of: Line): Line[] => lines.filter(({ clusterId }) => clusterId === of.clusterId);
     if (other.clusterId !== line.clusterId && overlap(own(line), own(other))) return true;
     if (other.lineage !== undefined && other.endMs < line.endMs && isUnidentified(inventory.labels, line))
@@ -99,15 +126,17 @@ export function choicesText(lines: readonly Line[]): string {
   const choices = lines.map((line) => {
     const { clusterId, startMs, endMs, history, lineage, backups } = line;
     const isAlone = lines.every((other) => other === line || other.clusterId !== clusterId);
-    const id = history?.id ?? lineage?.id;
+    const isShared = lines.some((other) => other !== line && other.lineage?.id === lineage?.id);
+    const id = history?.id ?? (isShared ? undefined : lineage?.id);
     const flag = isAlone
       ? `--cluster-id ${clusterId}`
       : id
         ? `--history ${id}`
         : `the file ${backups[0].name}`;
     const end = history?.spans.at(-1)?.to.revision;
-    const revision = end === undefined ? "" : `, up to revision ${end}`;
-    return `${flag} (cluster ${clusterId}, ${formatTime(startMs)} to ${formatTime(endMs)}${revision})`;
+    const entry = line.lastIndex === undefined ? "" : `, up to entry ${line.lastIndex}`;
+    const reach = end === undefined ? entry : `, up to revision ${end}`;
+    return `${flag} (cluster ${clusterId}, ${formatTime(startMs)} to ${formatTime(endMs)}${reach})`;
   });
   return choices.join(" or ");
 }
@@ -127,6 +156,39 @@ export function areUnrelated(labels: Labels, a: Line, b: Line): boolean {
 /** Whether the labels show that two lines are not one log, although one may descend from the other. */
 export function areDistinct({ lineage: a }: Line, { lineage: b }: Line): boolean {
   return a !== undefined && b !== undefined && a.id !== b.id;
+}
+
+/** Whether two lines have the same IDs, but their labels or the order of their backups show two logs. */
+export function mayHaveForked(a: Line, b: Line): boolean {
+  if (a === b || !haveSameIds(a, b)) return false;
+  return a.hasDiverged || b.hasDiverged || (a.history === undefined && b.history === undefined);
+}
+
+/** Whether a backup of the same history has entries after the end of a line. */
+export function isBeyond(labels: Labels, { clusterId, name }: Backup, line: Line): boolean {
+  const isSame = haveSameIds({ clusterId, lineage: lineageOfBackup(labels, name) }, line);
+  return isSame && isAbove(indexOfBackup(labels, name), line.lastIndex);
+}
+
+/**
+ * Whether `other` has writes that `line` lacks, although it is dated earlier. Either a clock was wrong or a disk
+ * was rolled back, and only the operator knows which writes count.
+ */
+function mayBeNewer(other: Line, line: Line): boolean {
+  if (line.lineage !== undefined && other.lineage?.ancestors.includes(line.lineage.id)) return true;
+  if (!haveSameIds(other, line)) return false;
+  if (other.hasDiverged || line.hasDiverged) return true;
+  // Without a history ID, an archive may be from before a restore, after which the indexes start again.
+  const isComparable = line.lineage !== undefined || mayHaveForked(other, line);
+  return isComparable && isAbove(other.lastIndex, line.lastIndex);
+}
+
+export function haveSameIds(a: Pick<Line, "clusterId" | "lineage">, b: Line): boolean {
+  return a.clusterId === b.clusterId && a.lineage?.id === b.lineage?.id;
+}
+
+function isAbove(index: number | undefined, other: number | undefined): boolean {
+  return index !== undefined && other !== undefined && index > other;
 }
 
 /** Whether another log was still written after `line` had begun. */

@@ -49,7 +49,7 @@ export function temporaryDirectory(): string {
 }
 
 /** Returns 0 for a file system in memory, and -1 for a directory that is missing or not writable. */
-function freeDiskBytes(directory: string): number {
+export function freeDiskBytes(directory: string): number {
   try {
     accessSync(directory, constants.W_OK);
     const { type, bavail, bsize } = statfsSync(directory);

@@ -21,7 +21,15 @@ import {
 import { FullBackup } from "./full-backup.js";
 import { type Inventory, loadInventory } from "./inventory.js";
 import { lastPointText } from "./last-point.js";
-import { areDistinct, areUnrelated, hasBackup, type Line, linesOf, loneBackups } from "./lines.js";
+import {
+  areDistinct,
+  areUnrelated,
+  hasBackup,
+  type Line,
+  linesOf,
+  loneBackups,
+  mayHaveForked,
+} from "./lines.js";
 import { RelevantKeys } from "./relevant-keys.js";
 import { Replayer } from "./replayer.js";
 import { findRoute, type Route, rebased, replay } from "./route.js";
@@ -315,7 +323,7 @@ export class BackupSource {
     for (const { name, madeAt } of backups) {
       const line = lines.find((one) => hasBackup(one, { name }))!;
       const isOther = (one: Line): boolean =>
-        areDistinct(one, line) || areUnrelated(inventory.labels, one, line);
+        areDistinct(one, line) || mayHaveForked(one, line) || areUnrelated(inventory.labels, one, line);
       if (searched.some((one) => inventory.running !== undefined || one === line || !isOther(one))) continue;
       const backup = await this.fullBackup(name).catch((error: unknown) => {
         if (!isFileFault(error)) throw error;

@@ -64,6 +64,8 @@ export class Recording {
   readonly state: State;
   /** The member's clock, which each mark advances by a second. */
   timeMs: number;
+  /** The index of the last entry in each full backup. */
+  private readonly indexes = new Map<string, number>();
   private readonly entries: Entry[] = [];
   private readonly keys = new Map<string, string>();
   private readonly random: SeededRandom;
@@ -111,14 +113,14 @@ export class Recording {
   label(id: string, cause: string, ...ancestors: string[]): void {
     const { clusterId, startMs } = this.options;
     this.save(historyLabelPath(clusterId, { id, cause, ancestors, createdMs: startMs }), EMPTY_BYTES);
-    for (const backup of this.backups)
-      this.save(backupLabelPath({ backup, id, spanMs: 0, nonce: "1" }), EMPTY_BYTES);
+    for (const [backup, index] of this.indexes)
+      this.save(backupLabelPath({ backup, id, spanMs: 0, nonce: "1", index }), EMPTY_BYTES);
   }
 
   /** Labels the full backups so far as those of a cluster without a history ID. */
   labelWithoutId(): void {
-    for (const backup of this.backups)
-      this.save(backupLabelPath({ backup, id: undefined, spanMs: 0, nonce: "2" }), EMPTY_BYTES);
+    for (const [backup, index] of this.indexes)
+      this.save(backupLabelPath({ backup, id: undefined, spanMs: 0, nonce: "2", index }), EMPTY_BYTES);
   }
 
   /** Writes `periods` full backups, each followed by three segments. */
@@ -156,6 +158,7 @@ export class Recording {
     chunks.push(createHash("sha256").update(Buffer.concat(chunks)).digest());
     const name = await this.write(backupName(this.options.clusterId, mark.timeMs), Buffer.concat(chunks));
     this.backups.push(name);
+    this.indexes.set(name, mark.index);
     if (isBase) this.save(basePath(this.directory, { ...mark, name }), EMPTY_BYTES);
   }
 

@@ -1,16 +1,28 @@
 // Tests that a restore, a verification and a history claim only what the backups prove: which time was reached,
 // whose data it is, and what was left out.
 
-import { cpSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import fs, {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import { inventoryOf, openBackups } from "#backup";
 import { formatTime, utf8, utf8Text } from "#base";
 import { Operation } from "#proto";
 import { HISTORY_KEY, parseHistory } from "#server";
 import { openDatabaseFile } from "#storage";
-import { LABELS_DIRECTORY } from "../../../src/backup/labels.js";
+import { divergedLabelPath, LABELS_DIRECTORY } from "../../../src/backup/labels.js";
 import { Recording, type RecordingOptions, START_MS } from "../../../src/backup/replay/testkit.js";
 import { DirectoryStore } from "../../../src/backup/store/directory-store.js";
 import { type Outcome, runOurUtl } from "./in-process.js";
@@ -23,7 +35,10 @@ const root = mkdtempSync(join(tmpdir(), "restore-evidence-"));
 let count = 0;
 const newPath = (): string => join(root, String(++count));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
-afterEach(() => void vi.restoreAllMocks());
+afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+});
 
 async function restore(...args: string[]): Promise<Outcome> {
   const dataDir = newPath();
@@ -83,6 +98,11 @@ describe("a restore to a time", () => {
       recording.mark();
       put(recording);
       await flush(recording);
+    },
+    "a member that had fallen behind": async (recording) => {
+      recording.mark();
+      Object.assign(recording.marks.at(-1)!, { isLate: true });
+      await recording.archive(false);
     },
     "archived late": async (recording) => {
       put(recording);
@@ -300,6 +320,68 @@ describe("at a location with several clusters", () => {
     expect((await restore(location)).stderr).toContain(`Choose the file ${ahead} or the file ${current}`);
   });
 
+  test("a full backup that was dated ahead does not hide later writes once its date has passed", async () => {
+    const location = newPath();
+    const older = await saveAlone(location, A, 0, 3);
+    const current = await saveAlone(location, A, 1, 5);
+    expect((await restore(location)).stdout).toContain(current);
+    const ahead = await saveAlone(location, A, 2, 2);
+    for (const selection of [[], ["--history", A]]) {
+      const { stderr } = await restore(location, ...selection);
+      expect(stderr).toMatch(new RegExp(`choose the file ${ahead} .* entry 8\\) or the file ${current} `));
+      expect(stderr).not.toContain(older);
+    }
+    expect((await restore(location, "--at-revision=5")).stdout).toContain(current);
+    renameSync(join(location, current), join(location, `${current}.zst`));
+    rmSync(join(location, older));
+    expect((await restore(location)).stderr).toContain("is in an unknown format");
+  });
+
+  test("without history IDs, a backup with fewer entries than an earlier one is not taken for the newest", async () => {
+    const location = newPath();
+    for (const hours of [0, 1]) {
+      const recording = await Recording.open(location, 1, later(hours, A));
+      if (hours === 0) put(recording);
+      recording.mark();
+      await recording.backUp(false);
+      recording.labelWithoutId();
+    }
+    expect((await restore(location)).stderr).toContain("is ambiguous");
+  });
+
+  test("a history is not taken for newer than one that was restored from it", async () => {
+    const location = newPath();
+    await saveAlone(location, A, 1, 2);
+    await saveAlone(location, B, 0, 3);
+    expect((await restore(location)).stderr).toContain(`or --history ${B} `);
+  });
+
+  test.each([
+    { revision: 2, hasDiverged: false, code: 1 },
+    { revision: 9, hasDiverged: true, code: 1 },
+    { revision: 9, hasDiverged: false, code: 0 },
+  ])("a second archive of one history may be that of a disk that was rolled back: %o", async (row) => {
+    const real = await begin(newPath(), later(0, A), 5);
+    const { location } = real;
+    real.label(A, "bootstrap");
+    await begin(location, later(1, A), row.revision);
+    if (row.hasDiverged) writeFileSync(join(location, divergedLabelPath("c1", "000001-new-aaaaaaaa")), "");
+    const { code, stderr } = await restore(location);
+    expect([code, stderr.includes("or --history 000001-new-aaaaaaaa")]).toEqual([row.code, row.code === 1]);
+    expect((await restore(location, "--history=000001-new-aaaaaaaa")).stdout).toContain(
+      "Restored revision 6,",
+    );
+  });
+
+  test("without an archive, a diverged backup is offered beside the later ones", async () => {
+    const location = newPath();
+    const lost = await saveAlone(location, A, 0, 3);
+    await saveAlone(location, A, 1, 5);
+    writeFileSync(join(location, divergedLabelPath("c1", lost.replace(".db", ""))), "");
+    for (const point of [[], ["--at-revision=3"]])
+      expect((await restore(location, ...point)).stderr).toContain(`the file ${lost}`);
+  });
+
   test("a running cluster gets its own history, then its parent's, and never an unrelated one", async () => {
     const parent = await begin(newPath(), later(0, A));
     const { location } = parent;
@@ -331,6 +413,42 @@ describe("at a location with several clusters", () => {
     );
     expect((await bump(21)).code).toBe(0);
   });
+
+  test("with the same token, that is only a warning if the member may be joining that restore", async () => {
+    const three = [
+      "--initial-cluster=default=http://localhost:2380,b=http://localhost:2381,c=http://localhost:2382",
+    ];
+    const codeOf = async (members: string[], startMs: number, ...point: string[]): Promise<number> => {
+      const { location } = await begin(newPath(), later(0, A));
+      const clusterId = /"cluster-id": "(\w+)"/.exec((await restore(location, ...members)).stderr)![1];
+      await begin(location, { ...later(1, B), clusterId, startMs }, 13);
+      const bump = ["--cluster-id=c1", "--bump-revision=10", "--mark-compacted"];
+      const { code, stderr } = await restore(location, ...members, ...bump, ...point);
+      expect(stderr).toContain("have seen revision 14");
+      return code;
+    };
+    const stoppedMs = START_MS + HOUR_MS;
+    expect(await codeOf([], Date.now())).toBe(1);
+    expect(await codeOf(three, stoppedMs)).toBe(1);
+    expect(await codeOf(three, Date.now())).toBe(0);
+    expect(await codeOf(three, stoppedMs, "--at-revision=3", "--at-index=9")).toBe(0);
+  });
+});
+
+test("a compressed file is restored without writing beside an existing data directory", async () => {
+  const { location, backups } = await begin(newPath());
+  const [file, dataDir] = [`${newPath()}.db.gz`, newPath()];
+  writeFileSync(file, gzipSync(readFileSync(join(location, backups[0]))));
+  // The parent has no free space.
+  vi.spyOn(fs, "statfsSync").mockImplementation(((path: string) => ({
+    bavail: Number(path === dataDir),
+    bsize: 1,
+  })) as never);
+  syncBuiltinESMExports();
+  // This directory would make a download beside the data directory fail.
+  for (const path of [dataDir, `${dataDir}.download`]) mkdirSync(path);
+  const { code } = await runOurUtl("snapshot", "restore", file, "--data-dir", dataDir);
+  expect([code, readdirSync(dataDir)]).toEqual([0, ["member"]]);
 });
 
 test("a backup in an unknown format is neither passed over nor taken as verified", async () => {
