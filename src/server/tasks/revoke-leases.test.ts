@@ -201,6 +201,14 @@ describe("a pause of the leader", () => {
     expect(replica.propose).toHaveBeenCalledOnce();
   });
 
+  test("of an hour does not stop expiry for hours when a follower fails afterwards", () => {
+    const { follower, replica, run } = leaderWithLease();
+    run(3_600_000, 3_600_000);
+    follower.isSilent = true;
+    run(18_000);
+    expect(replica.propose).toHaveBeenCalledOnce();
+  });
+
   test("is not extended for a follower that was down before", () => {
     const { follower, replica, run } = leaderWithLease();
     Object.assign(follower, { isSilent: true, silentTicks: 600 });

@@ -20,6 +20,11 @@ import type { BackgroundTask } from "./background-task.js";
 
 /** How long the followers may stay paused after this member, as a multiple of its own pause. */
 const FOLLOWER_PAUSE_FACTOR = 3;
+/**
+ * No entry takes longer than this. A silent follower may also be down, and no lease expires while it is waited
+ * for, so a machine that was suspended for an hour must not wait for three.
+ */
+const FOLLOWER_PAUSE_MS_MAX = 15_000;
 
 export class RevokeLeases implements BackgroundTask {
   /** Callbacks that wait for a lease to be gone. */
@@ -58,7 +63,7 @@ export class RevokeLeases implements BackgroundTask {
     // One tick always counts, so that leases expire even on a member that pauses all the time.
     if (hasPaused) {
       this.leases.discountPause(this.awakeAtMs + TICK_MS, nowMs);
-      const ms = FOLLOWER_PAUSE_FACTOR * (nowMs - this.awakeAtMs);
+      const ms = Math.min(FOLLOWER_PAUSE_FACTOR * (nowMs - this.awakeAtMs), FOLLOWER_PAUSE_MS_MAX);
       if (nowMs + ms > this.grace.fromMs + this.grace.ms) this.grace = { fromMs: nowMs, ms };
     }
     // Extending millions of leases must not count as the next pause.
