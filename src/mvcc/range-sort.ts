@@ -2,10 +2,15 @@
 // in key order and are sorted in fixed-size runs as they arrive. The runs are merged through a heap as the
 // results are read, so no single step is slow, however large the range. The sort is stable: equal elements
 // stay in key order. (etcd does not guarantee that, but does sort small results stably.)
+//
+// Values are large, so a sort by value holds only those of the open run and the next one of every other run.
+// It reads the rest again during the merge.
 
-import { compareBytes, copyBytes } from "#base";
+import { compareBytes, copyBytes, EMPTY_BYTES } from "#base";
 
 const RUN_KEYS = 4096;
+/** A run may end early when its values take this much. */
+const RUN_BYTES = 1024 * 1024;
 
 export class RangeSort {
   private readonly mains: number[] = [];
@@ -17,8 +22,13 @@ export class RangeSort {
   /** A min-heap of run numbers, ordered by each run's next element. */
   private readonly heap: number[] = [];
   private runStart = 0;
+  private runBytes = 0;
 
-  constructor(private readonly descending: boolean) {}
+  /** @param readValue returns the value of a revision, in a buffer that is valid until the next call */
+  constructor(
+    private readonly descending: boolean,
+    private readonly readValue: (main: number, sub: number) => Uint8Array,
+  ) {}
 
   get length(): number {
     return this.mains.length;
@@ -29,9 +39,11 @@ export class RangeSort {
     this.add(main, sub);
   }
 
-  /** Adds an element that is sorted by value. `sortBy` is copied. */
-  addValue(sortBy: Uint8Array, main: number, sub: number): void {
-    this.values.push(copyBytes(sortBy));
+  /** Adds an element that is sorted by value. */
+  addValue(main: number, sub: number): void {
+    const value = copyBytes(this.readValue(main, sub));
+    this.values.push(value);
+    this.runBytes += value.length;
     this.add(main, sub);
   }
 
@@ -61,7 +73,11 @@ export class RangeSort {
     if (this.nextInRun[run] === this.runs[run].length) {
       const last = this.heap.pop() ?? run;
       if (this.heap.length > 0) this.heap[0] = last;
+    } else if (this.values.length > 0) {
+      const head = this.head(run);
+      this.values[head] = copyBytes(this.readValue(this.mains[head], this.subs[head]));
     }
+    if (this.values.length > 0) this.values[element] = EMPTY_BYTES;
     this.sink(0);
     return element;
   }
@@ -69,14 +85,18 @@ export class RangeSort {
   private add(main: number, sub: number): void {
     this.mains.push(main);
     this.subs.push(sub);
-    if (this.mains.length - this.runStart === RUN_KEYS) this.closeRun();
+    const keys = this.mains.length - this.runStart;
+    // Each run keeps one value, so runs get longer as they get more. That holds about 3√n values at most.
+    if (keys === RUN_KEYS || (this.runBytes >= RUN_BYTES && keys > this.runs.length)) this.closeRun();
   }
 
   private closeRun(): void {
     const run = new Uint32Array(this.mains.length - this.runStart);
     for (let i = 0; i < run.length; i++) run[i] = this.runStart + i;
     run.sort((a, b) => this.order(a, b));
+    if (this.values.length > 0) for (const element of run.subarray(1)) this.values[element] = EMPTY_BYTES;
     this.runs.push(run);
+    this.runBytes = 0;
     this.runStart = this.mains.length;
   }
 

@@ -194,7 +194,9 @@ export class RangeReader implements Pin, RangeSource {
       return;
     }
     this.phase = Phase.Gather;
-    this.sort = new RangeSort(req.sortOrder === SortOrder.Descend);
+    this.sort = new RangeSort(req.sortOrder === SortOrder.Descend, (main, sub) =>
+      valueOfRecord(readStored(this.state, main, sub)),
+    );
     if (req.sortOrder !== SortOrder.None || this.filtered) this.walkLimit = Number.POSITIVE_INFINITY;
   }
 
@@ -246,7 +248,7 @@ export class RangeReader implements Pin, RangeSource {
       case SortTarget.Mod:
         return sort.addNumber(main, main, sub);
       default:
-        return sort.addValue(valueOfRecord(readStored(this.state, main, sub)), main, sub);
+        return sort.addValue(main, sub);
     }
   }
 
