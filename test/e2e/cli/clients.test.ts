@@ -111,6 +111,12 @@ test("a throttled user waits on every member, is rejected only with a full queue
   expect(new Set(await Promise.all(waiting))).toEqual(new Set(["done"]));
 });
 
+test("lifting a throttle names the permanent limit that stays in force", async () => {
+  const { stdout } = await run("root", "throttle user carol --lift");
+  expect(stdout).toMatch(/stay in force.*user=carol\W+1\.0 MB\/s\W+permanent/s);
+  expect((await run("root", "throttle user bob --lift")).stdout).toContain("is not throttled any more");
+});
+
 test("endpoint health and doctor do not take a throttle of their address for a fault of the member", async () => {
   await run("root", "throttle address 127.0.0.1 --bytes 1 --for 1h");
   onTestFinished(async () => void (await run("root", "throttle address 127.0.0.1 --lift")));

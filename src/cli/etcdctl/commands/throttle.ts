@@ -4,12 +4,12 @@
 
 import { formatDuration, parseBytes, quoteText } from "#base";
 import { EtcdError } from "#client";
-import { type ClientLimit, limitFault } from "#fairness";
+import { ANY_CLIENT, type ClientLimit, limitFault, normalAddress, targetOf } from "#fairness";
 import { clientspb, StatusCode } from "#proto";
 import { badArgs, ExitCode, ExitError } from "../../command/command.js";
 import { flag, SECOND } from "../../flags/index.js";
 import { failuresText, limitsTable, ratesText } from "../clients/print.js";
-import { MemberReports, UNSUPPORTED } from "../clients/reports.js";
+import { MemberReports, type ReportedLimit, UNSUPPORTED } from "../clients/reports.js";
 import type { Context, CtlCommand } from "../context.js";
 
 const FLAGS = [
@@ -73,7 +73,7 @@ async function throttle(context: Context, kind: "user" | "address"): Promise<und
   await propose(context, limit, durationMs);
   const client = `${kind} ${quoteText(name)}`;
   if (isJson) streams.out(`${JSON.stringify({ ...limit, durationMs })}\n`);
-  else if (isLifted) streams.out(`The ${client} is not throttled any more.\n`);
+  else if (isLifted) streams.out(await liftedText(context, client, limit));
   else
     streams.out(
       `The ${client} is limited to ${ratesText(limit)} per member for ${formatDuration(durationMs * 1e6)}.\n`,
@@ -94,6 +94,20 @@ async function propose(context: Context, limit: ClientLimit, durationMs: number)
       `the member cannot do this: ${UNSUPPORTED}. Choose another with --endpoints`,
     );
   }
+}
+
+/** Lifting a throttle leaves a permanent limit for the same client, and a limit for all clients, in force. */
+async function liftedText(context: Context, client: string, { user, address }: ClientLimit): Promise<string> {
+  const lifted = targetOf({ user, address: normalAddress(address) ?? "" });
+  // A member may not have applied the entry yet, and still report the throttle itself.
+  const remains = (one: ReportedLimit): boolean =>
+    targetOf(one) === lifted ? one.until === undefined : [one.user, one.address].includes(ANY_CLIENT);
+  const reports = (await (await MemberReports.open(context)).fetch(1)).map((report) => ({
+    ...report,
+    limits: report.limits.filter(remains),
+  }));
+  if (reports.every(({ limits }) => limits.length === 0)) return `The ${client} is not throttled any more.\n`;
+  return `The ${client} has no throttle of its own any more, but these limits stay in force:\n${limitsTable(reports)}`;
 }
 
 /** Lists the members on which the client may still be unlimited. */
