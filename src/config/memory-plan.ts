@@ -26,6 +26,8 @@ export interface MemoryPlan {
   readonly wholeResponseBytes: number;
   /** The events that are queued for one watch stream. */
   readonly watchQueueBytes: number;
+  /** The watched events of one revision, and again their previous values. Sending copies them several times. */
+  readonly watchRevisionBytes: number;
   /** The cache of recently read records. It is a power of two. */
   readonly recordCacheBytes: number;
   /** The log entries since the last Raft snapshot. */
@@ -54,6 +56,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
     connections: share(128 * KIB),
     wholeResponseBytes: share(160),
     watchQueueBytes: share(160),
+    watchRevisionBytes: share(8),
     recordCacheBytes: 2 ** Math.floor(Math.log2(share(32))),
     snapshotLogBytes: share(16),
     catchUpLogBytes: share(32),

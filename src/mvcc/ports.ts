@@ -15,5 +15,7 @@ export interface Leases {
 export interface EventSink {
   /** False if no watcher is listening, in which case the store may deliver a revision without its events. */
   readonly wantsEvents: boolean;
+  /** The store stops collecting a revision's events once they take more than this, counted by `eventBytes`. */
+  readonly revisionBytesMax?: number;
   onEvents(batch: EventBatch): void;
 }

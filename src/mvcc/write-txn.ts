@@ -20,7 +20,7 @@ import type { EventSink, Leases } from "./ports.js";
 import { exclusiveEndOf, readStored } from "./range.js";
 import { RecordWriter, valueOfRecord } from "./record.js";
 import type { StoreState } from "./state.js";
-import type { StoreEvent } from "./watch/events.js";
+import { eventBytes, type StoreEvent } from "./watch/events.js";
 
 const TAG_PUT_PREV_KV = 0x12;
 const TAG_DELETED = 0x10;
@@ -50,6 +50,8 @@ export class WriteTxn {
   /** The length of the output buffer beyond which the response is too large. */
   private responseEnd = 0;
   private events: StoreEvent[] = [];
+  /** How many more bytes of events the sink accepts for this revision. */
+  private eventBytesLeft = 0;
   private readonly records = new RecordWriter();
   private readonly cursor: KeyCursor;
   private toDelete = new Uint32Array(16);
@@ -66,6 +68,7 @@ export class WriteTxn {
   begin(out: WireWriter | undefined): void {
     this.main = this.state.currentRevision + 1;
     this.changes = 0;
+    this.eventBytesLeft = this.sink?.revisionBytesMax ?? Number.POSITIVE_INFINITY;
     this.responseEnd = out === undefined ? 0 : out.length + this.responseBytesMax;
   }
 
@@ -100,7 +103,7 @@ export class WriteTxn {
     if (this.sink === undefined) return;
     const { events } = this;
     if (events.length > 0) this.events = [];
-    this.sink.onEvents({ revision: this.main, events });
+    this.sink.onEvents({ revision: this.main, events, isPartial: this.eventBytesLeft < 0 });
   }
 
   /**
@@ -126,8 +129,7 @@ export class WriteTxn {
     this.state.logSpace += backend.spaceOf(record.length);
     counters.puts++;
     counters.putBytes += req.key.length + value.length;
-    if (this.sink?.wantsEvents === true)
-      this.events.push(new RecordEvent(EventType.Put, Buffer.from(record), req.key.length));
+    this.publish(EventType.Put, record, req.key.length);
     if (oldLease === lease) return;
     if (oldLease !== NO_LEASE) this.leases.detach(oldLease, req.key);
     if (lease !== NO_LEASE) this.leases.attach(lease, req.key);
@@ -199,9 +201,14 @@ export class WriteTxn {
     const record = this.records.tombstone(key);
     backend.appendRevision(this.main, sub, true, record);
     this.state.logSpace += backend.spaceOf(record.length);
-    if (this.sink?.wantsEvents === true)
-      this.events.push(new RecordEvent(EventType.Delete, Buffer.from(record), key.length));
+    this.publish(EventType.Delete, record, key.length);
     if (lease !== NO_LEASE) this.leases.detach(lease, key);
+  }
+
+  private publish(type: EventType, record: Uint8Array, keyLength: number): void {
+    if (this.sink?.wantsEvents !== true) return;
+    this.eventBytesLeft -= eventBytes(record);
+    if (this.eventBytesLeft >= 0) this.events.push(new RecordEvent(type, Buffer.from(record), keyLength));
   }
 
   private newestRecord(ref: number): Uint8Array {

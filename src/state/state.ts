@@ -86,6 +86,12 @@ export class State {
       progressIntervalMs: watchProgressNotifyIntervalMs,
       queueResponsesMax: bounds?.watchQueueResponses,
       queueBytesMax: bounds?.memory?.watchQueueBytes,
+      revisionBytesMax: bounds?.memory?.watchRevisionBytes,
+      onTooLarge: (revision) =>
+        logger.warn("canceled watchers, because the events of a revision do not fit into the memory limit", {
+          revision,
+          remedy: "delete in smaller ranges, or raise the memory limit",
+        }),
     });
     this.store.publishTo(this.watch);
     this.auth = new Auth(backend, tokens, (id) => this.leases.lookup(id)?.keys() ?? []);

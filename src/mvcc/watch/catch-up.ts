@@ -9,10 +9,14 @@
 //
 // A slice always ends on a revision boundary, and each watcher receives its events from the slice as one
 // response. Watchers that get the same events share the response, so it is encoded only once.
+//
+// Under a memory limit, one revision can be too large to send. Its watchers would resume at it after every
+// reconnect, and exhaust the memory of one member after the other. They are canceled as if it had been
+// compacted, because clients respond to that by reading the current keys.
 
 import { slotsOf } from "#base";
 import { keyOfRecord } from "../record.js";
-import { SharedEvent } from "./events.js";
+import { eventBytes, SharedEvent } from "./events.js";
 import type { History } from "./history.js";
 import { CATCH_UP_REVISIONS, CATCH_UP_VISITS } from "./limits.js";
 import { canceledResponse, eventResponse, type Response } from "./response.js";
@@ -37,6 +41,10 @@ export class CatchUp {
   private recordsLeft = 0;
   private bytesLeft = 0;
   private revisionsLeft = 0;
+  /** The bytes of the events while they are read, and of their previous values while they are routed. */
+  private revisionBytes = 0;
+  /** The last revision that was reported as too large. */
+  private reported = 0;
   private readonly visitRecord = this.onRecord.bind(this);
 
   constructor(
@@ -45,6 +53,8 @@ export class CatchUp {
     private readonly index: WatcherIndex,
     /** The bytes of events that one slice copies from history. */
     private readonly sliceBytes: number,
+    private readonly revisionBytesMax: number,
+    private readonly onTooLarge: (revision: number) => void = () => {},
   ) {}
 
   get size(): number {
@@ -128,6 +138,12 @@ export class CatchUp {
     groups.length = 0;
     this.index.collect(keyOfRecord(kv), groups);
     if (groups.length === 0) return true;
+    this.revisionBytes += eventBytes(kv);
+    if (this.revisionBytes > this.revisionBytesMax) {
+      for (const watcher of groups.flatMap(({ watchers }) => watchers))
+        if (this.concerns(main, tombstone, watcher)) this.endAsTooLarge(watcher, main);
+      return true;
+    }
     const owned = new Uint8Array(kv);
     this.bytesLeft -= owned.length;
     this.events.push(new SharedEvent(main, tombstone, keyOfRecord(owned), owned));
@@ -144,6 +160,7 @@ export class CatchUp {
       return false;
     }
     this.atRevision = main;
+    this.revisionBytes = 0;
     return true;
   }
 
@@ -151,35 +168,56 @@ export class CatchUp {
   private route(): void {
     const { events, groups } = this;
     let visits = 0;
+    let prevBytes = 0;
     for (let i = 0; i < events.length; i++) {
       const event = events[i];
-      if (visits > CATCH_UP_VISITS && event.revision !== events[i - 1].revision) {
-        this.through = event.revision - 1;
-        break;
+      if (i === 0 || event.revision !== events[i - 1].revision) {
+        if (visits > CATCH_UP_VISITS || prevBytes > this.sliceBytes) {
+          this.through = event.revision - 1;
+          break;
+        }
+        this.revisionBytes = 0;
       }
       groups.length = 0;
       this.index.collect(event.key, groups);
       for (const group of groups) {
         visits += group.watchers.length;
-        for (const watcher of group.watchers) if (this.concerns(event, watcher)) this.gather(event, watcher);
+        // Canceling a watcher changes its group.
+        const isFull = this.revisionBytes > this.revisionBytesMax && group.prevWatchers > 0;
+        for (const watcher of isFull ? [...group.watchers] : group.watchers) {
+          if (!this.concerns(event.revision, event.isDelete, watcher)) continue;
+          if (isFull && watcher.prevKv) this.endAsTooLarge(watcher, event.revision);
+          else prevBytes += this.gather(event, watcher);
+        }
       }
     }
     events.length = 0;
   }
 
-  private concerns(event: SharedEvent, watcher: Watcher): boolean {
+  private concerns(revision: number, isDelete: boolean, watcher: Watcher): boolean {
     return (
       watcher.stream.catchingUp &&
       watcher.cursor >= this.from &&
-      watcher.cursor <= event.revision &&
-      watcher.wants(event.isDelete)
+      watcher.cursor <= revision &&
+      watcher.wants(isDelete)
     );
   }
 
-  private gather(event: SharedEvent, watcher: Watcher): void {
+  /** Returns the bytes of the previous value, if this watcher is the first that needs it. */
+  private gather(event: SharedEvent, watcher: Watcher): number {
     if (watcher.pending === undefined) this.touched.push(watcher);
-    if (watcher.prevKv) event.resolvePrev(this.history);
+    const prevBytes = watcher.prevKv ? event.resolvePrev(this.history) : 0;
+    this.revisionBytes += prevBytes;
     watcher.gather(event);
+    return prevBytes;
+  }
+
+  private endAsTooLarge(watcher: Watcher, revision: number): void {
+    this.remove(watcher);
+    watcher.pending = undefined;
+    watcher.stream.end(watcher, canceledResponse(0, revision + 1));
+    if (revision !== this.reported) this.onTooLarge(revision);
+    this.reported = revision;
   }
 
   /**
@@ -205,6 +243,7 @@ export class CatchUp {
    */
   private flush(arrived: Watcher[]): void {
     for (const watcher of this.touched) {
+      if (watcher.pending === undefined) continue; // It was canceled.
       const events = watcher.takePending();
       const { stream } = watcher;
       if (!stream.hasRoom) {

@@ -12,6 +12,7 @@ import { varintSize, type WireWriter } from "#base";
 import { EventType } from "#proto";
 import { createRevisionOfRecord } from "../record.js";
 import type { History } from "./history.js";
+import { EVENT_OVERHEAD_BYTES } from "./limits.js";
 
 /** One change of a key. */
 export interface StoreEvent {
@@ -28,6 +29,13 @@ export interface StoreEvent {
 export interface EventBatch {
   readonly revision: number;
   readonly events: readonly StoreEvent[];
+  /** Set if `events` lacks some changes, because they were too many to hold in memory. */
+  readonly isPartial?: boolean;
+}
+
+/** What an event with this record counts toward the limit on one revision. */
+export function eventBytes(kv: Uint8Array): number {
+  return EVENT_OVERHEAD_BYTES + kv.length;
 }
 
 const TAG_EVENTS = 0x5a; // WatchResponse.events = 11
@@ -52,15 +60,16 @@ export class SharedEvent {
     this.kvSize = kv.length + (isDelete ? 1 + varintSize(revision) : 0);
   }
 
-  /** Looks up the previous value, unless that has already been done. */
-  resolvePrev(history: History): void {
-    if (this.prevKnown) return;
+  /** Looks up the previous value, unless that has already been done. Returns the bytes that it has copied. */
+  resolvePrev(history: History): number {
+    if (this.prevKnown) return 0;
     this.prevKnown = true;
     // If a transaction deletes a key and recreates it, the put has no previous value, although the key
     // existed at the previous revision.
-    if (createRevisionOfRecord(this.kv) === this.revision) return;
+    if (createRevisionOfRecord(this.kv) === this.revision) return 0;
     const prev = history.previousKv(this.key, this.revision);
     if (prev !== undefined) this.prevKv = new Uint8Array(prev);
+    return prev?.length ?? 0;
   }
 
   private eventSize(withPrev: boolean): number {

@@ -37,6 +37,7 @@ export class FanOut {
     /** The synced watchers. */
     private readonly index: WatcherIndex,
     private readonly responseBytesMax: number,
+    private readonly revisionBytesMax: number,
   ) {}
 
   get size(): number {
@@ -60,9 +61,13 @@ export class FanOut {
     this.catchUp.add(watcher);
   }
 
-  /** Gathers the changes of one revision for the groups that watch them. */
-  gather(revision: number, changes: readonly StoreEvent[]): void {
+  /**
+   * Gathers the changes of one revision for the groups that watch them. Returns false, and gathers none, if
+   * their previous values are too large.
+   */
+  gather(revision: number, changes: readonly StoreEvent[]): boolean {
     const { index, found, groups } = this;
+    let prevBytes = 0;
     for (let i = 0; i < changes.length; i++) {
       const { type, key, kv } = changes[i];
       found.length = 0;
@@ -73,11 +78,16 @@ export class FanOut {
         const group = found[j];
         // Look it up now, because a compaction in the same event-loop iteration could remove the previous
         // value.
-        if (group.prevWatchers > 0) event.resolvePrev(this.history);
+        if (group.prevWatchers > 0) prevBytes += event.resolvePrev(this.history);
         if (group.gather(event)) groups.push(group);
       }
       this.bytes += event.bytes;
+      if (prevBytes > this.revisionBytesMax) {
+        for (const group of groups) group.discard(revision);
+        return false;
+      }
     }
+    return true;
   }
 
   /** Queues all gathered events on the watchers' streams. */

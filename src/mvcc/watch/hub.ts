@@ -12,7 +12,7 @@
 //    reports a revision flushes first, so a progress notification or cancellation never overtakes an event.
 // 3. All of a watcher's events from one revision are in the same response.
 // 4. A watcher whose cursor falls below the compaction revision is canceled with that reason. It never just
-//    stops receiving events.
+//    stops receiving events. A revision that is too large for the memory limit counts as compacted.
 //
 // The hub is a pure state machine: the time and the store are passed in, and the server pulls output from the
 // streams.
@@ -46,6 +46,10 @@ export interface WatchHubOptions {
   /** Lowers QUEUE_BYTES_MAX. */
   readonly queueBytesMax?: number;
   readonly responseBytesMax?: number;
+  /** Limits the watched events of one revision, and separately their previous values. The default is no limit. */
+  readonly revisionBytesMax?: number;
+  /** Called when watchers are canceled because of that limit. It must not call the hub or the store. */
+  readonly onTooLarge?: (revision: number) => void;
 }
 
 export class WatchHub implements EventSink {
@@ -53,6 +57,7 @@ export class WatchHub implements EventSink {
   readonly fragmentBytes: number;
   readonly queueResponsesMax: number;
   readonly queueBytesMax: number;
+  readonly revisionBytesMax: number;
   /** The latest revision that the hub has seen, through `onEvents` or an installed snapshot. */
   revision: number;
 
@@ -80,15 +85,19 @@ export class WatchHub implements EventSink {
     this.fragmentBytes = options.fragmentBytes;
     this.queueResponsesMax = options.queueResponsesMax ?? QUEUE_RESPONSES_MAX;
     this.queueBytesMax = Math.min(options.queueBytesMax ?? QUEUE_BYTES_MAX, QUEUE_BYTES_MAX);
+    this.revisionBytesMax = options.revisionBytesMax ?? Number.POSITIVE_INFINITY;
     this.progressIntervalMs = Math.max(PROGRESS_INTERVAL_MS_MIN, options.progressIntervalMs);
     this.random = options.random;
     this.catchUp = new CatchUp(
       history,
       new WatcherIndex(options.random),
       Math.min(CATCH_UP_BYTES, this.queueBytesMax / 2),
+      this.revisionBytesMax,
+      options.onTooLarge,
     );
     const synced = new WatcherIndex(options.random);
-    this.fanOut = new FanOut(history, this.catchUp, synced, options.responseBytesMax ?? RESPONSE_BYTES_MAX);
+    const responseBytesMax = options.responseBytesMax ?? RESPONSE_BYTES_MAX;
+    this.fanOut = new FanOut(history, this.catchUp, synced, responseBytesMax, this.revisionBytesMax);
   }
 
   get watchers(): number {
@@ -117,12 +126,16 @@ export class WatchHub implements EventSink {
    * applied the revision. The batch may be empty if `wantsEvents` was false.
    */
   onEvents(batch: EventBatch): void {
-    const { revision, events } = batch;
+    const { revision, events, isPartial } = batch;
     if (revision <= this.revision) {
       panic("watch hub was told of an old revision", { revision, current: this.revision });
     }
     this.revision = revision;
-    if (this.fanOut.size > 0) this.fanOut.gather(revision, events);
+    if (this.fanOut.size > 0 && (isPartial === true || !this.fanOut.gather(revision, events))) {
+      // Catch-up finds out which watchers are affected by a revision that is too large.
+      this.flush();
+      this.requeueFrom(revision);
+    }
     if (this.fanOut.bytes > GATHERED_BYTES_MAX) this.flush();
   }
 
@@ -182,14 +195,18 @@ export class WatchHub implements EventSink {
     const current = this.history.currentRevision;
     if (current < before) panic("snapshot is older than what watchers have seen", { current, before });
     this.revision = current;
+    this.requeueFrom(before + 1);
+    this.compacted();
+  }
+
+  private requeueFrom(revision: number): void {
     for (const stream of this.streams) {
       for (const watcher of stream.watchers.values()) {
         if (!watcher.synced) continue;
-        watcher.cursor = Math.max(watcher.cursor, before + 1);
-        if (watcher.cursor <= current) this.fanOut.fallBehind(watcher);
+        watcher.cursor = Math.max(watcher.cursor, revision);
+        if (watcher.cursor <= this.revision) this.fanOut.fallBehind(watcher);
       }
     }
-    this.compacted();
   }
 
   /**

@@ -5,6 +5,7 @@
 
 import { BytePages, EMPTY_BYTES, WireWriter } from "#base";
 import type { SharedEvent } from "./events.js";
+import { SCRATCH_BYTES_MAX } from "./limits.js";
 
 const NO_EVENTS: readonly SharedEvent[] = Object.freeze([]);
 
@@ -53,6 +54,7 @@ function encode(events: readonly SharedEvent[], withPrev: boolean): Uint8Array {
   const size = bodyWriter.length;
   const start = bodies.reserve(size);
   bodies.buf.set(bodyWriter.view(), start);
+  bodyWriter.resetWithin(SCRATCH_BYTES_MAX);
   return bodies.cut(start, start + size);
 }
 

@@ -50,6 +50,8 @@ class Session {
       progressIntervalMs: option("interval", 600_000),
       queueResponsesMax: option("queue", 1000),
       responseBytesMax: option("response", 1 << 18),
+      queueBytesMax: option("bytes", Number.POSITIVE_INFINITY),
+      revisionBytesMax: option("revision", Number.POSITIVE_INFINITY),
     });
     return "";
   }

@@ -168,6 +168,11 @@ export class WatcherGroup {
     return true;
   }
 
+  /** Removes the gathered events of the newest revision. */
+  discard(revision: number): void {
+    while (this.gathered?.at(-1)?.revision === revision) this.gathered.pop();
+  }
+
   takeGathered(): readonly SharedEvent[] {
     const events = this.gathered;
     if (events === undefined) panic("watcher group has gathered no events");

@@ -9,7 +9,14 @@
 import { ANONYMOUS, type Identity } from "#auth";
 import { type Clock, exponentialBounds, Histogram, WireWriter } from "#base";
 import { type Account, FairQueue, Lane, QUANTUM, type Task } from "#fairness";
-import { CATCH_UP_RECORDS, SMALLEST_KEY, type WatchHub, type WatchSpec, WatchStream } from "#mvcc";
+import {
+  CATCH_UP_RECORDS,
+  SCRATCH_BYTES_MAX,
+  SMALLEST_KEY,
+  type WatchHub,
+  type WatchSpec,
+  WatchStream,
+} from "#mvcc";
 import {
   ErrInvalidAuthToken,
   ErrStopped,
@@ -215,6 +222,7 @@ class WatchSession implements CallObserver, Task {
       if (!stream.next(scratch)) break;
       cost += 1 + (scratch.length + stream.body.length) / WATCH_BYTES_PER_COST;
       if (!call.sendWithBody(scratch.buf, 0, scratch.length, stream.body)) this.blocked = true;
+      scratch.resetWithin(SCRATCH_BYTES_MAX);
     }
     return cost;
   }
