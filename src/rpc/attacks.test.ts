@@ -519,6 +519,18 @@ test("many calls whose responses wait for a window are not treated as abuse", as
   expect(server.group.counters.cuts.size).toBe(0);
 });
 
+test("streams that are not read hold up no other call, until they take too much memory", async () => {
+  server.register("test.Service", "Pour", "serverStream", (rpc) => void rpc.send(Buffer.alloc(MIB)));
+  const client = await open([4, 0]);
+  await flood(client, 20, (i) => call(1 + 2 * i, "x", "/test.Service/Pour"));
+  client.send(call(41), windowUpdate(41, KIB));
+  expect(await client.until((f) => f.type === DATA && f.streamId === 41)).toBeDefined();
+  await flood(client, 200, (i) => call(43 + 2 * i, "x", "/test.Service/Pour"));
+  await expect.poll(() => server.group.queuedBytes).toBeGreaterThan(BUDGETS.parkBehindStreamsBytes);
+  await pass(1);
+  expect(server.group.queuedBytes).toBeLessThan(BUDGETS.parkBehindStreamsBytes + 2 * MIB);
+});
+
 test("parked calls are served when the reader comes back", async () => {
   const client = await open([4, 0]);
   await flood(client, 20, (i) => call(1 + 2 * i, "x", "/test.Service/Large"));

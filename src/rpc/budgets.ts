@@ -61,8 +61,13 @@ export const BUDGETS = {
    * When a socket buffers this much that the kernel has not accepted, the connection stops producing output.
    */
   socketBufferBytes: 512 * KIB,
-  /** When a connection has this much output queued, its next calls are not dispatched. */
+  /** When a connection has this much of unary responses queued, its next calls are not dispatched. */
   parkCallsBytes: 4 * MIB,
+  /**
+   * The same for all of its output. It is far higher, because an application may make a call before it reads
+   * the next message of a stream, and would then wait for itself.
+   */
+  parkBehindStreamsBytes: 64 * MIB,
   /** When all connections together have this much output queued, the sweep closes those that do not read. */
   queuedBytesTotal: 512 * MIB,
   /**
@@ -268,7 +273,7 @@ assert(
     BUDGETS.headBytesPerConnection < BUDGETS.headBytesTotal,
   "all streams of a connection may have headers of usual size, and one connection does not take it all",
 );
-assert(BUDGETS.parkCallsBytes < BUDGETS.queuedBytesTotal, "calls wait before connections are cut");
+assert(BUDGETS.parkBehindStreamsBytes < BUDGETS.queuedBytesTotal, "calls wait before connections are cut");
 assert(
   BUDGETS.resetBurst >= BUDGETS.concurrentStreams * BUDGETS.lateResetCost,
   "a client may give up all of its calls at once",

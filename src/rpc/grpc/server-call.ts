@@ -439,6 +439,10 @@ export class ServerCall extends GrpcStream implements InboxCall {
     return this.dispatched ? 1 : BUDGETS.earlyResetCost;
   }
 
+  override get isPaced(): boolean {
+    return this.method.kind !== "unary";
+  }
+
   /** Arms the deadline, unless the handler has already responded. */
   armDeadline(): void {
     if (this.deadline === Number.POSITIVE_INFINITY || this.ended) return;

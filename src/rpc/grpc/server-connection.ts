@@ -316,13 +316,13 @@ export class ServerConnection extends Http2Connection {
 
   /** Dispatches queued calls for about one quantum. Returns true if more could be dispatched now. */
   dispatchFrom(beginMs: number): boolean {
-    const { inbox, queue, sender } = this;
+    const { inbox, queue } = this;
     const endMs = beginMs + BUDGETS.dispatchQuantumMs;
     this.awaitsTurn = true;
     for (let nowMs = beginMs; this.awaitsTurn; ) {
       // Calls wait while the connection has too much unread output or too many calls in flight, and while
       // reading is paused, because their resets may not have been read yet.
-      const mayCall = sender.queuedBytes <= BUDGETS.parkCallsBytes && !this.restsFromReading;
+      const mayCall = !this.hasMuchUnread && !this.restsFromReading;
       this.awaitsTurn = !this.stopped && (inbox.length > 0 || (mayCall && queue.hasNext));
       if (!this.awaitsTurn || nowMs >= endMs) break;
       if (inbox.length > 0) {
@@ -339,6 +339,11 @@ export class ServerConnection extends Http2Connection {
     // The queue may now have space, so the flush may resume reading.
     this.touch();
     return this.awaitsTurn;
+  }
+
+  private get hasMuchUnread(): boolean {
+    const { pacedBytes, queuedBytes } = this.sender;
+    return queuedBytes - pacedBytes > BUDGETS.parkCallsBytes || queuedBytes > BUDGETS.parkBehindStreamsBytes;
   }
 
   protected override onReadingAgain(): void {

@@ -34,6 +34,8 @@ export class Sender {
   /** The bytes queued on all streams, and the number of streams that have queued output. */
   queuedBytes = 0;
   queuedStreams = 0;
+  /** The part of `queuedBytes` that belongs to paced streams. */
+  pacedBytes = 0;
   /** The number of frames sent that are part of a response: DATA frames and the ends of streams. */
   framesSent = 0;
   /** The bytes of DATA written in this event-loop iteration. */
@@ -118,7 +120,7 @@ export class Sender {
     const queue = this.queueOf(stream);
     queue.chunks.push(chunk);
     queue.bytes += chunk.end;
-    this.countQueued(chunk.end);
+    this.countQueued(stream, chunk.end);
   }
 
   /**
@@ -190,7 +192,7 @@ export class Sender {
    */
   drop(stream: Http2Stream, queue: SendQueue): void {
     if (stream.hasQueued) this.queuedStreams--;
-    this.countQueued(-queue.bytes);
+    this.countQueued(stream, -queue.bytes);
     stream.queue = undefined;
   }
 
@@ -261,7 +263,7 @@ export class Sender {
       if (chunk.lent !== undefined) out.lent.push(chunk.lent);
     }
     queue.bytes -= bytes;
-    this.countQueued(-bytes);
+    this.countQueued(stream, -bytes);
   }
 
   private writeEnding(stream: Http2Stream, ending: Exclude<StreamEnding, undefined>): void {
@@ -283,7 +285,8 @@ export class Sender {
     return queue;
   }
 
-  private countQueued(bytes: number): void {
+  private countQueued(stream: Http2Stream, bytes: number): void {
+    if (stream.isPaced) this.pacedBytes += bytes;
     this.queuedBytes += bytes;
     this.group.queuedBytes += bytes;
   }

@@ -88,6 +88,11 @@ export abstract class Http2Stream implements Deadline {
     return this.served ? 0 : 1;
   }
 
+  /** Whether the peer's application reads the output message by message, and may pause in between. */
+  get isPaced(): boolean {
+    return false;
+  }
+
   get queuedBytes(): number {
     return this.queue === undefined ? 0 : this.queue.bytes;
   }
