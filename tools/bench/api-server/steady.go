@@ -64,10 +64,14 @@ func offer(perSecond, seconds int, call func(context.Context) error) latency {
 		calls.Go(func() {
 			within, cancel := context.WithTimeout(background, callDeadline)
 			defer cancel()
-			if call(within) != nil {
+			err := call(within)
+			took := time.Since(due)
+			if err != nil {
+				// A quick rejection must not lower the latency.
+				took = max(took, callDeadline)
 				failed.Add(1)
 			}
-			times[i] = time.Since(due).Seconds() * 1000
+			times[i] = took.Seconds() * 1000
 		})
 	}
 	calls.Wait()
