@@ -1,11 +1,12 @@
 // Implements the RangeStream RPC, which returns a range in several messages, all at the revision of the first
-// one. The first message has ten keys. The count is then doubled or halved until a message is about as large
-// as the request size limit. Custom sort orders are not supported; they need a plain Range.
+// one. As in etcd, the first message has ten keys, and the count is then doubled while messages are small.
+// The sizes of earlier values say nothing about later ones, so a message also ends when it exceeds the target
+// size. Custom sort orders are not supported; they need a plain Range.
 //
 // Unlike a Range, a stream does not pin its revision, because a slow client would then block compaction. If a
 // compaction passes its revision, the stream fails with ErrCompacted, as in etcd.
 
-import { EMPTY_BYTES, varintSize, type WireWriter } from "#base";
+import { EMPTY_BYTES, type WireWriter } from "#base";
 import {
   ErrCompacted,
   ErrFutureRev,
@@ -46,8 +47,6 @@ export function rangeStreamRejection(req: RangeRequest): string | undefined {
 
 export class RangeStream implements RangeSource {
   error: RpcError | undefined = undefined;
-  /** The current revision when the stream started. It goes into the header of the last message. */
-  private readonly headerRevision: number;
   private readonly req: RangeRequest;
   private readonly end: Uint8Array | undefined;
   private readonly cursor: KeyCursor;
@@ -60,7 +59,7 @@ export class RangeStream implements RangeSource {
 
   /**
    * @param req a validated request in key order that `rangeStreamRejection` accepts. It is copied.
-   * @param chunkBytes the target message size, which is --max-request-bytes
+   * @param chunkBytes the target message size, which a message exceeds by at most one key and its value
    */
   constructor(
     private readonly state: StoreState,
@@ -69,8 +68,7 @@ export class RangeStream implements RangeSource {
     private readonly out: WireWriter,
   ) {
     this.req = ownedRange(req);
-    this.headerRevision = state.currentRevision;
-    if (req.revision === 0) this.req.revision = this.headerRevision;
+    if (req.revision <= 0) this.req.revision = state.currentRevision;
     this.start = this.req.key;
     this.end = exclusiveEndOf(this.req.key, this.req.rangeEnd);
     this.cursor = new KeyCursor(state.index);
@@ -85,9 +83,8 @@ export class RangeStream implements RangeSource {
    */
   step(): boolean {
     const { req, state } = this;
-    const current = state.currentRevision;
-    const atRevision = req.revision < 0 ? current : req.revision;
-    if (atRevision > current) this.error = ErrFutureRev;
+    const atRevision = req.revision;
+    if (atRevision > state.currentRevision) this.error = ErrFutureRev;
     else if (atRevision < state.compactedRevision) this.error = ErrCompacted;
     if (this.error !== undefined) return true;
     this.cursor.index = state.index;
@@ -106,7 +103,7 @@ export class RangeStream implements RangeSource {
     this.more = false;
     let last: Uint8Array = EMPTY_BYTES;
     while (cursor.next()) {
-      if (keys === keysMax) {
+      if (keys === keysMax || out.length - before > this.chunkBytes) {
         this.more = true;
         break;
       }
@@ -116,7 +113,8 @@ export class RangeStream implements RangeSource {
     }
     if (this.more) this.start = successorOf(last);
     this.sent += keys;
-    this.sizeNextChunk(out.length - before, keys);
+    if (out.length - before < this.chunkBytes / 2) this.chunkKeys *= 2;
+    this.chunkKeys = Math.min(this.chunkKeys, this.keysMax - this.sent);
   }
 
   private write(key: Uint8Array): void {
@@ -133,17 +131,5 @@ export class RangeStream implements RangeSource {
       for (let leaf = this.cursor.countLeaf(); leaf >= 0; leaf = this.cursor.countLeaf()) count += leaf;
     }
     writeTotals(this.out, this.more, count);
-  }
-
-  /**
-   * Adjusts the chunk size as etcd does, which measures each response as if it had its own header and a count
-   * of the keys seen.
-   */
-  private sizeNextChunk(kvsBytes: number, keys: number): void {
-    const seen = keys + (this.more ? 1 : 0);
-    const bytes = kvsBytes + 3 + varintSize(this.headerRevision) + (this.more ? 2 : 0) + 1 + varintSize(seen);
-    if (bytes < Math.floor(this.chunkBytes / 2)) this.chunkKeys *= 2;
-    else if (bytes > this.chunkBytes * 2) this.chunkKeys = Math.max(1, Math.floor(this.chunkKeys / 2));
-    this.chunkKeys = Math.min(this.chunkKeys, this.keysMax - this.sent);
   }
 }

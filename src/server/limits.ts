@@ -62,7 +62,12 @@ export const RANGES_AT_ONCE = 3;
 export const REPLY_BUFFERS_MAX = 16;
 /** A response up to this size is built in memory; a longer one is sent in chunks. */
 export const WHOLE_REPLY_BYTES = 8 * 1024 * 1024;
-/** How long a compaction waits for the client of such a longer response. */
+/**
+ * A message of RangeStream is this many times smaller than such a response, which a memory limit lowers. Only
+ * a few responses are built at a time, but every open stream holds a message.
+ */
+export const STREAM_MESSAGES_PER_REPLY = 4;
+/** How long a compaction waits for the client of a response that is sent in chunks. */
 export const RANGE_HOLDS_COMPACTION_MS = 10_000;
 /** The size of such a chunk. Every long response that is being sent holds at most one. */
 export const RANGE_CHUNK_BYTES = 256 * 1024;

@@ -48,7 +48,7 @@ import {
 import { OutcomeCallbacks } from "#replica";
 import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
-import { KEY_COST, RANGE_COST, READ_COST, WHOLE_REPLY_BYTES } from "../limits.js";
+import { KEY_COST, RANGE_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
 import { decodeMessage, failWith, type SharingCall, type UnaryCall, type Unauthorized } from "./call.js";
 import { replyToRange } from "./range/message-reply.js";
@@ -66,6 +66,8 @@ const putHead = new PutHead();
 
 export class KvService {
   private readonly ranges: Ranges;
+  /** The target size of a message of RangeStream. */
+  private readonly streamMessageBytes: number;
 
   constructor(
     private readonly store: Store,
@@ -76,6 +78,10 @@ export class KvService {
   ) {
     const wholeBytes = lowered(WHOLE_REPLY_BYTES, environment.bounds?.memory?.wholeResponseBytes);
     this.ranges = new Ranges(store, responder, environment.clock, wholeBytes);
+    this.streamMessageBytes = Math.min(
+      environment.config.maxRequestBytes,
+      wholeBytes / STREAM_MESSAGES_PER_REPLY,
+    );
   }
 
   readonly range = (call: Unauthorized<UnaryCall>, message: Uint8Array): void => {
@@ -116,7 +122,7 @@ export class KvService {
   }
 
   private openRangeStream(call: Unauthorized<SharingCall>, request: RangeRequest): CallObserver {
-    const reply = new StreamReply(this.ranges, call, request, this.environment.config.maxRequestBytes);
+    const reply = new StreamReply(this.ranges, call, request, this.streamMessageBytes);
     if (request.serializable) reply.begin();
     else this.responder.read(call, reply, beginStream, RANGE_COST);
     return reply;

@@ -114,10 +114,10 @@ class MessageReply extends RangeReply implements Work {
   }
 
   private sendInChunks(): void {
-    const { call, epoch, measured, out, ranges, reader } = this;
+    const { call, measured, out, ranges, reader } = this;
     const length = measured + reader!.omittedBytes;
     const again = ranges.store.reopenRange(reader!, slice);
-    ranges.sending.add(new ChunkedReply(ranges, call, again, epoch, out.finish(), length));
+    ranges.sending.add(new ChunkedReply(ranges, call, again, out.finish(), length));
   }
 }
 
@@ -127,7 +127,8 @@ class MessageReply extends RangeReply implements Work {
  *
  * A message cannot be cut short cleanly: Go's client reports "unexpected EOF" and does not retry. So
  * compaction waits for the response, and fails it only if the client needs more than
- * `RANGE_HOLDS_COMPACTION_MS`.
+ * `RANGE_HOLDS_COMPACTION_MS`. A change of permissions does not fail it either: they were checked when it had
+ * been measured, which is when etcd has built and checked its response.
  */
 export class ChunkedReply extends RangeReply {
   private bytesLeft: number;
@@ -135,20 +136,18 @@ export class ChunkedReply extends RangeReply {
 
   /**
    * @param reader reads into `slice`, at the revision at which the range was measured
-   * @param epoch the auth revision at which the range was authorized
    * @param length the number of bytes after the header
    */
   constructor(
     ranges: Ranges,
     private readonly call: UnaryCall,
     private readonly reader: RangeReader,
-    epoch: number,
     header: Uint8Array,
     length: number,
   ) {
     super(ranges, call, reader.req, RANGE_CHUNK_BYTES);
     this.holdTimer = ranges.clock.setTimer(RANGE_HOLDS_COMPACTION_MS, () => reader.releaseCompaction());
-    this.epoch = epoch;
+    this.epoch = 0;
     this.bytesLeft = length;
     call.observer = this;
     call.beginReply(header.length + length);

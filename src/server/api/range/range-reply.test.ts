@@ -10,6 +10,7 @@ import { BboltBackend, MemoryDisk } from "#storage";
 import { until } from "#testing";
 import { REPLY_BUFFERS_MAX } from "../../limits.js";
 import { Life } from "../../testkit.js";
+import { Authorizer } from "../authorizer.js";
 import type { SharingCall, UnaryCall } from "../call.js";
 
 const PIECE_BYTES = 8 * 1024;
@@ -25,6 +26,7 @@ vi.mock("../../limits.js", async (original) => ({
   RANGE_SLICE_BYTES: 16 * 1024,
   WHOLE_REPLY_BYTES: 17 * 1024,
   RANGE_CHUNK_BYTES: 8 * 1024,
+  STREAM_MESSAGES_PER_REPLY: 0.1, // so that maxRequestBytes sizes the messages
 }));
 
 let life: Life;
@@ -176,6 +178,20 @@ test("a response that is too large for memory is sent in chunks, all from one re
   expect(kvs.every((kv) => kv.value.length === 3000)).toBe(true);
   expect(call.pieces.length).toBeGreaterThan(15);
   for (const piece of call.pieces) expect(piece.length).toBeLessThan(PIECE_BYTES + 3100);
+});
+
+test("a change of permissions does not cut a response that has begun", async () => {
+  await fill(60, 3000);
+  const epoch = vi
+    .spyOn(Authorizer.prototype, "epoch", "get")
+    .mockReturnValue(life.server.state.auth.revision);
+  onTestFinished(() => epoch.mockRestore());
+  const call = ask(new SlowCall());
+  await until(() => call.pieces.length >= 2, "the first piece");
+  const role = messageBytes(rpcpb.AuthRoleAddRequestSchema, { name: "other" });
+  expect(await life.propose(Operation.AuthRoleAdd, role)).toBeUndefined();
+  await call.drain();
+  expect(answerOf(call).kvs.length).toBe(60);
 });
 
 test("a long range is measured from known lengths, which never stand for a newer value", async () => {
@@ -336,6 +352,30 @@ test("a stream with any sort target returns what Range does, in messages of boun
       expect(Math.max(...sizes)).toBeLessThanOrEqual(MESSAGE_BYTES + HEADER_BYTES);
     }
   }
+});
+
+test.each([0n, -1n])("large values after small ones do not make a long message (limit %d)", async (limit) => {
+  await fill(60, 3000);
+  await Promise.all(Array.from({ length: 150 }, (_, i) => life.put(`a${i}`)));
+  const stream = askStream({ key: utf8("a"), limit });
+  await until(() => stream.ended !== "", "the end of the stream");
+  const parts = stream.messages.map((bytes) => fromBinary(rpcpb.RangeStreamResponseSchema, bytes));
+  const keys = parts.flatMap((part) => part.rangeResponse!.kvs.map(({ key }) => utf8Text(key)));
+  expect([keys.length, new Set(keys).size, parts.at(-1)!.rangeResponse!.count]).toEqual([210, 210, 210n]);
+  expect(Math.max(...stream.messages.map(({ length }) => length))).toBeLessThan(MESSAGE_BYTES + 3100);
+});
+
+test("a stream with a negative revision stays at the revision at which it began", async () => {
+  await fill(60, 3000);
+  const stream = new SlowStream();
+  stream.takes = 1;
+  askStream({ revision: -1n }, stream);
+  await until(() => stream.messages.length > 0, "the first message");
+  await life.put("z");
+  stream.takes = Number.POSITIVE_INFINITY;
+  stream.observer?.onDrain?.();
+  await until(() => stream.ended !== "", "the end of the stream");
+  expect(fromBinary(rpcpb.RangeStreamResponseSchema, stream.messages.at(-1)!).rangeResponse!.count).toBe(60n);
 });
 
 test("long messages of a stream are lent to the transport, or copied once it holds too many", async () => {

@@ -21,7 +21,7 @@ import type { Ranges } from "./ranges.js";
 export const slice = new WireWriter(2 * RANGE_CHUNK_BYTES);
 
 export abstract class RangeReply implements Task, CallObserver {
-  /** The auth revision at which the range was authorized. */
+  /** The auth revision at which the range was authorized, or 0 if a later one does not matter. */
   protected epoch: number;
   private source: RangeSource | undefined = undefined;
   private isOver = false;

@@ -2,8 +2,7 @@
 // when the transport can accept it, so even a scan of all keys holds only one in memory. The last message
 // carries the response header.
 //
-// In key order, the messages are split at the same places as in etcd. With a sort target but no sort order,
-// they contain the same result as Range.
+// With a sort target but no sort order, the messages contain the same result as Range.
 
 import { WireWriter } from "#base";
 import type { RangeSource } from "#mvcc";
