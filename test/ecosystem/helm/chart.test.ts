@@ -132,6 +132,12 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect(Object.keys(spec.template.spec)).not.toContain("serviceAccountName");
   });
 
+  test("only a survivor is restarted while it is not ready, and a former budget is removed", async () => {
+    const budgetOf = async (values: string): Promise<unknown> =>
+      (await render(values))["StatefulSet/db-etcd"].spec.updateStrategy.rollingUpdate.maxUnavailable;
+    expect(await Promise.all(["survivor=db-etcd-1", "survivor="].map(budgetOf))).toEqual([2, null]);
+  });
+
   test("a cluster that only a password protects gets it from a Job that outlasts Helm's timeout", async () => {
     const plainJobs = async (values: string) =>
       Object.values(await render(`auth.rootPassword.secretName=p,${values}`)).filter(

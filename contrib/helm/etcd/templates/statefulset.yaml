@@ -25,7 +25,15 @@ spec:
   updateStrategy: {type: OnDelete, rollingUpdate: null}
   {{- else }}
   # Helm must own these defaults, or it could not remove the partition for OnDelete.
-  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate:
+      partition: 0
+      {{- /*
+      With the feature gate MaxUnavailableStatefulSet, the survivor, which is not ready, would use up a budget of one and
+      never be restarted. Without the gate, the API server drops this field, so Argo CD would see a difference from a 1.
+      */}}
+      maxUnavailable: {{ empty .Values.survivor | ternary "null" "2" }}
   {{- end }}
   # Gives clients time to return to a member before the next one stops.
   minReadySeconds: 5
