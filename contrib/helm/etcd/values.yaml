@@ -15,7 +15,7 @@ survivor: ""
 
 # RollingUpdate restarts the pods from the last to the first. With OnDelete, you delete each pod to update it.
 updateStrategy: RollingUpdate
-# Before `helm rollback` and each sync of Argo CD, a Job checks that the change keeps the cluster's quorum.
+# Before a shrink, `helm rollback` and each sync of Argo CD, a Job checks that the change keeps the cluster's quorum.
 rolloutCheck: true
 
 # The guide explains how to grow the volumes of an existing release. The class cannot change.

@@ -14,6 +14,9 @@ test.each<Case>([
   ["a growth that has added no member is rolled back", 1, [0], 1, "rolling"],
   ["the survivor is forced again", 1, [2], 3, "force-new-cluster"],
   ["the survivor gets its peers back", 1, [2], 3, "rolling"],
+  ["no member runs yet", 0, [], 1, "rolling"],
+  ["a cluster without quorum is repaired", 5, [], 3, "rolling"],
+  ["a cluster without quorum is forced", 5, [], 2, "force-new-cluster"],
 ])("there is no objection if %s", (_, voters, ready, pods, kind) => {
   expect(objectionTo({ pods, kind, survivor: 2 }, { voters, ready })).toBeUndefined();
 });
@@ -22,6 +25,7 @@ test.each<readonly [...Case, string]>([
   ["three members become one", 3, [0, 1, 2], 1, "rolling", "lose quorum for good"],
   ["three members become one without a restart", 3, [0, 1, 2], 1, "on-delete", "lose quorum for good"],
   ["five become three while one of those is down", 5, [0, 1, 3, 4], 3, "rolling", "lose quorum for good"],
+  ["four become two during a restart for three", 4, [], 2, "rolling", "once all pods are ready"],
   ["the first of three is down", 3, [1, 2], 3, "rolling", "pod 0 is not ready"],
   ["the second of three is down during a growth", 3, [0, 2], 5, "rolling", "pod 1 is not ready"],
   ["the first two of five are down", 5, [2, 3, 4], 5, "rolling", "pod 0 is not ready"],

@@ -13,7 +13,7 @@ export interface Rollout {
   readonly survivor?: number;
 }
 
-/** A cluster that has a quorum. Its voters are the first pods, unless all of them are ready. */
+/** A running cluster. Its voters are the first pods, unless all of them are ready. */
 export interface Quorum {
   readonly voters: number;
   /** The numbers of the pods whose members are voters and serve linearizable reads. */
@@ -25,6 +25,13 @@ export function objectionTo(
   { pods, kind, survivor }: Rollout,
   { voters, ready }: Quorum,
 ): string | undefined {
+  const quorum = Math.floor(voters / 2) + 1;
+  // Without a quorum, the rollout may be the repair. But a shrinking cluster also has none during each restart.
+  if (ready.length === 0)
+    return pods >= quorum || kind === "restore" || kind === "force-new-cluster"
+      ? undefined
+      : `the cluster has ${voters} members, so with ${pods} pods it would lose quorum for good. Shrink it once ` +
+          "all pods are ready (docs/helm.md#resize)";
   if (kind === "restore")
     return "this revision restores a backup, and its pods would not start on the members' data. Choose one without backup.restore";
   if (kind === "force-new-cluster")
@@ -32,7 +39,6 @@ export function objectionTo(
       ? undefined
       : `this revision stops all pods but number ${survivor}, although the cluster has a quorum that includes pod ` +
           `${ready.find((pod) => pod !== survivor)}. Choose one without survivor`;
-  const quorum = Math.floor(voters / 2) + 1;
   const staying = ready.filter((pod) => pod < pods);
   if (staying.length < quorum)
     return (

@@ -75,6 +75,8 @@ export async function repairs(cluster: Cluster): Promise<void> {
     await release.run(`${UPGRADE} --set replicas=3`);
     await eventually("etcd-1 to wait", () => assert.match(release.logOf("etcd-1"), /does not list this one/));
     await release.rejects("kubectl wait --timeout=8s --for=condition=Ready pod/etcd-1", /timed out/);
+    // The new pods are no members, so stopping them loses no quorum.
+    await release.run(`${UPGRADE} --set replicas=1 --dry-run=server`);
     cluster.brokenPods.clear();
     await release.run("kubectl delete pod etcd-2; kubectl rollout status statefulset/etcd");
   });

@@ -51,7 +51,11 @@ container, that container's variables, and the number of listed members.
 {{- $name := .set.metadata.name }}
 {{- $replicas := int $values.replicas }}
 {{- $pods := add $replicas $values.retiringPods }}
-{{- $members := .members }}
+{{- /*
+During a resize, the StatefulSet's list is ahead of the cluster, so the ready pods tell how many members there can be.
+A retiring member is on no list, but stays ready until it has been removed.
+*/}}
+{{- $members := 0 }}
 {{- $first := dig "spec" "ordinals" "start" 0 .set | int }}
 {{- $ready := list }}
 {{- range $i := untilStep $first (add $first .set.spec.replicas | int) 1 }}
@@ -59,9 +63,16 @@ container, that container's variables, and the number of listed members.
   {{- range dig "status" "conditions" list $pod }}
     {{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}
       {{- $ready = append $ready $i }}
+      {{- $members = max $members (add1 $i) }}
+      {{- range (first $pod.spec.containers).env }}
+        {{- if eq .name "ETCD_INITIAL_CLUSTER" }}
+          {{- $members = max $members (.value | default "" | splitList "," | len) }}
+        {{- end }}
+      {{- end }}
     {{- end }}
   {{- end }}
 {{- end }}
+{{- $members = $members | default (max .members .set.spec.replicas) }}
 
 {{- if has "--force-new-cluster" (.container.args | default list) }}
   {{- $survivor := printf "%s-%d" $name $first }}
@@ -75,15 +86,10 @@ container, that container's variables, and the number of listed members.
   {{- end }}
 {{- else }}
   {{- if le (mul 2 $pods) $members }}
-    {{- fail (printf "stopping %d of %d members at once would lose quorum for good. First upgrade with retiringPods=%d, then with retiringPods=0" (sub $members $replicas) $members (sub $members $replicas)) }}
-  {{- end }}
-  {{- with .set }}
-    {{- /* A retiring member stays ready until it has been removed. */}}
-    {{- $isRolledOut := and (eq (int .status.observedGeneration) (int .metadata.generation)) (eq (int .status.updatedReplicas) (int .spec.replicas)) }}
-    {{- $hasRetired := and $isRolledOut (le (int .status.readyReplicas) $members) }}
-    {{- if and (le (mul 2 $pods) (int .spec.replicas)) (not $hasRetired) }}
+    {{- if and (gt (int .set.spec.replicas) .members) (ge $pods .members) }}
       {{- fail "the retiring pods are still members, and stopping them would lose quorum for good. Wait until `etcdctl member list` no longer shows them" }}
     {{- end }}
+    {{- fail (printf "stopping %d of %d members at once would lose quorum for good. First upgrade with retiringPods=%d, then with retiringPods=0" (sub $members $replicas) $members (sub $members $replicas)) }}
   {{- end }}
 
   {{- /* Kubernetes restarts the pods from the last to the first, and waits only for those that it has restarted. */}}

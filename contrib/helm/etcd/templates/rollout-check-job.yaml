@@ -1,11 +1,14 @@
 {{- /*
 `helm rollback` and Argo CD apply manifests without the checks of _check-running.tpl. They do run hooks, so this Job
 asks the members whether the cluster survives the change to this revision. Argo CD also runs it before the first sync,
-so it needs no other object of the chart.
+so it needs no other object of the chart. It also runs before an upgrade that stops pods, because only the members
+know whether an earlier shrink has completed.
 */}}
 {{- if ne (toString .Values.rolloutCheck) "false" }}
 {{- $name := include "etcd-ts.name" . }}
-{{- $isChecked := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $pods := add .Values.replicas .Values.retiringPods }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $isChecked := and $running (ge $pods (int $running.spec.replicas)) }}
 {{- $kind := eq (toString .Values.updateStrategy) "OnDelete" | ternary "on-delete" "rolling" }}
 {{- if .Values.survivor }}
   {{- $kind = "force-new-cluster" }}
@@ -41,7 +44,7 @@ spec:
           command: [etcdctl, check, rollout]
           args:
             - http://{{ $name }}-%d.{{ include "etcd-ts.domain" . }}.:2381
-            - {{ add .Values.replicas .Values.retiringPods | quote }}
+            - {{ quote $pods }}
             - {{ $kind }}
             {{- with .Values.survivor }}
             - {{ splitList "-" . | last | quote }}

@@ -1,6 +1,6 @@
-// `etcdctl check rollout`, which the Helm chart runs before a rollback or a sync of Argo CD. It reads only the
-// members' metrics ports, so it needs no credentials. It must not get flags: an image of an earlier release
-// rejects those, whereas it prints the help for an unknown subcommand and lets the rollout proceed.
+// `etcdctl check rollout`, which the Helm chart runs before a shrink, a rollback or a sync of Argo CD. It reads
+// only the members' metrics ports, so it needs no credentials. It must not get flags: an image of an earlier
+// release rejects those, whereas it prints the help for an unknown subcommand and lets the rollout proceed.
 
 import { errorText } from "#base";
 import { fetchPage } from "#client";
@@ -38,16 +38,16 @@ async function checkRollout(context: Context): Promise<undefined> {
   const urls = Array.from({ length: PODS_MAX }, (_, pod) => pattern.replace("%d", String(pod)));
   const probes = await Promise.all(urls.map((url) => probe(url, stepTimeoutMs(context))));
   const ready = [...probes.keys()].filter((pod) => probes[pod].failure === undefined);
-  if (ready.length === 0) {
-    // This is also the state before the first install, and the rollout may be the repair.
-    context.streams.out(`not checked, because no member is ready (${urls[0]}: ${probes[0].failure})\n`);
-    return;
-  }
-  const voters = probes[ready[0]].members - probes.filter(({ isLearner }) => isLearner).length;
+  const members = probes[ready[0]]?.members ?? probes.find((known) => known.members > 0)?.members ?? 0;
+  const voters = members - probes.filter(({ isLearner }) => isLearner).length;
   const rollout = { pods: Number(count), kind, survivor: isForced ? Number(survivor) : undefined };
   const objection = objectionTo(rollout, { voters, ready });
   if (objection !== undefined) throw new ExitError(ExitCode.Error, objection);
-  context.streams.out(`${ready.length} of ${voters} members are ready, and the rollout may begin\n`);
+  context.streams.out(
+    ready.length === 0
+      ? `not checked, because no member is ready (${urls[0]}: ${probes[0].failure})\n`
+      : `${ready.length} of ${voters} members are ready, and the rollout may begin\n`,
+  );
 }
 
 async function probe(url: string, timeoutMs: number): Promise<Probe> {
