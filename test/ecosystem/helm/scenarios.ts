@@ -45,7 +45,11 @@ export async function lifecycle(cluster: Cluster): Promise<void> {
 
   const [resize] = release.steps("Resize", 3);
   await release.stage("3 to 5", 5, () => release.run(resize, { REPLICAS: "5" }));
-  await release.stage("5 to 3", 3, () => release.run(resize, { REPLICAS: "3" }));
+  await release.stage("5 to 3", 3, async () => {
+    await release.run(`${UPGRADE} --set replicas=3`);
+    await release.rejects(resize, /stopping 3 of 5 members/, { REPLICAS: "2" });
+    await release.run(resize, { REPLICAS: "3" });
+  });
   await release.uninstall();
 }
 
@@ -107,7 +111,7 @@ async function loseVolume(release: Release, pod: string): Promise<void> {
   });
 }
 
-/** A root password and continuous backups. All volumes are lost, and the restored release brings its own Secrets. */
+/** A root password and continuous backups. All volumes are lost, and a survivor is tried in vain. */
 export async function recovery(cluster: Cluster): Promise<void> {
   const release = new Release(cluster, "recovery", "etcd");
   await release.createNamespace();
@@ -132,26 +136,22 @@ export async function recovery(cluster: Cluster): Promise<void> {
   const [remove, restore] = release.steps("Restore", 2);
   await release.run(remove);
   await eventually("three retained volumes", async () => assert.equal(await release.retainedMembers(), 3));
-  await release.run(`${install} --set backup.interval=10s`);
+  // The hook that sets the password would wait for the members.
+  await release.run(`${UPGRADE} --no-hooks`);
   const command = /etcdutl snapshot restore \/backup --history (\S+) --at-revision (\d+)/;
   const [, history, revision] = await eventually(
     "a refusal to start",
     () => command.exec(release.logOf("etcd-0")) ?? assert.fail(),
   );
+  await release.run(`${UPGRADE} --set survivor=etcd-1 --no-hooks`);
   await release.run(remove);
   release.events.length = 0;
   await release.stage("restore, with certificates from Secrets", 3, async () => {
-    const values = {
-      image: IMAGE,
-      backup: { claimName: "backups" },
-      auth: { rootPassword: { secretName: "etcd-password" } },
-      tls: {
-        client: { source: "secret", secretName: "etcd-server" },
-        peer: { source: "secret", secretName: "etcd-peer" },
-      },
-    };
-    const variables = { BACKUP: `${history}@${revision}` };
-    await release.run(`echo '${JSON.stringify(values)}' > saved.yaml\n${restore}`, variables);
+    const values =
+      "tls.client.source=secret,tls.client.secretName=etcd-server,tls.peer.source=secret,tls.peer.secretName=etcd-peer";
+    await release.run(restore.replaceAll("--wait", `--wait --set ${values}`), {
+      BACKUP: `${history}@${revision}`,
+    });
     const restored = await release.read("etcd-0");
     assert.deepEqual(lostWrites(release.writer.acknowledged, restored), [], "the archive lacks writes");
     release.connectWithCertificate();

@@ -7,22 +7,32 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { scriptsOf } from "./guide.js";
+import type { Variables } from "./machine.js";
 
 const DOCS = resolve(import.meta.dirname, "../../../docs");
 const PROGRAMS = "kubectl kubeadm helm etcdctl etcdutl flock ls mkdir mv rmdir xargs".split(" ");
+const VARIABLES: Variables = {
+  ...Object.fromEntries(
+    "ADDRESS BACKUP CHANGE HEALTHY NAMESPACE NODE PASSWORD REPOSITORY TAG"
+      .split(" ")
+      .map((name) => [name, "x"]),
+  ),
+  POD: "etcd-1",
+  SURVIVOR: "etcd-1",
+  LOST: "data-etcd-0 data-etcd-10",
+};
 
 /** Runs a step in which every command that begins with `failing` fails. All others print 3. */
-function paste(script: string, failing: string) {
+function paste(script: string, failing: string, variables: Variables = {}) {
   const cwd = mkdtempSync(join(tmpdir(), "etcd-test-guide-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  writeFileSync(join(cwd, "saved.yaml"), "earlier values");
+  writeFileSync(join(cwd, "calls"), "");
   const stubs = PROGRAMS.map(
     (name) => `${name}() { echo "${name} $*" >>calls; [[ "${name} $*" != "$FAILING"* ]] && echo 3; }\n`,
   );
-  const env = { PATH: process.env.PATH, FAILING: failing, POD: "etcd-1" };
+  const env = { PATH: process.env.PATH, FAILING: failing, ...VARIABLES, ...variables };
   const { status } = spawnSync("bash", ["--norc", "-c", stubs.join("") + script], { cwd, env });
-  const read = (file: string): string => readFileSync(join(cwd, file), "utf8").trim();
-  return { status, calls: read("calls").split("\n"), saved: read("saved.yaml") };
+  return { status, calls: readFileSync(join(cwd, "calls"), "utf8").split("\n").slice(0, -1) };
 }
 
 test.each([
@@ -33,16 +43,40 @@ test.each([
   ["kubernetes.md", "Restore", "etcdutl snapshot restore", 1, 3],
   ["kubernetes.md", "Restore", "ls /var/lib/etcd/member", 2, 3],
   ["helm.md", "A lost volume", "kubectl wait --timeout=0 --for=condition=Ready pod/etcd-0 pod/etcd-2", 0, 1],
-  ["helm.md", "Restore", "helm get values", 0, 2],
-  ["helm.md", "Restore", "helm install", 1, 2],
+  ["helm.md", "Restore", "xargs -r kubectl patch pv", 0, 2],
+  ["helm.md", "Restore", "helm upgrade", 1, 2],
 ])("in %s, a step of %s stops and fails when `%s` fails", (file, heading, failing, index, count) => {
-  const { status, calls, saved } = paste(scriptsOf(join(DOCS, file), heading, count)[index], failing);
+  const { status, calls } = paste(scriptsOf(join(DOCS, file), heading, count)[index], failing);
   expect(calls.at(-1)).toContain(failing);
   expect(status).toBe(1);
-  expect(saved).toBe("earlier values");
 });
 
-test("a restore with Helm ends without backup.restore, even if the saved values have it", () => {
-  const { calls } = paste(scriptsOf(join(DOCS, "helm.md"), "Restore", 2)[1], "nothing");
-  expect(calls.at(-1)).toMatch(/^helm upgrade .* --set backup.restore= /);
+test.each([
+  ["kubernetes.md", "Take over", "REPOSITORY= TAG=", 1, 3],
+  ["kubernetes.md", "Go back", "NODE= ADDRESS=", 0, 1],
+  ["helm.md", "A root password", "PASSWORD=", 0, 1],
+  ["helm.md", "While a member is down", "CHANGE= POD=", 0, 2],
+  ["helm.md", "While a member is down", "CHANGE=", 1, 2],
+  ["helm.md", "A lost volume", "POD=", 0, 1],
+  ["helm.md", "Lost quorum", "NAMESPACE=", 0, 4],
+  ["helm.md", "Lost quorum", "SURVIVOR=", 1, 4],
+  ["helm.md", "Lost quorum", "SURVIVOR= LOST= LOST=data-etcd-1", 2, 4],
+  ["helm.md", "The CORRUPT alarm", "POD= HEALTHY=", 1, 2],
+  ["helm.md", "Restore", "BACKUP=", 1, 2],
+])("in %s, a step of %s runs nothing with any of %s", (file, heading, mistakes, index, count) => {
+  const script = scriptsOf(join(DOCS, file), heading, count)[index];
+  expect(paste(script, "nothing").status).toBe(0);
+  for (const mistake of mistakes.split(" ")) {
+    const { status, calls } = paste(script, "nothing", Object.fromEntries([mistake.split("=")]));
+    expect(calls, mistake).toEqual([]);
+    expect(status, mistake).not.toBe(0);
+  }
+});
+
+test("a restore with Helm keeps the release, whose parent chart may own the backups, and resets its repairs", () => {
+  const { calls } = paste(scriptsOf(join(DOCS, "helm.md"), "Restore", 2).join(""), "nothing");
+  const reset = "survivor=,retiringPods=0,updateStrategy=RollingUpdate,backup.restore=";
+  expect(calls.filter((call) => call.startsWith("helm"))).toEqual(
+    ["x", ""].map((backup) => expect.stringMatching(`^helm upgrade .* --set ${reset}${backup}$`)),
+  );
 });
