@@ -103,6 +103,7 @@ export class ApplyLoop {
       outcome.error === undefined,
       (now - this.appliedAt) / 1000,
     );
+    if (now - this.appliedAt >= NOTED_MS) this.log.statistics.longEntryAtMs = now;
     this.appliedAt = now;
     if (outcome.changesMore) this.changesMore = true;
     this.environment.applyObserver?.onApplied(entry, outcome);

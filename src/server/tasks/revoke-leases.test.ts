@@ -154,7 +154,9 @@ function leaderWithLease() {
   const leases = new Lessor(new MemoryBuckets(), options);
   const follower = { silentTicks: 0, isSilent: false };
   const node = { status: () => ({ members: [follower] }) };
-  const replica = { isLeader: true, hasAppliedInTerm: true, leadsForCertain: true, propose: vi.fn(), node };
+  const statistics = { longEntryAtMs: Number.NEGATIVE_INFINITY };
+  const leads = { isLeader: true, hasAppliedInTerm: true, leadsForCertain: true };
+  const replica = { ...leads, propose: vi.fn(), node, statistics };
   const auth = { ownIdentity: () => ANONYMOUS };
   const task = new RevokeLeases(leases, auth, replica as unknown as Replica, environmentOf(clock));
   task.onApplied();
@@ -166,7 +168,11 @@ function leaderWithLease() {
       task.onTick();
     }
   };
-  return { clock, follower, leases, replica, task, run };
+  const applyFor = (ms: number): void => {
+    statistics.longEntryAtMs = clock.now() + ms;
+    run(ms, ms);
+  };
+  return { applyFor, clock, follower, leases, replica, task, run };
 }
 
 describe("a pause of the leader", () => {
@@ -181,10 +187,10 @@ describe("a pause of the leader", () => {
   });
 
   test("lasts until a follower that the same entry has paused responds again", () => {
-    const { follower, replica, run } = leaderWithLease();
+    const { applyFor, follower, replica, run } = leaderWithLease();
     run(500);
     follower.isSilent = true;
-    run(3000, 3000);
+    applyFor(3000);
     run(5000);
     follower.isSilent = false;
     run(1000);
@@ -194,25 +200,33 @@ describe("a pause of the leader", () => {
   });
 
   test("ends although a follower stays silent", () => {
-    const { follower, replica, run } = leaderWithLease();
+    const { applyFor, follower, replica, run } = leaderWithLease();
     follower.isSilent = true;
-    run(1000, 1000);
+    applyFor(1000);
     run(5500);
     expect(replica.propose).toHaveBeenCalledOnce();
   });
 
   test("of an hour does not stop expiry for hours when a follower fails afterwards", () => {
-    const { follower, replica, run } = leaderWithLease();
-    run(3_600_000, 3_600_000);
+    const { applyFor, follower, replica, run } = leaderWithLease();
+    applyFor(3_600_000);
     follower.isSilent = true;
     run(18_000);
     expect(replica.propose).toHaveBeenCalledOnce();
   });
 
   test("is not extended for a follower that was down before", () => {
-    const { follower, replica, run } = leaderWithLease();
+    const { applyFor, follower, replica, run } = leaderWithLease();
     Object.assign(follower, { isSilent: true, silentTicks: 600 });
-    run(1000, 1000);
+    applyFor(1000);
+    run(2500);
+    expect(replica.propose).toHaveBeenCalledOnce();
+  });
+
+  test("is not extended for a silent follower unless an entry has caused it", () => {
+    const { follower, replica, run } = leaderWithLease();
+    follower.isSilent = true;
+    run(5000, 5000);
     run(2500);
     expect(replica.propose).toHaveBeenCalledOnce();
   });

@@ -5,7 +5,7 @@
 //
 // A member that does not run, because of a long request, a garbage collection or a frozen machine, reads no
 // renewals. That time does not count against any lease. A large entry pauses every member, though not at the
-// same time or for equally long, and a paused follower forwards no renewals. So the pause lasts until the
+// same time or for equally long, and a paused follower forwards no renewals. So such a pause lasts until the
 // followers respond again.
 
 import type { Auth } from "#auth";
@@ -20,10 +20,7 @@ import type { BackgroundTask } from "./background-task.js";
 
 /** How long the followers may stay paused after this member, as a multiple of its own pause. */
 const FOLLOWER_PAUSE_FACTOR = 3;
-/**
- * No entry takes longer than this. A silent follower may also be down, and no lease expires while it is waited
- * for, so a machine that was suspended for an hour must not wait for three.
- */
+/** A silent follower may also be down, and no lease expires while it is waited for. */
 const FOLLOWER_PAUSE_MS_MAX = 15_000;
 
 export class RevokeLeases implements BackgroundTask {
@@ -64,7 +61,8 @@ export class RevokeLeases implements BackgroundTask {
     if (hasPaused) {
       this.leases.discountPause(this.awakeAtMs + TICK_MS, nowMs);
       const ms = Math.min(FOLLOWER_PAUSE_FACTOR * (nowMs - this.awakeAtMs), FOLLOWER_PAUSE_MS_MAX);
-      if (nowMs + ms > this.grace.fromMs + this.grace.ms) this.grace = { fromMs: nowMs, ms };
+      const isShared = this.replica.statistics.longEntryAtMs > this.awakeAtMs;
+      if (isShared && nowMs + ms > this.grace.fromMs + this.grace.ms) this.grace = { fromMs: nowMs, ms };
     }
     // Extending millions of leases must not count as the next pause.
     this.awakeAtMs = hasPaused ? clock.now() : nowMs;
