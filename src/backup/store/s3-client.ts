@@ -18,6 +18,8 @@ export const RELOAD_MS = 5000;
 /** The statuses with which servers reject a key. An expired token gets 400. */
 const REJECTIONS = [400, 401, 403];
 
+const FORBIDDEN = 403;
+
 /** Amazon's status for a request to another region than the bucket's. */
 const MOVED = 301;
 
@@ -80,7 +82,30 @@ export class ReloadingClient implements S3Client {
     private readonly clock: Clock,
   ) {}
 
+  /** Tries the other route if the request is rejected on this one, and returns to this one if that does not help. */
   async send(command: object, options: { abortSignal: AbortSignal }): Promise<S3Fields> {
+    for (let isRetry = false; ; isRetry = true) {
+      const { rejectedRoutes } = this.connections;
+      try {
+        return await this.sendWithCurrentKey(command, options);
+      } catch (error) {
+        const hasOtherRoute = this.mayBeRoute(command, error) && this.connections.leaveRoute(rejectedRoutes);
+        if (isRetry || !hasOtherRoute) throw this.explained(error);
+      }
+    }
+  }
+
+  /** Whether the bucket's policy or the proxy may have rejected the route. Many buckets deny all deletions. */
+  private mayBeRoute(command: object, error: unknown): boolean {
+    const status = statusOf(error);
+    if (status === undefined || command instanceof this.library.DeleteObjectCommand) return false;
+    return status === FORBIDDEN || NO_S3_ERROR.test(errorText(error));
+  }
+
+  private async sendWithCurrentKey(
+    command: object,
+    options: { abortSignal: AbortSignal },
+  ): Promise<S3Fields> {
     const { abortSignal } = options;
     for (let isRetry = false; ; isRetry = true) {
       this.current ??= { client: this.load(), sinceMs: this.clock.now() };
@@ -103,7 +128,7 @@ export class ReloadingClient implements S3Client {
         if (isDue && (isRejected || status === undefined)) this.current = undefined;
         const hasNewKey = isRejected && this.current !== used;
         const hasNewRoute = status === undefined && this.connections.deadTunnels > deadTunnels;
-        if (isRetry || !(hasNewKey || hasNewRoute)) throw this.explained(error);
+        if (isRetry || !(hasNewKey || hasNewRoute)) throw error;
       }
     }
   }
@@ -151,6 +176,8 @@ export class ReloadingClient implements S3Client {
   }
 
   private explained(error: unknown): unknown {
+    if (errorCode(error) === "ERR_INVALID_URL")
+      return new Error("the S3 endpoint is not a URL: AWS_ENDPOINT_URL must have the form https://HOST:PORT");
     if (!UNKNOWN_CA.test(errorCode(error) ?? "")) return withResponse(error);
     const remedy =
       this.bundleError === undefined

@@ -1,10 +1,11 @@
 // Opens the connections of the S3 client: with our CAs, and through the proxy that HTTPS_PROXY or HTTP_PROXY
 // names. The SDK supports neither variable, and Node does so only from version 24 on.
 //
-// If the proxy does not provide a tunnel, the server is tried directly. Machines often have a proxy for the
-// internet in their environment, and an S3 server next to them that is missing from NO_PROXY. Some proxies grant
-// every tunnel before they dial, or present their own certificate in it. So after a tunnel that the server has
-// never responded in, the order is reversed until a direct connection fails.
+// With a proxy there are two routes to a server: the tunnel, which is tried first, and a direct connection.
+// Machines often have a proxy for the internet in their environment, and an S3 server next to them that is missing
+// from NO_PROXY. Some proxies grant every tunnel before they dial, or present their own certificate in it, and a
+// bucket's policy may admit only one of the routes. So the route in use is kept until it provides no connection,
+// the server never responds on it, or the client reports that a request was rejected on it.
 
 import { once } from "node:events";
 import {
@@ -31,7 +32,12 @@ export class S3Connections {
   readonly agents = { httpAgent: this.agent(false), httpsAgent: this.agent(true) };
   /** Counts the tunnels that ended before the server had responded. */
   deadTunnels = 0;
+  /** Counts how often a route was left because a request was rejected on it. */
+  rejectedRoutes = 0;
   private prefersDirect = false;
+  /** Whether a connection is direct. It has only the connections to which a proxy applies. */
+  private readonly routes = new WeakMap<Duplex, boolean>();
+  private hasTwoRoutes = false;
   private readonly connecting = new Set<{ destroy(error: Error): void }>();
   private extraCa: string | undefined;
   private context: SecureContext | undefined;
@@ -43,6 +49,19 @@ export class S3Connections {
   trust(extraCa: string | undefined): void {
     if (extraCa !== this.extraCa) this.context = undefined;
     this.extraCa = extraCa;
+  }
+
+  /**
+   * Makes the next request take the other route. Returns false if there is only one.
+   * @param rejectedRoutes its value before the request, so that concurrent requests change the route only once
+   */
+  leaveRoute(rejectedRoutes: number): boolean {
+    if (!this.hasTwoRoutes) return false;
+    if (rejectedRoutes === this.rejectedRoutes) {
+      this.rejectedRoutes++;
+      this.prefer(!this.prefersDirect);
+    }
+    return true;
   }
 
   close(): void {
@@ -58,7 +77,22 @@ export class S3Connections {
     ): void => {
       this.open(isTls, host, Number(port)).then((socket) => done(null, socket), done);
     };
-    return Object.assign(new (isTls ? HttpsAgent : HttpAgent)({ keepAlive: true }), { createConnection });
+    const agent = new (isTls ? HttpsAgent : HttpAgent)({ keepAlive: true });
+    // The agent's own listener has run by then, and has put the connection into its pool.
+    agent.on("free", () => this.closeIdleOfOtherRoute());
+    return Object.assign(agent, { createConnection });
+  }
+
+  private prefer(isDirect: boolean): void {
+    if (isDirect === this.prefersDirect) return;
+    this.prefersDirect = isDirect;
+    this.closeIdleOfOtherRoute();
+  }
+
+  private closeIdleOfOtherRoute(): void {
+    for (const { freeSockets } of Object.values(this.agents))
+      for (const socket of Object.values(freeSockets).flatMap((sockets) => sockets ?? []))
+        if (this.routes.get(socket) === !this.prefersDirect) socket.destroy();
   }
 
   /** The context is kept, because parsing the system's CAs blocks the event loop for milliseconds. */
@@ -76,12 +110,13 @@ export class S3Connections {
     const secured = (socket: Socket): Socket =>
       isTls ? connectTls({ socket, ...this.tlsOptions(host) }) : socket;
     if (proxy === undefined) return secured(await this.direct(host, port));
+    this.hasTwoRoutes = true;
     if (this.prefersDirect) {
       try {
         return this.watched(secured(await this.direct(host, port, TUNNEL_MS)), false);
       } catch (error) {
         if (this.isClosed) throw error;
-        this.prefersDirect = false;
+        this.prefer(false);
       }
     }
     try {
@@ -89,23 +124,26 @@ export class S3Connections {
       return this.watched(secured(await this.tunnel(proxy, target)), true);
     } catch (proxyError) {
       if (this.isClosed) throw proxyError;
-      return this.direct(host, port).then(secured, (error: unknown) => {
+      const socket = await this.direct(host, port).catch((error: unknown) => {
         // The proxy's URL is left out, because it may contain a password.
         throw new Error(
           `cannot reach ${host} through the proxy of ${isTls ? "HTTPS" : "HTTP"}_PROXY ` +
             `(${errorText(proxyError)}), nor directly (${errorText(error)})`,
         );
       });
+      this.prefer(true);
+      return this.watched(secured(socket), false);
     }
   }
 
   /** Makes the next connection take the other route first, if this one ends before the server has responded. */
   private watched(socket: Socket, isTunnel: boolean): Socket {
+    this.routes.set(socket, !isTunnel);
     const { bytesRead } = socket;
     let isJudged = false;
     const judge = (): void => {
       if (!isJudged && socket.bytesRead === bytesRead) {
-        this.prefersDirect = isTunnel;
+        this.prefer(isTunnel);
         if (isTunnel) this.deadTunnels++;
       }
       isJudged = true;

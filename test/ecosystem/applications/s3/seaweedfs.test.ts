@@ -30,6 +30,7 @@ import { eventually, freePort, have, S3_MODULES, SEAWEEDFS } from "../../../supp
 import { Program } from "../support.js";
 
 const MIB = 1024 * 1024;
+const EMPTY_LISTING = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
 const SMALL = [Buffer.from("content")];
 
 describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
@@ -185,8 +186,7 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     [16 * MIB, "has no upload ID"],
   ])("an upload of %d bytes fails if a gateway responds with a web page", async (bytes, message) => {
     const gateway = createServer((request, response) => {
-      const listing = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
-      const body = request.method === "GET" ? listing : "<html><body>Maintenance</body></html>";
+      const body = request.method === "GET" ? EMPTY_LISTING : "<html><body>Maintenance</body></html>";
       request.resume().on("end", () => response.writeHead(200, { etag: '"5f3a-1c"' }).end(body));
     });
     await once(gateway.listen(0, "127.0.0.1"), "listening");
@@ -227,6 +227,56 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     vi.stubEnv("AWS_MAX_ATTEMPTS", "1");
     expect(await open().list("", "first")).toHaveLength(1);
     expect(targets).toHaveLength(1);
+  });
+
+  /** Starts a server that responds to listings with this status and body, or with an empty listing. */
+  async function serve(rejection: () => readonly [number, string] | undefined): Promise<number> {
+    const other = createServer((_, response) => {
+      const [status, body] = rejection() ?? [200, EMPTY_LISTING];
+      response.writeHead(status).end(body);
+    });
+    await once(other.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void other.close());
+    return (other.address() as AddressInfo).port;
+  }
+
+  test.each([
+    [403, "<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>"],
+    [502, "<html><body>Bad gateway<hr></body></html>"],
+  ])("after the response %d the other route is tried, and kept only if it works", async (status, body) => {
+    let admitted: string[] = [];
+    const seen: string[] = [];
+    const serveRoute = (route: string): Promise<number> =>
+      serve(() => (seen.push(route) && admitted.includes(route) ? undefined : [status, body]));
+    await useProxy(undefined, await serveRoute("proxy"));
+    vi.stubEnv("HTTP_PROXY", process.env.HTTPS_PROXY);
+    vi.stubEnv("AWS_ENDPOINT_URL", `http://127.0.0.1:${await serveRoute("direct")}`);
+    vi.stubEnv("AWS_MAX_ATTEMPTS", "1");
+    const store = open();
+    const routesOf = async (
+      routes: string[],
+      call: () => Promise<unknown> = () => store.list(""),
+    ): Promise<string> => {
+      admitted = routes;
+      const outcome = await call().then(
+        () => "ok",
+        () => "rejected",
+      );
+      return [...seen.splice(0), outcome].join(" ");
+    };
+    expect(await routesOf([])).toBe("proxy direct rejected");
+    expect(await routesOf(["direct"], () => store.delete("a"))).toBe("proxy rejected");
+    expect(await routesOf(["direct"])).toBe("proxy direct ok");
+    expect(await routesOf(["direct", "proxy"])).toBe("direct ok");
+    expect(await routesOf(["proxy"])).toBe("direct proxy ok");
+    expect(await routesOf(["direct"], () => Promise.all([store.list(""), store.list("")]))).toMatch(
+      /direct ok$/,
+    );
+  });
+
+  test("an endpoint without a scheme is reported with the variable", async () => {
+    vi.stubEnv("AWS_ENDPOINT_URL", `127.0.0.1:${port}`);
+    await expect(open().list("")).rejects.toThrow("AWS_ENDPOINT_URL must have the form");
   });
 
   test("a credential_process that hangs is started again", async () => {
