@@ -1,11 +1,11 @@
 // Lists what a backup location holds, and describes it: the spans that can be restored, and the gaps. Only
 // the names of files are read, so no private key is needed.
 
-import { errorText, formatTime } from "#base";
+import { errorCode, errorText, formatTime } from "#base";
 import { type Base, catalogOf, type History, loadCatalog, type Point, parseBase } from "../archive/index.js";
 import { type Backup, backupOf, isCopy, lookalikeOf, stemOf } from "../backup-files.js";
 import { type Labels, lineageOfArchive, loadLabels, NO_LABELS } from "../labels.js";
-import { type BackupStore, openStore, type StoreEntry, splitEncoding } from "../store/index.js";
+import { type BackupStore, isDenied, openStore, type StoreEntry, splitEncoding } from "../store/index.js";
 
 export interface Inventory {
   readonly location: string;
@@ -17,7 +17,7 @@ export interface Inventory {
   /** The bases whose full backup is missing, ordered by index. */
   readonly lostBases: readonly Base[];
   readonly labels: Labels;
-  /** Set if the labels could not be listed. The backups can be restored without them. */
+  /** Set if the labels can never be listed, as for lack of permission. The backups can be restored without them. */
   readonly warning: string | undefined;
   /** Set if the backups were selected for a running cluster. */
   readonly running?: RunningCluster | undefined;
@@ -59,6 +59,8 @@ export async function loadInventory(store: BackupStore): Promise<Inventory> {
     .filter((file) => isCopy(file) && !stems.has(stemOf(file.name)));
   let warning: string | undefined;
   const labels = await loadLabels(store).catch((error: unknown) => {
+    // After a timeout or a server error, a retry is better than a restore of the wrong cluster.
+    if (!isDenied(error) && errorCode(error) !== "ENOTDIR") throw error;
     warning = `unrelated histories cannot be told apart, because their labels cannot be listed: ${errorText(error)}`;
     return NO_LABELS;
   });
