@@ -6,10 +6,10 @@ const HIDDEN = "***";
 
 /**
  * @param name the name of a flag or variable, which need not be ours: container images of etcd define
- *   ETCD_ROOT_PASSWORD
+ *   ETCD_ROOT_PASSWORD, and backup scripts such variables as ETCD_S3_SECRET_KEY
  */
 export function withoutPassword(name: string, value: string): string {
-  if (/password/i.test(name) || hasPrivateKey(value)) return HIDDEN;
+  if (/password|secret|access[-_]key|session[-_]token/i.test(name) || hasPrivateKey(value)) return HIDDEN;
   if (/backup[-_]url$/i.test(name)) return withoutUrlPassword(value);
   return /discovery[-_]user$/i.test(name) ? value.replace(/:.*/s, `:${HIDDEN}`) : value;
 }
