@@ -40,6 +40,8 @@ test("lists backups, the newest first", async () => {
   expect(await runOurs({ args: ["backup", "list"], env: { ETCD_BACKUP_DIR: folder } })).toMatchObject({
     stdout: lines,
   });
+  const env = { ETCD_BACKUP_DIR: "", ETCD_BACKUP_URL: folder };
+  expect(await runOurs({ args: ["backup", "list"], env })).toMatchObject({ stdout: lines });
   const [newest] = JSON.parse((await list(folder, "-w", "json")).stdout);
   expect(newest).toEqual({
     name: "etcd-c-20260102T030405Z.db",

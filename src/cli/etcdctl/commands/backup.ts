@@ -117,7 +117,7 @@ async function get({ args, flags, host, streams }: Context): Promise<undefined> 
 
 /** Returns the directory or bucket from the arguments, or else from the member's environment variables. */
 function locationOf(args: readonly string[], { env }: Host): string | undefined {
-  const location = args[0] ?? env["ETCD_BACKUP_DIR"] ?? env["ETCD_BACKUP_URL"] ?? "";
+  const location = args[0] ?? (env["ETCD_BACKUP_DIR"] || env["ETCD_BACKUP_URL"] || "");
   return args.length > 1 || location === "" ? undefined : location;
 }
 
