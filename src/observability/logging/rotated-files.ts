@@ -5,6 +5,7 @@ import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
+import { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { errorText } from "#base";
@@ -123,9 +124,11 @@ async function compress(path: string, warn: (problem: string) => void): Promise<
   const file = await open(draft, "wx", 0o600);
   try {
     await runAsync(copyAccess(file.fd, await stat(path), warn));
-    await pipeline(createReadStream(path), createGzip(), async (chunks: AsyncIterable<Uint8Array>) => {
-      for await (const chunk of chunks) await file.appendFile(chunk);
+    // With a function as the last stage, a failed write would be reported as "The operation was aborted".
+    const copy = new Writable({
+      write: (chunk: Uint8Array, _, done) => file.appendFile(chunk).then(() => done(), done),
     });
+    await pipeline(createReadStream(path), createGzip(), copy);
     await file.datasync();
     await rename(draft, path + COMPRESSED);
   } catch (error) {
