@@ -1,8 +1,10 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { utf8 } from "#base";
-import { Client } from "#client";
+import { Client, EtcdError } from "#client";
 import { Etcd } from "#embed";
-import { ClusterHistory } from "./cluster-history.js";
+import { StatusCode } from "#proto";
+import { ClusterHistory, reportsProgressEarly } from "./cluster-history.js";
 import { prefixSelection } from "./selection.js";
 
 const VALUE_BYTES = 600_000;
@@ -17,7 +19,7 @@ test.each([
   const client = new Client({ endpoints: [`127.0.0.1:${server.clientPort()}`], maxReceiveBytes });
   onTestFinished(() => client.close());
   for (let i = 0; i < 4; i++) await client.kv.put(`a${i}`, new Uint8Array(VALUE_BYTES));
-  const history = new ClusterHistory(client, prefixSelection(utf8("a")), {});
+  const history = new ClusterHistory(client, prefixSelection(utf8("a")), {}, () => {});
   vi.spyOn(history, "marks").mockResolvedValue([]);
   const create = vi.spyOn(client.watch, "create");
 
@@ -25,4 +27,43 @@ test.each([
   for await (const change of history.changes(1, 5)) changes.push(change);
   expect(changes).toMatchObject([2, 3, 4, 5].map((revision) => ({ revision })));
   expect(create.mock.calls.map(([, options]) => options?.fragment)).toEqual(fragments);
+});
+
+test("a server that reports progress before it has sent the events does not hide them", async () => {
+  const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] };
+  const server = await Etcd.start({ ...settings, logLevel: "error" }, { memory: true });
+  onTestFinished(() => server.stop());
+  const client = new Client({ endpoints: [`127.0.0.1:${server.clientPort()}`] });
+  onTestFinished(() => client.close());
+  for (const key of ["a1", "a2", "other"]) await client.kv.put(key, "");
+  const status = await client.maintenance.status();
+  vi.spyOn(client.maintenance, "status").mockResolvedValue({ ...status, version: "3.4.23" });
+  vi.spyOn(client, "call").mockRejectedValue(new EtcdError(StatusCode.Unimplemented, "unknown service"));
+  const requestProgress = vi.spyOn(client.watch, "requestProgress");
+  const create = client.watch.create.bind(client.watch);
+  vi.spyOn(client.watch, "create").mockImplementation((...args) => {
+    const watcher = create(...args);
+    const responses = watcher[Symbol.asyncIterator]();
+    async function* catchUpSlowly() {
+      await sleep(100);
+      if (requestProgress.mock.calls.length > 0) yield { header: status.header, events: [] };
+      yield* { [Symbol.asyncIterator]: () => responses };
+    }
+    return Object.assign(watcher, { [Symbol.asyncIterator]: catchUpSlowly });
+  });
+  const warn = vi.fn();
+
+  const changes = [];
+  for await (const change of new ClusterHistory(client, prefixSelection(utf8("a")), {}, warn).changes(1, 4))
+    changes.push(change);
+  expect(changes).toMatchObject([{ revision: 2 }, { revision: 3 }]);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("etcd 3.4.23")]]);
+});
+
+test("only etcd before 3.4.31 and 3.5.13 is known to report progress early", () => {
+  const [early, sound] = [
+    ["3.3.27", "3.4.30", "3.5.0", "3.5.12"],
+    ["3.4.31", "3.5.13", "3.6.0", "3.10.0", "4.0.0", ""],
+  ];
+  expect([...early, ...sound].filter(reportsProgressEarly)).toEqual(early);
 });

@@ -10,6 +10,8 @@ import type { Selection } from "./selection.js";
 const PAGE_KEYS = 1000;
 /** A server ignores a progress request while the watch is catching up, so the request is repeated. */
 const PROGRESS_MS = 50;
+/** For how many of those intervals a watch must be silent before a server that responds too early is asked. */
+const SETTLE_INTERVALS = 40;
 /** How long a watch may be silent. A member may have to scan its whole history before the first response. */
 const SILENCE_MS_MIN = 60_000;
 
@@ -33,15 +35,19 @@ export interface Gap {
 interface Timeline {
   readonly marks: readonly Mark[];
   readonly historyIds: readonly string[];
+  /** That of a Go etcd, if it tells. */
+  readonly version?: string | undefined;
 }
 
 export class ClusterHistory {
   private responses: Promise<readonly Timeline[]> | undefined;
+  private hasWarned = false;
 
   constructor(
     private readonly client: Client,
     private readonly selection: Selection,
     private readonly options: CallOptions,
+    private readonly warn: (message: string) => void,
   ) {}
 
   /** Returns the current header. It reads a selected key, because the user may have no other permission. */
@@ -136,30 +142,57 @@ export class ClusterHistory {
       }));
       return { marks: numbers, historyIds };
     } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      if (error.code === StatusCode.Unimplemented)
+        return { marks: [], historyIds: [], version: await this.versionOf(endpoint) };
       // A member that is down, or a learner, must not prevent an undo through the others.
-      const without: readonly StatusCode[] = [StatusCode.Unimplemented, StatusCode.FailedPrecondition];
-      if (error instanceof EtcdError && (error.retryable || without.includes(error.code)))
+      if (error.retryable || error.code === StatusCode.FailedPrecondition)
         return { marks: [], historyIds: [] };
       throw error;
     }
+  }
+
+  /** Returns undefined if the status is not available. Only recent versions restrict it to some users. */
+  private async versionOf(endpoint: string): Promise<string | undefined> {
+    try {
+      return (await this.client.maintenance.status({ endpoint, ...this.options })).version;
+    } catch (error) {
+      if (error instanceof EtcdError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Returns the number of silent intervals after which a watch may ask for its progress. */
+  private async intervalsBeforeProgress(): Promise<number> {
+    const versions = (await this.timelines()).flatMap(({ version }) => version ?? []);
+    const early = versions.find(reportsProgressEarly);
+    if (early === undefined) return 0;
+    if (!this.hasWarned)
+      this.warn(
+        `etcd ${early} cannot confirm that it has sent all changes, so a slow member may leave some out. Check the result, or upgrade to etcd 3.4.31 or 3.5.13.`,
+      );
+    this.hasWarned = true;
+    return SETTLE_INTERVALS;
   }
 
   private async *events(startRevision: number, upTo: number, fragment: boolean) {
     const { key, rangeEnd } = this.selection;
     // A compaction removes the deletions at its own revision, so the revision before the first must exist.
     const from = startRevision - 1;
+    const intervalsMin = await this.intervalsBeforeProgress();
     const watcher = this.client.watch.create(key, { rangeEnd, startRevision: from, fragment });
     const silenceMs = Math.max(SILENCE_MS_MIN, this.options.timeoutMs ?? 0);
     /** Undefined while the caller is busy with an event. */
     let waitsSinceMs: number | undefined = performance.now();
+    let silentIntervals = 0;
     const timer = setInterval(() => {
       if (waitsSinceMs === undefined) return;
       if (performance.now() - waitsSinceMs > silenceMs) watcher.close();
-      else this.client.watch.requestProgress();
+      else if (++silentIntervals > intervalsMin) this.client.watch.requestProgress();
     }, PROGRESS_MS);
     try {
       for await (const { header, events } of watcher) {
-        waitsSinceMs = undefined;
+        [waitsSinceMs, silentIntervals] = [undefined, 0];
         yield* events.filter(({ kv }) => kv.modRevision > from && kv.modRevision <= upTo);
         if ((events.at(-1)?.kv.modRevision ?? header.revision) >= upTo) return;
         waitsSinceMs = performance.now();
@@ -172,6 +205,12 @@ export class ClusterHistory {
       `the cluster has not sent its history within ${silenceMs / 1000} s: check its health, or raise --command-timeout`,
     );
   }
+}
+
+/** Whether this version of etcd mishandles a progress request for a watch that is still catching up. */
+export function reportsProgressEarly(version: string): boolean {
+  const [minor, patch] = /^3\.(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number) ?? [];
+  return minor < 4 || (minor === 4 && patch < 31) || (minor === 5 && patch < 13);
 }
 
 export function isCompacted(error: unknown): boolean {

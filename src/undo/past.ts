@@ -60,7 +60,7 @@ export class Past {
     private readonly sources: Sources,
     private readonly selection: Selection,
   ) {
-    this.cluster = new ClusterHistory(sources.client, selection, sources.timeout);
+    this.cluster = new ClusterHistory(sources.client, selection, sources.timeout, sources.warn);
     this.location = sources.location;
   }
 
