@@ -258,6 +258,22 @@ test("a cluster without a history ID begins its archive after a wait, and contin
   expect(cluster.members[0].archiver.followed).toEqual(["archive-c/000001-new-00000000"]);
 });
 
+test("a member soon joins a directory that a stalled member has begun after its own", async () => {
+  const cluster = new FakeCluster(2);
+  const [first, stalled] = cluster.members;
+  stalled.kill();
+  await cluster.run(10_000, () => cluster.commit());
+  // All that the stalled member has seen is the first directory, before it had a segment.
+  const files = new Map([[`${first.archiver.directory}/unfinished`, new Uint8Array(0)]]);
+  stalled.restart({ files });
+  await cluster.run(3000, () => cluster.commit());
+  for (const [name, content] of files) cluster.files.set(name, content);
+  stalled.restart();
+  await cluster.run(30_000, () => cluster.commit());
+  expect(stalled.archiver.directory).toContain("/000002-");
+  expect(first.archiver.directory).toBe(stalled.archiver.directory);
+});
+
 test("members without a history ID begin only one directory", async () => {
   const cluster = new FakeCluster(3);
   cluster.history = null;

@@ -48,6 +48,7 @@ export const FINISH_MS = 3000;
 const CANDIDATES_MAX = 4;
 /** How often a member that follows a directory looks for a newer one. */
 const SEARCH_MS = 300_000;
+const FIRST_SEARCH_MS = 15_000;
 
 export interface ArchiverOptions {
   /** The member whose entries are archived. */
@@ -86,6 +87,7 @@ export class Archiver {
   private readonly foreign = new Set<string>();
   private emptySegments = 0;
   private startedAtMs = 0;
+  private adoptedAtMs = 0;
   /** Undefined if the next round has to search all directories. */
   private searchedAtMs: number | undefined;
   /** Entries from before a start are of unknown age, and those before a stop cannot wait. */
@@ -268,7 +270,11 @@ export class Archiver {
     const { directory, tip, searchedAtMs } = this;
     if (directory === undefined || !tip?.path.startsWith(directory) || !this.mayContinue(directory))
       return undefined;
-    if (searchedAtMs === undefined || this.options.clock.now() - searchedAtMs >= SEARCH_MS) return undefined;
+    if (searchedAtMs === undefined) return undefined;
+    // A member that stalled while this directory was begun may begin another, so its writer looks sooner.
+    const soonMs = Math.min(SEARCH_MS, Math.max(FIRST_SEARCH_MS, searchedAtMs - this.adoptedAtMs));
+    const waitMs = tip.writer === this.options.log.memberId ? soonMs : SEARCH_MS;
+    if (this.options.clock.now() - searchedAtMs >= waitMs) return undefined;
     return { directory, tip, segments: [tip] };
   }
 
@@ -429,7 +435,7 @@ export class Archiver {
   }
 
   private adopt(directory: string): void {
-    if (directory !== this.directory) this.bases = new Set();
+    if (directory !== this.directory) [this.bases, this.adoptedAtMs] = [new Set(), this.options.clock.now()];
     this.directory = directory;
     this.recognized.add(directory);
     this.foreign.delete(directory);
