@@ -59,6 +59,11 @@ export function catalogOf(files: readonly ListedFile[]): History[] {
   const byPlainName = new Map(files.map(({ name }) => [splitEncoding(name).plainName, name]));
   const fileOf = ({ name }: Base): string | undefined =>
     names.has(name) ? name : byPlainName.get(splitEncoding(name).plainName);
+  // Such as a signature, or a copy in an unknown format, beside a segment that can be read.
+  const isCompanion = (name: string): boolean => {
+    const segment = name.slice(0, name.lastIndexOf(".seg") + ".seg".length);
+    return splitEncoding(name).plainName !== segment && byPlainName.has(segment);
+  };
   const found = new Map<
     string,
     Omit<History, "spans" | "gaps"> & { bases: Base[]; segments: SegmentFile[] }
@@ -73,7 +78,7 @@ export function catalogOf(files: readonly ListedFile[]): History[] {
     const [base, segment] = [parseBase(name), parseSegment(name, bytes)];
     const backup = base && fileOf(base);
     if (base !== undefined && backup !== undefined) history.bases.push({ ...base, name: backup });
-    if (segment !== undefined) history.segments.push(segment);
+    if (segment !== undefined && !isCompanion(name)) history.segments.push(segment);
   }
   return [...found.keys()].sort().map((key) => {
     const history = found.get(key)!;

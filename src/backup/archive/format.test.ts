@@ -111,6 +111,13 @@ test.each<[string, number[], [number, number][], string, string]>([
   expect(shown.map((list) => list.join(" "))).toEqual([spans, gaps]);
 });
 
+test("a file in an unknown format is a segment only if there is none with its name in a known one", () => {
+  const [plain, encoded, converted] = [pathOf(4, 9), `${pathOf(10, 12)}.gz.age`, `${pathOf(13, 15)}.zst`];
+  const names = [`${plain}.asc`, plain, `${encoded}.sig`, encoded, converted];
+  const [{ segments }] = catalogOf(names.map((name) => ({ name, bytes: 1 })));
+  expect(segments.map(({ path }) => path)).toEqual([plain, encoded, converted]);
+});
+
 test("a chain crosses a hole through a segment that covers it", () => {
   const history = historyOf(
     [5],

@@ -142,8 +142,9 @@ export class DirectoryStore implements BackupStore {
     }
   }
 
+  /** Returns undefined for a missing file, and for a symbolic link that leads nowhere. */
   private stat(name: string): Promise<Stats | undefined> {
-    return this.calls.run(() => unless(["ENOENT"], stat(this.localPath(name))));
+    return this.calls.run(() => unless(["ENOENT", "ELOOP", "ENOTDIR"], stat(this.localPath(name))));
   }
 
   /** Node's `rm` would report EPERM as "not a directory". */

@@ -1,6 +1,6 @@
 // Tests that all stores behave alike, and that a directory which hangs costs one thread and a deadline.
 
-import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer, text } from "node:stream/consumers";
@@ -172,4 +172,12 @@ test("a silent S3 server fails a call at the deadline", async () => {
   const listed = new BucketStore("s3://bucket", clock, bucket.library).list("");
   clock.advance(SILENCE_MS);
   await expect(listed).rejects.toThrow("s3://bucket did not respond within 60s");
+});
+
+test("a listing leaves out the symbolic links that lead nowhere", async () => {
+  writeFileSync(join(root, "file"), "");
+  symlinkSync("missing", join(root, "dangling"));
+  symlinkSync("loop", join(root, "loop"));
+  symlinkSync("file/below", join(root, "through-a-file"));
+  expect(await new DirectoryStore(root).list("")).toMatchObject([{ name: "file" }]);
 });
