@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { utf8 } from "#base";
 import { Client, EtcdError } from "#client";
@@ -45,13 +44,18 @@ test("a server that reports progress before it has sent the events does not hide
     const watcher = create(...args);
     const responses = watcher[Symbol.asyncIterator]();
     async function* catchUpSlowly() {
-      await sleep(100);
+      vi.advanceTimersByTime(100);
       if (requestProgress.mock.calls.length > 0) yield { header: status.header, events: [] };
-      yield* { [Symbol.asyncIterator]: () => responses };
+      for await (const response of { [Symbol.asyncIterator]: () => responses }) {
+        yield response;
+        vi.advanceTimersByTime(3000);
+      }
     }
     return Object.assign(watcher, { [Symbol.asyncIterator]: catchUpSlowly });
   });
   const warn = vi.fn();
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
 
   const changes = [];
   for await (const change of new ClusterHistory(client, prefixSelection(utf8("a")), {}, warn).changes(1, 4))
