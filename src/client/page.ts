@@ -20,7 +20,8 @@ export interface Page {
 }
 
 /**
- * Rejects on a network error, on a timeout, or if the status is not 200.
+ * Rejects on a network error, on a timeout, or if the status is not 200. That last error has the response
+ * in `body`.
  * @param timeoutMs limits the whole request, including the TLS handshake and the body; 0 means no limit
  */
 export function fetchPage(
@@ -60,7 +61,8 @@ async function readPage(response: IncomingMessage): Promise<Page> {
   for await (const chunk of response.setEncoding("utf8")) text += chunk;
   // A member that rejects the connection, for example because of the client certificate, says why.
   if (response.statusCode === 401) throw new Error(`HTTP status 401: ${response.statusMessage}`);
-  if (response.statusCode !== 200) throw new Error(`HTTP status ${response.statusCode}`);
+  if (response.statusCode !== 200)
+    throw Object.assign(new Error(`HTTP status ${response.statusCode}`), { body: text });
   return {
     text,
     clockMs: Date.parse(response.headers.date ?? "") || 0,

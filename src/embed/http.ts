@@ -38,7 +38,7 @@ export function createHttp(
   logger: ZapShapedLogger,
 ): { readonly http: HttpApi; readonly pollers: readonly Poller[] } {
   const { replica, state } = server;
-  const checks = new HealthChecks(replica, state.alarms);
+  const checks = new HealthChecks(replica, state.alarms, server.tasks.stuckWrites);
   const metrics = new Metrics();
   registerMetrics(metrics, config, server, peers, rpc, checks, logger);
   metrics.add(processMetrics());

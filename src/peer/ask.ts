@@ -189,6 +189,7 @@ function peerStatusIn(body: Uint8Array): PeerStatus | undefined {
     isVoter: fields.isVoter === true,
     leaderPriority: Number.isSafeInteger(fields.leaderPriority) ? Number(fields.leaderPriority) : 0,
     isDiskFull: fields.isDiskFull === true,
+    isStuck: fields.isStuck === true,
     history: typeof fields.history === "string" ? fields.history : undefined,
     isOtherHistory: fields.isOtherHistory === true,
     lastSegment: typeof fields.lastSegment === "string" ? fields.lastSegment : undefined,

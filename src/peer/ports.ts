@@ -75,6 +75,8 @@ export interface PeerStatus {
   readonly leaderPriority?: number;
   /** True if the responder's WAL or database lacks space or inodes. */
   readonly isDiskFull?: boolean;
+  /** True if writes have waited at the responder for long, and none was committed. */
+  readonly isStuck?: boolean;
   /** The responder's history claim. It is absent while it is about to change, and in earlier releases. */
   readonly history?: string | undefined;
   /** True if the responder has another history, so that the other fields describe another log. */

@@ -8,6 +8,7 @@ export * from "./conf-state-json.js";
 export * from "./entry-outcome.js";
 export * from "./errors.js";
 export * from "./generated.js";
+export * from "./health.js";
 export * from "./kv.js";
 export * from "./kv-messages.js";
 export { messageBytes } from "./message-bytes.js";

@@ -88,9 +88,10 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   /** When the last leader was lost, by `Clock.now`; undefined while there is one. */
   private leaderLostAt: number | undefined;
   private lastLeaderTerm = Number.NaN;
-  /** For how many ticks writes have waited while the commit index stayed at `stuckAtIndex`. */
+  /** For how many ticks the commit index has stayed at `quietAtIndex`, and for how many of them writes waited. */
+  private quietTicks = 0;
   private stuckTicks = 0;
-  private stuckAtIndex = 0;
+  private quietAtIndex = 0;
   isStopped = false;
   /** The state in memory may have only some effects of an entry, so nothing more of it may be committed. */
   private abandoned = false;
@@ -362,6 +363,11 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
     return this.stuckTicks * TICK_MS >= REQUEST_TIMEOUT_MS;
   }
 
+  /** Whether nothing was committed for a request's timeout, be it only because nobody writes. */
+  get isQuiet(): boolean {
+    return this.quietTicks * TICK_MS >= REQUEST_TIMEOUT_MS;
+  }
+
   /** Whether a database commit has been pending for long. */
   get isDatabaseStalled(): boolean {
     return this.committer.pendingMs >= DATABASE_STALL_MS;
@@ -504,8 +510,9 @@ export class Replica implements DriverHost, AppliedLog, CommitterLog, CutLog {
   private countStuckTicks(): void {
     const { commitIndex, last, isLeader } = this.node;
     const areWritesWaiting = last.index > commitIndex || (isLeader && this.driver.backlog.stopsLeader);
-    this.stuckTicks = areWritesWaiting && commitIndex === this.stuckAtIndex ? this.stuckTicks + 1 : 0;
-    this.stuckAtIndex = commitIndex;
+    this.quietTicks = commitIndex === this.quietAtIndex ? this.quietTicks + 1 : 0;
+    this.stuckTicks = areWritesWaiting && this.quietTicks > 0 ? this.stuckTicks + 1 : 0;
+    this.quietAtIndex = commitIndex;
   }
 
   setConfState(confState: ConfState): void {

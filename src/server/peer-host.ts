@@ -36,6 +36,7 @@ export function createPeerHost(
       ...tasks.archive,
       leaderPriority: config.leaderPriority ?? 0,
       isDiskFull: tasks.fullDisk.problem !== undefined,
+      isStuck: replica.isStuck,
     };
   };
   return {

@@ -4,17 +4,18 @@
 import { createServer, type Server, type ServerResponse } from "node:http";
 import { errorText } from "#base";
 import { type Client, EtcdError, fetchPage, type TlsOptions } from "#client";
-import { ErrPermissionDenied } from "#proto";
+import { ErrPermissionDenied, STUCK_WRITES } from "#proto";
 import { HTTP_LIMITS } from "#rpc";
 import type { WatchProxy } from "./watch.js";
 
 const HEALTH_TIMEOUT_MS = 1000;
+const MEMBER_HEALTH_PATH = "/health?exclude=NOSPACE&exclude=CORRUPT";
 const METRICS_TIMEOUT_MS = 5000;
 
 export function createHttpServer(client: Client, tls: TlsOptions | undefined, watch: WatchProxy): Server {
   const routes: Readonly<Record<string, (response: ServerResponse) => void>> = {
-    "/health": (response) => void health(client, response),
-    "/proxy/health": (response) => void health(client, response),
+    "/health": (response) => void health(client, tls, response),
+    "/proxy/health": (response) => void health(client, tls, response),
     "/metrics": (response) => void clusterMetrics(client, tls, response),
     "/proxy/metrics": (response) => sendText(response, 200, ownMetrics(watch)),
   };
@@ -29,8 +30,9 @@ export function createHttpServer(client: Client, tls: TlsOptions | undefined, wa
   });
 }
 
-/** Reports healthy if the cluster responds to a read, even with "permission denied". */
-async function health(client: Client, response: ServerResponse): Promise<void> {
+/** Reports healthy if the cluster responds to a read, even with "permission denied", and commits its writes. */
+async function health(client: Client, tls: TlsOptions | undefined, response: ServerResponse): Promise<void> {
+  const isStuck = areWritesStuck(client, tls);
   let reason = "";
   try {
     await client.kv.get("a", { timeoutMs: HEALTH_TIMEOUT_MS });
@@ -38,9 +40,27 @@ async function health(client: Client, response: ServerResponse): Promise<void> {
     const isDenied = error instanceof EtcdError && error.row === ErrPermissionDenied;
     if (!isDenied) reason = `GET ERROR:${errorText(error)}`;
   }
+  if (reason === "" && (await isStuck)) reason = STUCK_WRITES;
   response.setHeader("Content-Type", "application/json");
   const body = JSON.stringify({ health: reason === "" ? "true" : "false", reason });
   response.writeHead(reason === "" ? 200 : 503).end(body);
+}
+
+/**
+ * Reads go on while the disks of a quorum hang, so the members are asked, and the first verdict counts. A member
+ * may be down or serve HTTP on another port, so other failures prove nothing.
+ */
+function areWritesStuck(client: Client, tls: TlsOptions | undefined): Promise<boolean> {
+  const verdictOf = async (endpoint: string): Promise<boolean> => {
+    try {
+      await fetchPage(endpoint, MEMBER_HEALTH_PATH, tls, HEALTH_TIMEOUT_MS);
+      return false;
+    } catch (error) {
+      if ((error as { body?: string }).body?.includes(STUCK_WRITES)) return true;
+      throw error;
+    }
+  };
+  return Promise.any(client.endpoints.map(verdictOf)).catch(() => false);
 }
 
 /** Serves the metrics of a random member, trying the next one if it does not respond. */

@@ -3,17 +3,17 @@
 // whether it should receive traffic. Both consist of named checks.
 
 import { utf8 } from "#base";
-import { ErrStopped } from "#proto";
+import { ErrStopped, STUCK_WRITES } from "#proto";
 import type { Replica } from "#replica";
 import type { Alarms } from "#state";
 import { confirmed } from "../own-requests.js";
+import type { StuckWrites } from "../stuck-writes.js";
 
 /** Undefined if a check passed, and otherwise the reason why it failed. */
 export type CheckResult = string | undefined;
 export type Check = () => Promise<CheckResult>;
 
 const PROBE_KEY = utf8("consistent_index");
-const STUCK = "writes are not being committed; the disks of a quorum may be hung";
 
 export class HealthChecks {
   // Results so far, for the metrics.
@@ -29,6 +29,7 @@ export class HealthChecks {
   constructor(
     private readonly replica: Replica,
     private readonly alarms: Alarms,
+    private readonly stuckWrites: StuckWrites,
   ) {
     const serializableRead: Check = async () => this.probe();
     this.livez = new Map([["serializable_read", serializableRead]]);
@@ -62,7 +63,7 @@ export class HealthChecks {
     const error = await confirmed(this.replica);
     if (error !== undefined) return error.message;
     // In etcd this read fails when the disks of a quorum hang, and load balancers rely on that.
-    return this.replica.isStuck && !ignoresWrites ? STUCK : this.probe();
+    return !ignoresWrites && (await this.stuckWrites.exist()) ? STUCK_WRITES : this.probe();
   }
 
   /**

@@ -11,6 +11,7 @@ import { Leader } from "../leader.js";
 import { MaintenanceStatistics } from "../metrics/maintenance-statistics.js";
 import type { AskPeerStatus, OtherMembers } from "../peers.js";
 import { type HashKvOf, hasherOf } from "../store-hashes.js";
+import { StuckWrites } from "../stuck-writes.js";
 import { Timeline } from "../timeline.js";
 import { autoCompact } from "./auto-compact.js";
 import { type BackgroundTask, together } from "./background-task.js";
@@ -48,6 +49,7 @@ export interface BackgroundTasks {
   readonly readiness: Readiness;
   readonly revokeLeases: RevokeLeases;
   readonly statistics: MaintenanceStatistics;
+  readonly stuckWrites: StuckWrites;
   readonly timeline: Timeline;
   readonly transferLeadership: TransferLeadership;
   readonly votingRight: VotingRight;
@@ -134,6 +136,7 @@ export function createBackgroundTasks(
     readiness,
     revokeLeases,
     statistics,
+    stuckWrites: new StuckWrites(replica, askPeerStatus, environment.clock),
     timeline,
     transferLeadership,
     votingRight,

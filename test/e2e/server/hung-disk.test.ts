@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "#client";
+import { startGrpcProxy } from "#proxy";
 import { until } from "#testing";
 import { have, newMember, newPlaces } from "../../support/index.js";
 import { useScratch } from "./scratch.js";
@@ -88,21 +89,60 @@ test.skipIf(!have("mount"))("health checks fail while the disks of a quorum hang
   const etcd = member.launch();
   const client = new Client({ endpoints: [member.endpoint] });
   const paths = ["/health", "/readyz", "/livez", "/health?exclude=STUCK"];
-  const statuses = () =>
-    Promise.all(paths.map(async (path) => (await fetch(member.clientUrl + path)).status));
+  const proxy = await startGrpcProxy({
+    client: { endpoints: [member.endpoint] },
+    listenAddress: "127.0.0.1:0",
+  });
+  const urls = [...paths.map((path) => member.clientUrl + path), `http://127.0.0.1:${proxy.port}/health`];
+  const statuses = () => Promise.all(urls.map(async (url) => (await fetch(url)).status));
   try {
     await etcd.ready();
     execFileSync("fsfreeze", ["--freeze", directory]);
     try {
       await expect(client.kv.put("key", "waits", { timeoutMs: 1000 })).rejects.toThrow();
-      await expect.poll(statuses).toEqual([503, 503, 200, 200]);
+      await expect.poll(statuses).toEqual([503, 503, 200, 200, 503]);
     } finally {
       execFileSync("fsfreeze", ["--unfreeze", directory]);
     }
-    await expect.poll(statuses).toEqual([200, 200, 200, 200]);
+    await expect.poll(statuses).toEqual([200, 200, 200, 200, 200]);
   } finally {
+    await proxy.close();
     client.close();
     await etcd.stop("SIGKILL");
     execFileSync("umount", [directory]);
   }
 });
+
+test.skipIf(!have("mount"))(
+  "followers are not ready while the leader's backlog blocks all writes",
+  async () => {
+    const directory = mkdtempSync(join(scratch.root, "disk-"));
+    execFileSync("sh", ["-c", MOUNT, directory]);
+    const members = (await newPlaces(["m0", "m1"])).map((place, i) => {
+      const flags = [`--wal-dir=${mkdtempSync(join(scratch.root, "wal-"))}/wal`];
+      return newMember("process", flags, `${directory}/data${i}`, place);
+    });
+    const processes = members.map((member) => member.launch());
+    const client = new Client({ endpoints: [members[0].endpoint] });
+    const statuses = () =>
+      Promise.all(members.map(async ({ clientUrl }) => (await fetch(`${clientUrl}/readyz`)).status));
+    try {
+      await Promise.all(processes.map((etcd) => etcd.ready()));
+      execFileSync("fsfreeze", ["--freeze", directory]);
+      try {
+        const fill = async (): Promise<void> => {
+          for (let i = 0; i < 80; i++) await client.kv.put("large", new Uint8Array(1 << 20));
+        };
+        await expect(fill()).rejects.toThrow("timed out");
+        await expect.poll(statuses).toEqual([503, 503]);
+      } finally {
+        execFileSync("fsfreeze", ["--unfreeze", directory]);
+      }
+      await expect.poll(statuses).toEqual([200, 200]);
+    } finally {
+      client.close();
+      await Promise.all(processes.map((etcd) => etcd.stop("SIGKILL")));
+      execFileSync("umount", [directory]);
+    }
+  },
+);

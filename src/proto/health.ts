@@ -1,0 +1,4 @@
+// What members and the gRPC proxy must agree on about the HTTP health checks.
+
+/** Why a member's health checks fail although it serves reads. The gRPC proxy looks for this text. */
+export const STUCK_WRITES = "writes are not being committed; the disks of a quorum may be hung";
