@@ -13,6 +13,9 @@ const RUNTIME_BYTES = 96 * MIB;
 /** Below this limit, a member may be killed under load. Its queues are not made any smaller. */
 export const MEMORY_LIMIT_MIN = 256 * MIB;
 
+/** What a member that sends a huge revision uses besides it. Any revision that can be sent should be. */
+const WATCH_RESERVE_BYTES = 64 * MIB;
+
 export interface MemoryPlan {
   /** What the main thread's heap and buffers may grow to before their garbage is collected. */
   readonly collectAtBytes: number;
@@ -56,7 +59,7 @@ export function planMemory(limitBytes: number, requestBytesMax: number): MemoryP
     connections: share(128 * KIB),
     wholeResponseBytes: share(160),
     watchQueueBytes: share(160),
-    watchRevisionBytes: share(8),
+    watchRevisionBytes: Math.floor((available - WATCH_RESERVE_BYTES) / 5.5),
     recordCacheBytes: 2 ** Math.floor(Math.log2(share(32))),
     snapshotLogBytes: share(16),
     catchUpLogBytes: share(32),

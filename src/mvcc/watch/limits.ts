@@ -36,8 +36,8 @@ export const CATCH_UP_BYTES = 4 * 1024 * 1024;
 /** The maximum number of (event, watcher) pairs that one catch-up slice examines. */
 export const CATCH_UP_VISITS = 40_000;
 
-/** The memory of an event in addition to its record, which is mostly that of its views of key and record. */
-export const EVENT_OVERHEAD_BYTES = 384;
+/** What an event counts in addition to its record. Sending takes about five times as much, as with values. */
+export const EVENT_OVERHEAD_BYTES = 184;
 
 /** A buffer in which responses are encoded is released after a response that has made it larger than this. */
 export const SCRATCH_BYTES_MAX = 8 * 1024 * 1024;
