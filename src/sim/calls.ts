@@ -109,12 +109,6 @@ export class SimStream implements SharingCall {
     return this.sendWithBody(message, 0, message.length, EMPTY_BYTES);
   }
 
-  sendLent(head: Uint8Array, body: Uint8Array, giveBack: () => void): boolean {
-    const hasRoom = this.sendWithBody(head, 0, head.length, body);
-    giveBack();
-    return hasRoom;
-  }
-
   sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean {
     if (this.isOver || this.life.isOver) return true;
     const copy = concatBytes([head.subarray(start, end), body]);

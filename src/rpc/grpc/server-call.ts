@@ -230,8 +230,10 @@ export class ServerCall extends GrpcStream implements InboxCall {
    * is never called if the call ends before the message is sent.
    */
   replyLent(message: Uint8Array, giveBack: () => void): void {
-    this.sendLent(EMPTY_BYTES, message, giveBack);
-    this.end();
+    if (!this.beginMessage(message.length)) return;
+    this.writePrefix(message.length);
+    this.owner.sender.enqueue(this, message, giveBack);
+    this.finish(StatusCode.OK, OK_TRAILERS);
   }
 
   /**
@@ -250,15 +252,6 @@ export class ServerCall extends GrpcStream implements InboxCall {
   sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean {
     if (!this.beginMessage(end - start + body.length)) return false;
     this.writeMessage(head, start, end, body);
-    return this.hasRoom;
-  }
-
-  /** Like `sendWithBody`, for a body that is lent as in `replyLent`. */
-  sendLent(head: Uint8Array, body: Uint8Array, giveBack: () => void): boolean {
-    if (!this.beginMessage(head.length + body.length)) return false;
-    this.writePrefix(head.length + body.length);
-    this.writeBytes(head, 0, head.length);
-    this.owner.sender.enqueue(this, body, giveBack);
     return this.hasRoom;
   }
 

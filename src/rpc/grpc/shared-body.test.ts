@@ -27,12 +27,12 @@ class Giver {
   private sent = 0;
 
   /**
-   * @param way "share" leaves the bodies to the transport, "lend" overwrites each once it is given back, and
-   *   with "reuse" all messages lie in the same memory, one after the other
+   * @param shares leaves the bodies to the transport; otherwise all messages lie in the same memory, one
+   *   after the other
    */
   constructor(
     private readonly call: ServerCall,
-    private readonly way: "share" | "lend" | "reuse",
+    private readonly shares: boolean,
   ) {
     this.give();
   }
@@ -49,22 +49,16 @@ class Giver {
       const at = this.sent++;
       const head = headOf(at);
       const body = bodies[at % bodies.length];
-      const hasRoom =
-        this.way === "share"
-          ? this.call.sendWithBody(head, 1, head.length - 1, body)
-          : this[this.way](head.subarray(1, -1), body);
+      const hasRoom = this.shares
+        ? this.call.sendWithBody(head, 1, head.length - 1, body)
+        : this.sendLent(head.subarray(1, -1), body);
       head.fill(0xee);
       if (!hasRoom) return;
     }
     this.call.end();
   }
 
-  private lend(head: Buffer, body: Uint8Array): boolean {
-    const copy = body.slice();
-    return this.call.sendLent(head, copy, () => copy.fill(0xee));
-  }
-
-  private reuse(head: Buffer, body: Uint8Array): boolean {
+  private sendLent(head: Buffer, body: Uint8Array): boolean {
     head.copy(lent, 7);
     lent.set(body, 7 + head.length);
     const hasRoom = this.call.send(lent, 7, 7 + head.length + body.length);
@@ -78,9 +72,8 @@ function headOf(at: number): Buffer {
 }
 
 beforeAll(async () => {
-  server.register("t.S", "Give", "serverStream", (call) => new Giver(call, "share"));
-  server.register("t.S", "Lend", "serverStream", (call) => new Giver(call, "lend"));
-  server.register("t.S", "Reuse", "serverStream", (call) => new Giver(call, "reuse"));
+  server.register("t.S", "Give", "serverStream", (call) => new Giver(call, true));
+  server.register("t.S", "Lend", "serverStream", (call) => new Giver(call, false));
   await listener.listen({ host: "127.0.0.1", port: 0 });
   connection = await dial({ address: { host: "127.0.0.1", port: listener.port } });
 });
@@ -107,14 +100,10 @@ async function take(method = "Give"): Promise<void> {
 
 test("the messages of one stream arrive intact", () => take());
 
-test("messages arrive intact although their buffer is overwritten at once", () => take("Reuse"));
+test("messages arrive intact although their buffer is overwritten at once", () => take("Lend"));
 
 test("the messages of many streams arrive intact although their buffer is overwritten at once", async () => {
-  await Promise.all(Array.from({ length: 6 }, () => take("Reuse")));
-});
-
-test("a lent body is given back only after it has been sent", async () => {
-  await Promise.all(Array.from({ length: 3 }, () => take("Lend")));
+  await Promise.all(Array.from({ length: 6 }, () => take("Lend")));
 });
 
 test("many streams of one connection share the same bytes", async () => {

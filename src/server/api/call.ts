@@ -89,8 +89,6 @@ export interface SharingCall extends StreamCall {
    * copied, so its bytes must never change.
    */
   sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean;
-  /** Like `sendWithBody`, for a body that is lent as in `replyLent`. */
-  sendLent(head: Uint8Array, body: Uint8Array, giveBack: () => void): boolean;
 }
 
 export function failWith(call: { fail(code: number, text: string): void }, error: RpcError): void {

@@ -50,7 +50,7 @@ import type { CallObserver } from "#rpc";
 import { auditOf } from "../audit/audited-call.js";
 import { KEY_COST, RANGE_COST, READ_COST, STREAM_MESSAGES_PER_REPLY, WHOLE_REPLY_BYTES } from "../limits.js";
 import type { BackgroundTasks } from "../tasks/create-tasks.js";
-import { decodeMessage, failWith, type SharingCall, type UnaryCall, type Unauthorized } from "./call.js";
+import { decodeMessage, failWith, type StreamCall, type UnaryCall, type Unauthorized } from "./call.js";
 import { replyToRange } from "./range/message-reply.js";
 import { Ranges } from "./range/ranges.js";
 import { StreamReply } from "./range/stream-reply.js";
@@ -109,7 +109,7 @@ export class KvService {
     call.reply(out.view());
   };
 
-  rangeStream(call: Unauthorized<SharingCall>, message: Uint8Array): CallObserver | undefined {
+  rangeStream(call: Unauthorized<StreamCall>, message: Uint8Array): CallObserver | undefined {
     const request = decodeRangeRequest(copyBytes(message));
     const rejection = checkRange(request);
     if (rejection !== undefined) failWith(call, rejection);
@@ -121,7 +121,7 @@ export class KvService {
     return undefined;
   }
 
-  private openRangeStream(call: Unauthorized<SharingCall>, request: RangeRequest): CallObserver {
+  private openRangeStream(call: Unauthorized<StreamCall>, request: RangeRequest): CallObserver {
     const reply = new StreamReply(this.ranges, call, request, this.streamMessageBytes);
     if (request.serializable) reply.begin();
     else this.responder.read(call, reply, beginStream, RANGE_COST);

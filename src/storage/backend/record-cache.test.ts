@@ -75,14 +75,6 @@ test("keeps a large record from its second read on", () => {
   expect(equalBytes(cache.get(7, 0)!, bytes)).toBe(true);
 });
 
-test("a list that is longer than the ring does not evict other records, however often it is read", () => {
-  const cache = new RecordCache();
-  cache.add(1, 0, record(1, 0, 300));
-  const bytes = new Uint8Array(100_000);
-  for (let pass = 0; pass < 3; pass++) for (let main = 2; main < 400; main++) cache.add(main, 0, bytes);
-  expect(cache.get(1, 0)).toEqual(record(1, 0, 300));
-});
-
 test("a small cache is replaced by a large one when it fills up", () => {
   let cache = RecordCache.after(undefined);
   const first = cache;

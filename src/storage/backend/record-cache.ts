@@ -18,9 +18,8 @@ const RECORD_BYTES = 256;
 /** Larger records are not cached, because a few of them would evict all others. */
 const RECORD_BYTES_MAX = 128 * 1024;
 /**
- * A larger record is cached only on its second read, and only if no more than the largest ring has been read
- * in between. Most are read once, or by lists that are longer than the ring, and would be overwritten before
- * their next read.
+ * A larger record is cached only on its second read. Most are read once, by a list or as the previous value
+ * of a write, and copying them would take longer than reading them.
  */
 const KEPT_AT_ONCE_BYTES_MAX = 4096;
 
@@ -31,12 +30,9 @@ export class RecordCache {
    * offset in the ring is this modulo its size.
    */
   private next: number;
-  /** The bytes of all records that `add` has seen. */
-  private bytesRead = 0;
   private readonly slots: number;
   private readonly mains: Float64Array;
   private readonly subs: Uint32Array;
-  /** For a record that is not in the ring, minus the value of `bytesRead` at its last read. */
   private readonly positions: Float64Array;
   private readonly lengths: Uint32Array;
 
@@ -77,13 +73,10 @@ export class RecordCache {
     if (record.length > RECORD_BYTES_MAX) return;
     const slot = this.slotOf(main, sub);
     const wasRead = this.mains[slot] === main && this.subs[slot] === sub;
-    const position = this.positions[slot];
-    const isRecent = wasRead && position < 0 && this.bytesRead + position <= RING_BYTES;
-    this.bytesRead += record.length;
     this.mains[slot] = main;
     this.subs[slot] = sub;
-    this.positions[slot] = -this.bytesRead;
-    if (record.length > KEPT_AT_ONCE_BYTES_MAX && !isRecent) return;
+    this.positions[slot] = 0;
+    if (record.length > KEPT_AT_ONCE_BYTES_MAX && !wasRead) return;
     // A record never wraps around the end of the ring.
     const rest = this.ringBytes - (this.next % this.ringBytes);
     if (record.length > rest) this.next += rest;

@@ -19,6 +19,9 @@ import type { Ranges } from "./ranges.js";
 
 const NO_BUFFER = new WireWriter(0);
 
+/** Shorter responses are copied, which is cheaper than lending their buffer to the transport. */
+const LENT_BYTES_MIN = 64 * 1024;
+
 /** The first size of the buffer of a response that needs more than one slice. */
 const MEDIUM_BYTES = 1024 * 1024;
 
@@ -108,7 +111,7 @@ class MessageReply extends RangeReply implements Work {
   private reply(): void {
     const { call, out } = this;
     const { buffers } = this.ranges;
-    if (!buffers.mayLend(out.length)) return call.reply(out.view());
+    if (out.length < LENT_BYTES_MIN || !buffers.mayLend) return call.reply(out.view());
     this.out = NO_BUFFER;
     call.replyLent(out.view(), () => buffers.giveBack(out));
   }

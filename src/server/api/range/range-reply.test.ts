@@ -8,10 +8,9 @@ import { messageBytes, Operation, rpcpb } from "#proto";
 import type { CallObserver } from "#rpc";
 import { BboltBackend, MemoryDisk } from "#storage";
 import { until } from "#testing";
-import { REPLY_BUFFERS_MAX } from "../../limits.js";
 import { Life } from "../../testkit.js";
 import { Authorizer } from "../authorizer.js";
-import type { SharingCall, UnaryCall } from "../call.js";
+import type { StreamCall, UnaryCall } from "../call.js";
 
 const PIECE_BYTES = 8 * 1024;
 const MESSAGE_BYTES = 20_000;
@@ -80,13 +79,12 @@ class SlowCall implements UnaryCall {
 }
 
 /** A client of RangeStream that takes one message at a time. */
-class SlowStream implements SharingCall {
+class SlowStream implements StreamCall {
   /** Messages that it takes. */
   takes = Number.POSITIVE_INFINITY;
   cancelled = false;
   observer: CallObserver | undefined;
   readonly messages: Uint8Array[] = [];
-  readonly lentBodies: (() => void)[] = [];
   ended = "";
 
   send(message: Uint8Array): boolean {
@@ -95,22 +93,7 @@ class SlowStream implements SharingCall {
     return false;
   }
 
-  sendWithBody(head: Uint8Array, start: number, end: number, body: Uint8Array): boolean {
-    return this.send(concatBytes([head.subarray(start, end), body]));
-  }
-
-  /** Reads the body as late as a transport may: just before it gives it back. */
-  sendLent(head: Uint8Array, body: Uint8Array, giveBack: () => void): boolean {
-    const at = this.messages.length;
-    this.lentBodies.push(() => {
-      this.messages[at] = concatBytes([this.messages[at], body]);
-      giveBack();
-    });
-    return this.send(head);
-  }
-
   end(): void {
-    for (const read of this.lentBodies) read();
     this.ended = "OK";
   }
 
@@ -376,19 +359,6 @@ test("a stream with a negative revision stays at the revision at which it began"
   stream.observer?.onDrain?.();
   await until(() => stream.ended !== "", "the end of the stream");
   expect(fromBinary(rpcpb.RangeStreamResponseSchema, stream.messages.at(-1)!).rangeResponse!.count).toBe(60n);
-});
-
-test("long messages of a stream are lent to the transport, or copied once it holds too many", async () => {
-  await life.server.stop();
-  life = await Life.begin(new MemoryDisk(), { config: { maxRequestBytes: 100_000 } });
-  await fill(200, 8000);
-  const stream = askStream({});
-  await until(() => stream.ended !== "", "the end of the stream");
-  const values = stream.messages
-    .flatMap((bytes) => fromBinary(rpcpb.RangeStreamResponseSchema, bytes).rangeResponse!.kvs)
-    .map(({ value }) => Number(utf8Text(value)));
-  expect(values.sort((a, b) => a - b)).toEqual([...Array(200).keys()]);
-  expect([stream.lentBodies.length, stream.messages.length]).toEqual([REPLY_BUFFERS_MAX, 20]);
 });
 
 test("a stream whose client has gone gets no more messages", async () => {

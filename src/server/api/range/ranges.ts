@@ -38,8 +38,6 @@ export class Ranges {
 // left over after a burst are freed soon.
 
 const SMALLEST_BYTES = 64 * 1024;
-/** Shorter responses are copied, which is cheaper than lending their buffer to the transport. */
-const LENT_BYTES_MIN = 64 * 1024;
 const TRIM_MS = 500;
 
 export class ReplyBuffers {
@@ -55,11 +53,10 @@ export class ReplyBuffers {
   constructor(private readonly clock: Clock) {}
 
   /**
-   * Whether a buffer with a response of this size may be lent to the transport. If not, the response is copied
-   * and the buffer is reused.
+   * Whether a buffer may be lent to the transport. If not, the response is copied and the buffer is reused.
    */
-  mayLend(bytes: number): boolean {
-    return bytes >= LENT_BYTES_MIN && (this.free.length > 0 || this.count < REPLY_BUFFERS_MAX);
+  get mayLend(): boolean {
+    return this.free.length > 0 || this.count < REPLY_BUFFERS_MAX;
   }
 
   /** Returns an empty buffer. */

@@ -10,14 +10,14 @@ test("reuses buffers, lends a bounded number, and frees the unused ones", () => 
   buffers.giveBack(first);
   expect(buffers.acquire()).toBe(first);
   const taken = Array.from({ length: REPLY_BUFFERS_MAX - 1 }, () => {
-    expect(buffers.mayLend(1_000_000)).toBe(true);
+    expect(buffers.mayLend).toBe(true);
     return buffers.acquire();
   });
-  expect(buffers.mayLend(1_000_000)).toBe(false);
+  expect(buffers.mayLend).toBe(false);
   buffers.giveBack(taken[0]);
-  expect(buffers.mayLend(1_000_000)).toBe(true);
+  expect(buffers.mayLend).toBe(true);
   // The others are lost with their connections: they stop counting once all is quiet.
   clock.advance(5000);
   expect(buffers.acquire()).not.toBe(taken[0]);
-  expect(buffers.mayLend(1_000_000)).toBe(true);
+  expect(buffers.mayLend).toBe(true);
 });

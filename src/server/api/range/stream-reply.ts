@@ -8,7 +8,7 @@ import { WireWriter } from "#base";
 import type { RangeSource } from "#mvcc";
 import { type RangeRequest, SortTarget } from "#proto";
 import { RANGE_SLICE_KEYS, WHOLE_REPLY_BYTES } from "../../limits.js";
-import type { SharingCall, Unauthorized } from "../call.js";
+import type { StreamCall, Unauthorized } from "../call.js";
 import { RangeReply, slice } from "./range-reply.js";
 import type { Ranges } from "./ranges.js";
 
@@ -16,18 +16,18 @@ const TAG_RANGE_RESPONSE = 0x0a;
 
 /** Scratch buffers for `write`. */
 const header = new WireWriter(64);
-const head = new WireWriter(4096);
+const message = new WireWriter(4096);
 
 export class StreamReply extends RangeReply {
   /** Set once the range is authorized, which happens before the first step. */
-  private call: SharingCall | undefined = undefined;
+  private call: StreamCall | undefined = undefined;
   /** The newest revision when the range was opened. */
   private revision = 0;
 
   /** @param messageBytes the target size of a message */
   constructor(
     ranges: Ranges,
-    private readonly asked: Unauthorized<SharingCall>,
+    private readonly asked: Unauthorized<StreamCall>,
     request: RangeRequest,
     private readonly messageBytes: number,
   ) {
@@ -58,29 +58,15 @@ export class StreamReply extends RangeReply {
     if (slice.length === 0 && !isLast) return true;
     header.reset();
     if (isLast) this.ranges.responder.begin(this.revision, header);
-    head.resetWithin(WHOLE_REPLY_BYTES);
-    head.byte(TAG_RANGE_RESPONSE);
-    head.varint(header.length + slice.length);
-    head.raw(header.view());
+    message.resetWithin(WHOLE_REPLY_BYTES);
+    message.byte(TAG_RANGE_RESPONSE);
+    message.varint(header.length + slice.length);
+    message.raw(header.view());
+    message.raw(slice.view());
+    slice.resetWithin(WHOLE_REPLY_BYTES);
     const call = this.call!;
-    const hasRoom = this.sendSlice(call);
+    const hasRoom = call.send(message.view());
     if (isLast) call.end();
     return hasRoom;
-  }
-
-  /** Sends `head` and the slice as one message, and empties the slice. */
-  private sendSlice(call: SharingCall): boolean {
-    const { buffers } = this.ranges;
-    if (!buffers.mayLend(slice.length)) {
-      head.raw(slice.view());
-      slice.resetWithin(WHOLE_REPLY_BYTES);
-      return call.send(head.view());
-    }
-    // The slice's memory goes to the transport, in exchange for that of a pooled buffer.
-    const body = slice.view();
-    const lent = buffers.acquire();
-    [lent.buf, slice.buf] = [slice.buf, lent.buf];
-    slice.reset();
-    return call.sendLent(head.view(), body, () => buffers.giveBack(lent));
   }
 }
