@@ -34,7 +34,7 @@ afterEach(async () => {
 });
 
 /** Starts member `i` on its data directory in the set `volumes`. */
-async function start(volumes: string, i: number, more = {}) {
+async function start(volumes: string, i: number, more = {}, signal?: AbortSignal) {
   const config = {
     name: `m${i}`,
     dataDir: join(root, `${volumes}${i}`),
@@ -47,7 +47,7 @@ async function start(volumes: string, i: number, more = {}) {
     ...more,
   };
   const logger = new ZapShapedLogger("error", "json", { write: () => {} });
-  const member = await Etcd.start(config, { logger, onFatal: (error) => fatal.set(i, error) });
+  const member = await Etcd.start(config, { logger, signal, onFatal: (error) => fatal.set(i, error) });
   running.add(member);
   return member;
 }
@@ -234,6 +234,19 @@ test("a former member still learns that --force-new-cluster has removed it", asy
   const alone = await start("d", 0, { forceNewCluster: true });
   expect(await historyOf([alone])).toMatchObject({ cause: "force-new-cluster", ancestors: [old.id] });
   await expect(start("d", 1)).rejects.toThrow(RemovedError);
+});
+
+test("a new member with a low --snapshot-count is not taken for a restored one after a restart", async () => {
+  const more = { snapshotCount: 1 };
+  const stopping = new AbortController();
+  const alone = start("d", 0, more, stopping.signal);
+  // It lists the other members once it has applied the bootstrap entries.
+  const listed = async () => (await fetch(`${urls[0]}/members`)).json();
+  await expect.poll(listed, { timeout: 20_000 }).toHaveLength(3);
+  stopping.abort();
+  await expect(alone).rejects.toThrow();
+  const members = await Promise.all(ALL.map((i) => start("d", i, more)));
+  expect(await historyOf(members)).toMatchObject({ cause: "bootstrap" });
 });
 
 test("of the members that start with --force-new-cluster together, at most one serves", async () => {

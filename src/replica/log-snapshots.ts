@@ -14,7 +14,7 @@
 import { errorText, isFullDisk, panic, type Timer } from "#base";
 import { type Environment, lowered, type MemoryPlan } from "#config";
 import type { ConfState, Entry, HardState, MemberId, Snapshot } from "#proto";
-import { type MemoryLogStorage, ProgressState, type RawNode, type Status } from "#raft";
+import { BOOTSTRAP_TERM, type MemoryLogStorage, ProgressState, type RawNode, type Status } from "#raft";
 import { WalSnapshot } from "#storage";
 import type { Committer } from "./committer.js";
 import { installDatabaseSnapshot } from "./database-snapshots.js";
@@ -34,7 +34,7 @@ import type { SpilledLog } from "./spilled-log.js";
 
 /** The replicated log that is compacted. */
 export interface CutLog {
-  readonly committer: Pick<Committer, "appliedIndex" | "commit">;
+  readonly committer: Pick<Committer, "appliedIndex" | "appliedTerm" | "commit">;
   /** The configuration as of the applied index. */
   readonly confState: ConfState;
   readonly node: Pick<RawNode, "status">;
@@ -92,6 +92,8 @@ export class LogSnapshots {
       index - this.lastIndex > this.environment.config.snapshotCount ||
       this.bytesSince >= lowered(SNAPSHOT_LOG_BYTES, this.environment.bounds?.memory?.snapshotLogBytes);
     if (!due || this.work !== undefined || this.stopped) return;
+    // At the next start, a snapshot from before the first election would be taken for that of a restore.
+    if (this.log.committer.appliedTerm === BOOTSTRAP_TERM) return;
     this.work = this.createSnapshot(index).then(
       () => {
         this.work = undefined;
