@@ -236,6 +236,24 @@ test("a former member still learns that --force-new-cluster has removed it", asy
   await expect(start("d", 1)).rejects.toThrow(RemovedError);
 });
 
+test("an abandoned forced volume does not stop the cluster that has replaced its member", async () => {
+  const members = await startAll("d");
+  await historyOf(members);
+  const { localId } = members[0]["server"].booted;
+  await stop(members);
+  await stop([await start("d", 0, { forceNewCluster: true })]);
+  const pair = await Promise.all([1, 2].map((i) => start("d", i, { strictReconfigCheck: false })));
+  await pair[0].client().cluster.remove(localId);
+  await pair[0].client().cluster.add([urls[0]], { learner: true });
+
+  const forced = (await start("d", 0))["server"].history;
+  await until(() => forced["loggedAt"].size > 0 || fatal.size > 0);
+  for (const member of pair) await member.client().kv.put("k", "v");
+  expect(fatal.size).toBe(0);
+  // The leader must not get its hashes either, or it would raise a CORRUPT alarm.
+  expect(forced.rejects(pair[0]["server"].history.claim)).toBe(true);
+});
+
 test("a new member with a low --snapshot-count is not taken for a restored one after a restart", async () => {
   const more = { snapshotCount: 1 };
   const stopping = new AbortController();

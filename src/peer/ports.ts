@@ -121,8 +121,9 @@ export interface PeerHost {
   /**
    * Returns true if the sender's data has another history than this member's.
    * @param claim what the sender says about its history. The transport does not interpret it.
+   * @param streamTo the member that the sender expects at this address, if it opens a stream
    */
-  rejectsHistory?(claim: string): boolean;
+  rejectsHistory?(claim: string, streamTo?: MemberId): boolean;
   /** Returns all members as the JSON array that `/members` serves. */
   membersJson(): string;
   versions(): PeerVersions;

@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { Panic } from "#base";
 import { HTTP_LIMITS } from "#rpc";
 import { reasonOf } from "./http-client.js";
-import { HISTORY_HEADER, senderIn, textOf } from "./identity.js";
+import { HISTORY_HEADER, parseMemberId, senderIn, textOf } from "./identity.js";
 import { BODY_MS_MAX, KEPT_CONNECTION_MS } from "./limits.js";
 import type { PeerParts } from "./peer-parts.js";
 import { AUTO_JOIN_PATH } from "./ports.js";
@@ -115,7 +115,9 @@ export class PeerServer {
 
   private isOtherHistory({ headers }: IncomingMessage, claim: string): boolean {
     const { host, identity } = this.parts;
-    if (host.rejectsHistory?.(claim) !== true) return false;
+    // Only the request for a stream has this header.
+    const streamTo = parseMemberId(textOf(headers["x-raft-to"]));
+    if (host.rejectsHistory?.(claim, streamTo) !== true) return false;
     // The sender may still be evidence that this member has started on the wrong data.
     const sender = senderIn(headers);
     if (sender !== undefined && sender.id !== identity.id) host.onSender(sender);

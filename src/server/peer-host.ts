@@ -64,7 +64,7 @@ export function createPeerHost(
     }),
 
     autoJoinReport: () => reconciler?.report(),
-    rejectsHistory: (claim) => tasks.history.rejects(claim),
+    rejectsHistory: (claim, streamTo) => tasks.history.rejects(claim, streamTo),
     peerStatusOf: ownPeerStatus,
     probedPeerStatusOf: async (id, claim) => {
       const isDiskHung = !(await replica.probeDisk());

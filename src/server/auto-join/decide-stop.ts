@@ -6,7 +6,7 @@
 
 import { descendsFrom, isKin, isSameHistory } from "./lineage.js";
 import type { Response } from "./poll.js";
-import { entryOf, type RunningReport, sharesUrl } from "./report.js";
+import { type Address, entryOf, type RunningReport, sharesUrl } from "./report.js";
 
 export interface StopFacts {
   readonly own: RunningReport;
@@ -38,8 +38,9 @@ export function decideStop(facts: StopFacts): StopDecision {
   // because no quorum would keep it from acknowledging writes.
   if (kin.some((report) => hasRemoved(report) && (report.hasLeader || isOnlyVoter))) return { do: "removed" };
   const isLed = [own, ...kin].some(({ hasLeader }) => hasLeader);
-  if (!isLed && reports.some((one) => one.hasLeader && descendsFrom(one, own) && hasRemoved(one)))
-    return { do: "removed" };
+  // A forced member that this cluster has removed since then was abandoned.
+  const successors = reports.filter((one) => descendsFrom(one, own) && !own.removed.includes(one.id));
+  if (!isLed && successors.some((one) => one.hasLeader && hasRemoved(one))) return { do: "removed" };
   const original = reports.find((report) => isOriginalOf(own, report));
   if (original !== undefined) return { do: "duplicate", rival: original };
   const rival = isOnlyVoter && isLeading ? reports.find((report) => supersedes(report, facts)) : undefined;
@@ -63,19 +64,26 @@ function supersedes(other: RunningReport, { own, isServing, isOnProbation }: Sto
   const isStranger = !own.removed.includes(other.id) && !own.members.some(({ id }) => id === other.id);
   if (isSameHistory(own, other)) return isStranger;
   // An operator has replaced that history with this one.
-  if (descendsFrom(own, other)) return false;
-  if (other.clusterId === own.clusterId && isStranger && !isServing) return true;
-  if (!claimsAddress(other, own)) return false;
+  if (descendsFrom(own, other)) return hasAbandoned(other, own) && (other.hasLeader || !isServing);
+  const isRival = isStranger || (other.hasLeader && !isKin(own, other) && hasAddress(other.list, own));
+  if (other.clusterId === own.clusterId && isRival && !isServing) return true;
+  // The other cluster must have a member at this address, and still want it there.
+  if (!hasAddress(other.members, own) || !hasAddress(other.list, own)) return false;
   if (descendsFrom(other, own)) return other.hasLeader;
   // A single leftover volume must not stop a cluster that has been in use for a while.
   return hasStartedAlone(own) && (isStranger || !isKin(own, other)) && (other.hasLeader || isOnProbation);
 }
 
-/** Returns true if the cluster of `other` has a member at the address of `own`, and still wants it there. */
-function claimsAddress(other: RunningReport, own: RunningReport): boolean {
+/** Returns true if the former cluster of a forced member has removed it, and wants another in its place. */
+function hasAbandoned(other: RunningReport, own: RunningReport): boolean {
+  // A restore derives the IDs anew, so the former cluster may have removed them long before.
+  const isRestored = own.claim?.history?.cause === "restore";
+  return !isRestored && other.removed.includes(own.id) && hasAddress(other.list, own);
+}
+
+function hasAddress(addresses: readonly Address[], own: RunningReport): boolean {
   const entry = entryOf(own);
-  if (entry === undefined) return false;
-  return [other.members, other.list].every((all) => all.some((one) => sharesUrl(one, entry)));
+  return entry !== undefined && addresses.some((one) => sharesUrl(one, entry));
 }
 
 /** Returns true if the member has bootstrapped a cluster of one, and no operator has chosen its data since. */

@@ -190,6 +190,7 @@ const mistaken = running(
   { members: [member(1)], clusterId: 7n, claim: OTHER, founders: [FOUNDERS[0]] },
   [1],
 );
+const forced = { ...alone, claim: FORCED, removed: [2n, 3n] };
 const copy = running(1, { id: 2n, hasMoved: true, members: [member(2)] });
 const SERVING = { isServing: true };
 
@@ -206,6 +207,14 @@ const STOP_CASES: readonly StopCase[] = [
   ["Another history has removed the same ID", running(1, { hasLeader: false }), running(2, { claim: OTHER, removed: [1n] }), "continue"],
   ["It has no leader, and a cluster that was forced from its history has removed it", running(1, { hasLeader: false }), running(2, { claim: FORCED, removed: [1n] }), "removed"],
   ["The same, but it has a leader", running(1), running(2, { claim: FORCED, removed: [1n] }), "continue"],
+  ["The same, but its cluster has since removed the forced member", running(1, { hasLeader: false, removed: [2n] }), running(2, { claim: FORCED, removed: [1n] }), "continue"],
+  ["It was forced, but the former members have gone on and removed it", forced, running(2, { removed: [1n] }), "superseded", SERVING],
+  ["The same, but they have no leader", forced, running(2, { removed: [1n], hasLeader: false }), "continue", SERVING],
+  ["The same, at its start", forced, running(2, { removed: [1n], hasLeader: false }), "superseded"],
+  ["The same, but they do not list it", forced, running(2, { removed: [1n] }, [2, 3]), "continue"],
+  ["It was forced, and at its start an unrelated history has a leader and lists it", forced, running(2, { claim: OTHER, members: [member(2)] }), "superseded"],
+  ["The same, but it is a single volume without a leader", forced, running(2, { claim: OTHER, hasLeader: false }), "continue"],
+  ["The same, but this member is already serving", forced, running(2, { claim: OTHER }), "continue", SERVING],
   ["It is an old copy, and serves when the others become reachable", alone, running(2, { hasLeader: false }), "superseded", SERVING],
   ["It was restored alone, and the former members still run", { ...alone, claim: FORCED }, running(2), "continue"],
   ["It is the only voter, and a cluster that was restored from its history lists it", alone, running(2, { clusterId: 7n, claim: FORCED }), "superseded", SERVING],

@@ -83,11 +83,19 @@ export class MemberHistory implements BackgroundTask {
     this.take(record);
   }
 
-  /** Returns true, and logs why, if the sender of this claim has another history. */
-  rejects(claim: string): boolean {
+  /**
+   * Returns true, and logs why, if the sender of this claim has another history.
+   * @param streamTo the member that the sender expects at this address, if it opens a stream
+   */
+  rejects(claim: string, streamTo?: MemberId): boolean {
     const peer = claim === "" ? undefined : parseRecord(claim);
-    const proof = peer && this.conflictWith(peer);
+    const proof = peer && conflictOf(this.record, peer);
     if (peer === undefined || proof === undefined) return false;
+    if (this.isFormerMember(peer)) {
+      if (streamTo === undefined) return true;
+      // Its stream gets through, because the response tells it that it was removed.
+      if (this.mayStopFormerMember(streamTo)) return false;
+    }
     this.hasSeenConflict = true;
     this.logConflict(peer, proof);
     return true;
@@ -149,7 +157,7 @@ export class MemberHistory implements BackgroundTask {
     if (this.isStopped || replica.term !== term || replica.leader !== leader || !isSameList) return;
     const foreign = asked.flatMap((member, i) => {
       const record = responses[i]?.record;
-      const isForeign = record?.memberId === member.id && this.conflictWith(record) !== undefined;
+      const isForeign = record?.memberId === member.id && conflictOf(own, record) !== undefined;
       return isForeign ? [{ member, record }] : [];
     });
     if (!hasLeader) return this.stopIfOutvoted(foreign);
@@ -176,11 +184,19 @@ export class MemberHistory implements BackgroundTask {
     this.environment.failure.report(new OtherHistoryError(this.record, foreign));
   }
 
-  private conflictWith(peer: HistoryRecord): string | undefined {
-    // A member that --force-new-cluster has removed must get through, to learn that it was removed.
-    const isOfAncestor = peer.history !== null && this.current?.ancestors.includes(peer.history.id) === true;
-    if (isOfAncestor && this.members.isRemoved(peer.memberId)) return undefined;
-    return conflictOf(this.record, peer);
+  /** Returns true for a member of an ancestor that this history has removed, as --force-new-cluster does. */
+  private isFormerMember({ history, memberId }: HistoryRecord): boolean {
+    const isOfAncestor = history !== null && this.current?.ancestors.includes(history.id) === true;
+    return isOfAncestor && this.members.isRemoved(memberId);
+  }
+
+  /**
+   * If the former member expects another ID here, its cluster may have gone on and replaced this member. A
+   * single volume that an operator has abandoned must not stop that cluster.
+   */
+  private mayStopFormerMember(streamTo: MemberId): boolean {
+    const { hasLeader, isOnlyVoter, localId } = this.replica;
+    return streamTo === localId || (hasLeader && !isOnlyVoter);
   }
 
   private persist(record: HistoryRecord): void {

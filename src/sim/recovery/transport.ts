@@ -113,7 +113,7 @@ export class Transport implements PeerLinks {
     if (this.isConnectedTo(before) && before?.peers.get(memberId)?.accepted === this) return;
     peer.dialed = undefined;
     if (before?.life.isOver === true) server?.peerHost.onGone(peer.id);
-    const to = this.request(peer.url);
+    const to = this.request(peer.url, peer.id);
     if (to === undefined) return;
     if (to.life.server?.peerHost.isRemoved(memberId) === true) {
       server?.peerHost.onRemoved();
@@ -128,7 +128,7 @@ export class Transport implements PeerLinks {
   }
 
   /** Returns the process that accepts the headers of a request to a URL, if there is one. */
-  private request(url: string): Transport | undefined {
+  private request(url: string, streamTo?: MemberId): Transport | undefined {
     const { network, resolve } = this.parts;
     const machine = resolve(url);
     const { server, memberId } = this.life;
@@ -140,7 +140,7 @@ export class Transport implements PeerLinks {
     }
     const { peerHost, booted, reconciler } = machine.server;
     reconciler?.onCaller([this.url]);
-    if (peerHost.rejectsHistory?.(server.history.claim) === true) {
+    if (peerHost.rejectsHistory?.(server.history.claim, streamTo) === true) {
       if (memberId !== booted.localId) peerHost.onSender({ id: memberId, peerUrls: [this.url] });
     } else if (booted.clusterId === server.booted.clusterId) return machine.transport;
     machine.complaints.add("rejected a request of another cluster");
