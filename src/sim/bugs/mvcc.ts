@@ -97,7 +97,7 @@ export const MVCC_BUGS: readonly PlantedBug[] = [
     patches: [
       {
         file: "mvcc/watch/hub.js",
-        find: "watcher.cursor = Math.max(watcher.cursor, before + 1);",
+        find: "watcher.cursor = Math.max(watcher.cursor, revision);",
         replace: "",
       },
     ],
