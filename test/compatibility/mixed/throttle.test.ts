@@ -25,6 +25,8 @@ test.runIf(have("reference"))(
         /address=10\.0\.0\.7\W+5 requests\/s/,
       );
       expect((await run(theirs.endpoint, "throttle user a --requests 5")).stderr).toContain("Choose another");
+      const both = `${theirs.endpoint},${ours.endpoint}`;
+      for (let i = 0; i < 8; i++) expect((await run(both, "throttle user a --requests 5")).code).toBe(0);
     } finally {
       client.close();
       await cluster.destroy();

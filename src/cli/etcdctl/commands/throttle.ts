@@ -81,19 +81,23 @@ async function throttle(context: Context, kind: "user" | "address"): Promise<und
   if (!isLifted) await warnOfGaps(context);
 }
 
+/** If the call reaches a member that lacks throttles, the endpoints are tried one by one. */
 async function propose(context: Context, limit: ClientLimit, durationMs: number): Promise<void> {
-  try {
-    await context.call(await context.client(), clientspb.Clients.method.throttle, {
-      limit,
-      durationMs: BigInt(durationMs),
-    });
-  } catch (error) {
-    if (!(error instanceof EtcdError && error.code === StatusCode.Unimplemented)) throw error;
-    throw new ExitError(
-      ExitCode.Error,
-      `the member cannot do this: ${UNSUPPORTED}. Choose another with --endpoints`,
-    );
+  const request = { limit, durationMs: BigInt(durationMs) };
+  const endpoints = await context.endpoints();
+  const singly = endpoints.length > 1 ? endpoints.map((endpoint) => [endpoint]) : [];
+  for (const chosen of [undefined, ...singly]) {
+    try {
+      await context.call(await context.client(chosen), clientspb.Clients.method.throttle, request);
+      return;
+    } catch (error) {
+      if (!(error instanceof EtcdError && error.code === StatusCode.Unimplemented)) throw error;
+    }
   }
+  throw new ExitError(
+    ExitCode.Error,
+    `the member cannot do this: ${UNSUPPORTED}. Choose another with --endpoints`,
+  );
 }
 
 /** Lifting a throttle leaves a permanent limit for the same client, and a limit for all clients, in force. */
