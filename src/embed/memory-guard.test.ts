@@ -1,7 +1,10 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { SILENT } from "#base";
+import { Client, op } from "#client";
 import { planMemory } from "#config";
+import type { RpcServer } from "#rpc";
 import { ManualClock } from "#testing";
+import { Etcd } from "./etcd.js";
 import { MemoryGuard } from "./memory-guard.js";
 
 const MIB = 1024 * 1024;
@@ -31,10 +34,11 @@ function guarded(limitMib = 256) {
   const warn = (message: string, fields?: Readonly<Record<string, unknown>>): void =>
     void warnings.push(`${message}: ${fields?.["remedy"]}`);
   const logger = Object.assign(Object.create(SILENT), { warn });
-  const member = { store, connections: { members: { size: 0 }, shed } };
+  const counters = { messageBytesSent: 0 };
+  const member = { store, connections: { members: { size: 0 }, counters, shed } };
   const guard = new MemoryGuard(limit, plan, member, clock, logger);
   guard.start();
-  return { heap, store, warnings, clock, plan, guard };
+  return { heap, store, warnings, clock, plan, guard, counters };
 }
 
 test("collects garbage only above the plan, and closes no connection if that is enough", () => {
@@ -98,4 +102,37 @@ test("does nothing after it was stopped", () => {
   heap.garbage = 200 * MIB;
   clock.advance(1000);
   expect(heap.collections).toBe(0);
+});
+
+test("sheds output that is built faster than its timer fires", () => {
+  const { heap, counters, guard, plan } = guarded();
+  for (let i = 0; i < 1000; i++) {
+    heap.output += MIB;
+    counters.messageBytesSent += MIB;
+    guard.afterResponse();
+    expect(heap.fixed + heap.output).toBeLessThan(1.2 * plan.collectAtBytes);
+  }
+});
+
+test("samples in between the responses of one batch of entries", async () => {
+  let sentBytes = (): number => 0;
+  const samples = [0];
+  const used = (): number => {
+    samples.push(sentBytes());
+    return 0;
+  };
+  const memoryLimit = { bytes: 256 * MIB, used, collect: () => {} };
+  const settings = { listenClientUrls: ["http://127.0.0.1:0"], listenPeerUrls: [] };
+  const etcd = await Etcd.start(settings, { memory: true, memoryLimit });
+  onTestFinished(() => etcd.stop());
+  const { rpc } = etcd as unknown as { rpc: RpcServer };
+  sentBytes = () => rpc.group.counters.messageBytesSent;
+  const client = new Client({ endpoints: [`127.0.0.1:${etcd.clientPort()}`] });
+  onTestFinished(() => client.close());
+  await client.kv.put("large", new Uint8Array(MIB));
+  const txn = { success: [op.put("small", ""), op.get("large")] };
+  await Promise.all(Array.from({ length: 40 }, () => client.kv.txn(txn)));
+  used();
+  const gaps = samples.slice(1).map((bytes, i) => bytes - samples[i]);
+  expect(Math.max(...gaps)).toBeLessThan(11 * MIB);
 });

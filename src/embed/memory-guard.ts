@@ -34,6 +34,7 @@ export interface GuardedMember {
   readonly store: { readonly keyCount: number; readonly indexBytes: number };
   readonly connections: {
     readonly members: { readonly size: number };
+    readonly counters: { readonly messageBytesSent: number };
     /**
      * Closes connections that together hold about this many bytes, and returns their number. Idle streams
      * count only if they take `streamBytesMin` in total.
@@ -45,6 +46,8 @@ export interface GuardedMember {
 export class MemoryGuard {
   private timer: Timer | undefined;
   private collectAtBytes: number;
+  /** The size of all responses up to the last sample. */
+  private sampledSentBytes = 0;
   /** The need that the last warning named. The next warning comes when the need has grown by a quarter. */
   private warnedBytes = 0;
   /** The memory in use when connections were closed, until the effect has been checked. */
@@ -78,6 +81,14 @@ export class MemoryGuard {
     this.timer = undefined;
   }
 
+  /** Samples ahead of the timer if responses have taken as much memory as is expected between two samples. */
+  readonly afterResponse = (): void => {
+    const sentBytes = this.member.connections.counters.messageBytesSent - this.sampledSentBytes;
+    if (sentBytes < this.plan.collectAtBytes / 10 || this.timer === undefined) return;
+    this.clock.clearTimer(this.timer);
+    this.sample();
+  };
+
   private get usedBytes(): number {
     return this.limit.used() + this.member.connections.members.size * CONNECTION_BYTES;
   }
@@ -85,6 +96,7 @@ export class MemoryGuard {
   private sample(): void {
     const intervalMs = Math.min(this.plan.collectAtBytes / 10 / ALLOCATED_BYTES_PER_MS, SAMPLE_MS_MAX);
     this.timer = this.clock.setTimer(intervalMs, () => this.sample());
+    this.sampledSentBytes = this.member.connections.counters.messageBytesSent;
     this.checkDatabase();
     if (this.usedBytes > this.collectAtBytes || this.shedFromBytes !== undefined) this.relieve();
   }

@@ -105,3 +105,12 @@ test("sheds a connection for its idle streams only if the streams take much memo
   expect(server.group.shed(1, 1 << 16)).toBe(1);
   await outcomes;
 });
+
+test("sheds a connection for the output that its handlers still hold", async () => {
+  const [lagging, other] = [await open(), await open()];
+  const outcomes = [...(await hold(lagging, 1)), ...(await hold(other, 1))];
+  held[0].observer = { backlogBytes: 1 << 20 };
+  expect(server.group.shed(Number.POSITIVE_INFINITY)).toBe(1);
+  held[1].reply(SMALL);
+  expect(await Promise.all(outcomes)).toEqual(["failed", "served"]);
+});

@@ -34,6 +34,8 @@ export interface CallObserver {
   onCancel?(): void;
   /** The send queue has drained after `send` returned false. */
   onDrain?(): void;
+  /** The bytes of output that the handler holds and has not sent yet. A cancellation frees them. */
+  readonly backlogBytes?: number;
 }
 
 /**
@@ -389,7 +391,7 @@ export class ServerCall extends GrpcStream implements InboxCall {
   }
 
   /** Calls a callback of the observer that the handler has returned. */
-  private notify(callback: keyof CallObserver, message = EMPTY_BYTES): void {
+  private notify(callback: Exclude<keyof CallObserver, "backlogBytes">, message = EMPTY_BYTES): void {
     try {
       this.observer?.[callback]?.(message);
     } catch (error) {

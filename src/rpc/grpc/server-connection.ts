@@ -341,6 +341,13 @@ export class ServerConnection extends Http2Connection {
     return this.awaitsTurn;
   }
 
+  override get outputBytes(): number {
+    const backlogOf = (stream: unknown): number =>
+      stream instanceof ServerCall ? (stream.observer?.backlogBytes ?? 0) : 0;
+    const streams = this.streams.all((stream) => backlogOf(stream) > 0);
+    return streams.reduce((sum, stream) => sum + backlogOf(stream), super.outputBytes);
+  }
+
   private get hasMuchUnread(): boolean {
     const { pacedBytes, queuedBytes } = this.sender;
     return queuedBytes - pacedBytes > BUDGETS.parkCallsBytes || queuedBytes > BUDGETS.parkBehindStreamsBytes;

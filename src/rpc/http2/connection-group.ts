@@ -112,13 +112,17 @@ export class ConnectionGroup {
     const streamBytes =
       all.reduce((sum, { openStreams }) => sum + openStreams, 0) * BUDGETS.callOverheadBytes;
     const perStream = streamBytes >= streamBytesMin ? BUDGETS.callOverheadBytes : 0;
-    const held = (one: GroupedConnection): number => one.outputBytes + one.openStreams * perStream;
-    const heavy = all.filter((one) => held(one) >= BUDGETS.streamQueueHighBytes);
-    heavy.sort((a, b) => held(b) - held(a));
+    const heavy = all
+      .map((connection) => ({
+        connection,
+        held: connection.outputBytes + connection.openStreams * perStream,
+      }))
+      .filter(({ held }) => held >= BUDGETS.streamQueueHighBytes)
+      .sort((a, b) => b.held - a.held);
     let closed = 0;
     for (let freed = 0; freed < bytes && closed < heavy.length; closed++) {
-      freed += held(heavy[closed]);
-      heavy[closed].cut("queued-bytes", "the server is close to its memory limit");
+      freed += heavy[closed].held;
+      heavy[closed].connection.cut("queued-bytes", "the server is close to its memory limit");
     }
     return closed;
   }

@@ -18,6 +18,7 @@ import type { CallObserver } from "#rpc";
 import type { Alarms } from "#state";
 import type { AuditRule } from "../audit/rules.js";
 import type { Clients } from "../clients/clients.js";
+import type { Scheduler } from "../clients/scheduler.js";
 import { accountOf, type MeteredMethod } from "../clients/session.js";
 import type { Throttling } from "../clients/throttling.js";
 import { LATE_MESSAGES_MAX } from "../limits.js";
@@ -75,6 +76,7 @@ export class Admission {
     private readonly alarms: Alarms,
     private readonly clients: Clients,
     private readonly throttling: Throttling,
+    private readonly scheduler: Pick<Scheduler, "afterResponse">,
     private readonly auditor:
       | { onEntered(call: Caller, method: MethodRule, message: Uint8Array): void }
       | undefined,
@@ -120,7 +122,7 @@ export class Admission {
     call: Call,
     message: Uint8Array,
   ): CallObserver {
-    const late = new LateCall(call, () => this.run(method, handler, call, message));
+    const late = new LateCall(call, () => this.run(method, handler, call, message), this.scheduler);
     this.throttling.delay(limiter, {
       account: accountOf(call),
       // The connections of a throttled client take turns after every call.
@@ -143,7 +145,7 @@ export class Admission {
     call: Call,
     message: Uint8Array,
   ): CallObserver {
-    const late = new LateCall(call, () => this.enter(method, handler, call, message, false));
+    const late = new LateCall(call, () => this.enter(method, handler, call, message, false), this.scheduler);
     this.replica.read(late);
     return late;
   }
@@ -185,6 +187,7 @@ export class LateCall extends ReadWaiter implements CallObserver {
   constructor(
     private readonly call: Unauthorized<unknown>,
     private readonly begin: () => CallObserver | undefined,
+    private readonly scheduler?: Pick<Scheduler, "afterResponse">,
   ) {
     super();
     this.requiresLeader = metadataOf(call).requiresLeader;
@@ -202,6 +205,11 @@ export class LateCall extends ReadWaiter implements CallObserver {
       this.call.fail(StatusCode.Internal, errorText(error));
       this.onCancel();
     }
+    this.scheduler?.afterResponse();
+  }
+
+  get backlogBytes(): number {
+    return this.observer?.backlogBytes ?? 0;
   }
 
   onFailed(error: RpcError): void {

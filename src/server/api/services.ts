@@ -61,7 +61,15 @@ export class Services {
     this.clients = new Clients(authorizer, clock);
     this.throttling = new Throttling(state.throttles, environment);
     const auditor = auditLog && new Auditor(auditLog, authorizer, config);
-    this.admission = new Admission(replica, authorizer, alarms, this.clients, this.throttling, auditor);
+    this.admission = new Admission(
+      replica,
+      authorizer,
+      alarms,
+      this.clients,
+      this.throttling,
+      scheduler,
+      auditor,
+    );
     this.health = new HealthService(logger);
     this.kv = new KvService(store, members, responder, tasks, environment);
     this.lease = new LeaseService(leases, responder, tasks, leaderGuard, clock);

@@ -172,6 +172,10 @@ class WatchSession implements CallObserver, Task {
     this.account = accountOf(call);
   }
 
+  get backlogBytes(): number {
+    return this.stream.queuedBytes;
+  }
+
   get isDone(): boolean {
     return !this.stream.catchingUp;
   }

@@ -44,6 +44,11 @@ export class Scheduler {
    * began.
    */
   readEndedMs = 0;
+  /**
+   * Called after each call that has waited and then got its response. A thousand of them may end in one
+   * event-loop iteration, too fast for a timer to notice their memory. It may close connections.
+   */
+  afterResponse = (): void => {};
 
   constructor(
     readonly replica: Pick<Replica, "hasLeader" | "propose" | "read" | "readableNow" | "writeGate">,
@@ -165,6 +170,7 @@ class Write extends Waiter implements Work {
     call.meter?.onWorked(nowMs - outcome.beganMs);
     scheduler.writes.restAfter(this.cost - this.bytes, nowMs - outcome.beganMs, WRITE_REST, scheduler.clock);
     scheduler.writes.succeed(this.cost, this.enteredMs, nowMs);
+    scheduler.afterResponse();
   }
 
   onFailed(error: RpcError): void {
@@ -209,6 +215,7 @@ class Read extends ReadWaiter implements Work {
     this.call.meter?.onWorked(nowMs - beganMs);
     scheduler.reads.restAfter(this.cost, nowMs - beganMs, READ_REST, scheduler.clock);
     scheduler.reads.succeed(this.cost, this.enteredMs, nowMs);
+    scheduler.afterResponse();
   }
 
   onFailed(error: RpcError): void {
