@@ -132,10 +132,14 @@ function toggle(line) {
 function ended(member, how) {
   member.process = undefined;
   say(member, `ended: ${how}`);
-  const areAllDown = members.every((other) => other.process === undefined);
-  if (!areAllDown || !(isStopping || !isIntroduced)) return;
+  // A member that cannot start, as when another program has just taken its port, ends the whole cluster.
+  if (!isIntroduced && !isStopping && how !== "SIGKILL") {
+    process.exitCode = 1;
+    return stop();
+  }
+  if (!isStopping || members.some((other) => other.process !== undefined)) return;
   rmSync(directory, { recursive: true, force: true });
-  process.exit(isStopping ? 0 : 1);
+  process.exit();
 }
 
 function stop() {

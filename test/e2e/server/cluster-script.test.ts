@@ -13,12 +13,26 @@ let script: ChildProcess | undefined;
 
 afterEach(() => script?.kill("SIGTERM"));
 
+/** Two of the script's three port ranges can be those of outgoing connections, so a start may lose a port. */
 async function begin() {
+  for (let attempt = 1; ; attempt++) {
+    const started = await start();
+    try {
+      await started.shows(/serve clients at/);
+      return started;
+    } catch (error) {
+      if (attempt === 3 || !/address already in use/.test(String(error))) throw error;
+    }
+  }
+}
+
+async function start() {
   const child = spawn(process.execPath, [SCRIPT, "--port", String(await freePort())], {
     stdio: ["pipe", "pipe", "inherit"],
   });
   script = child;
   const exit = new Promise((done) => child.once("exit", done));
+  const end = new Promise((done) => child.stdout.once("end", done));
   let output = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
     output += text;
@@ -27,7 +41,8 @@ async function begin() {
     for (;;) {
       const found = text.exec(output);
       if (found !== null) return found;
-      await new Promise((done) => child.stdout.once("data", done));
+      if (child.stdout.readableEnded) throw new Error(`the script ended without ${text}:\n${output}`);
+      await Promise.race([new Promise((done) => child.stdout.once("data", done)), end]);
     }
   };
   return { child, exit, shows };
@@ -55,7 +70,6 @@ test("a cluster keeps serving without the member that was killed, and is removed
 test("a cluster stops when its terminal closes", async () => {
   const { child, exit, shows } = await begin();
   const [, dataDir] = await shows(/data-dir=(\S+)/);
-  await shows(/serve clients at/);
   child.stdout.destroy();
   child.kill("SIGHUP");
   expect(await exit).toBe(0);
