@@ -230,6 +230,10 @@ async function checkThreeMembers() {
   // entry cannot be migrated.
   for (const url of urls.slice(0, 3))
     while (!(await (await fetch(`${url}/version`)).json()).etcdcluster.startsWith("3.7")) await pause(100);
+  // Nor can one that lacks the entries by which the members then publish themselves again, at their next tick.
+  await pause(1000);
+  for (const url of urls.slice(0, 3)) await ctl(url, running, "put", "key0", "1");
+  for (const url of urls.slice(0, 3)) await ctl(url, running, "get", "key0");
   for (const member of running) await stop(member);
   const migrate = (i, ...more) =>
     inRoot("etcdutl", "migrate", "--data-dir", folder(i), "--target-version", "3.4", ...more);
