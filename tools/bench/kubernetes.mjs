@@ -22,7 +22,8 @@ const WATCHERS = 3;
 const LOW_RATE = 1000;
 const HIGH_RATE = 3000;
 const STEADY_SECONDS = 10;
-const P99_MS_MAX = 100;
+/** At this p99 the calls pile up, so the rate is no longer served or no longer offered. */
+const P99_MS_MAX = 500;
 /** The small and the large cluster, as multiples of --pods. */
 const SMALL = 0.3;
 const LARGE = 3;
