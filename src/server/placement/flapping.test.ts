@@ -76,6 +76,7 @@ function run(seed: number): { transfersMs: number[]; excessMs: number } {
       isBacklogFull: false,
       isDiskStalled: leader.isDiskDown(nowMs),
       followers: connected.filter((member) => member !== leader),
+      quorum: (members.length >> 1) + 1,
     });
     if (move === undefined || move.delay !== undefined) continue;
     elect(members[Number(move.candidates[0]) - 1], nowMs);

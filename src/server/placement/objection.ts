@@ -21,3 +21,12 @@ export function objectionTo(report: Report, connected: readonly MemberId[]): str
   const missed = connected.map(hexId).filter((id) => report.disconnectedFrom?.includes(id));
   return missed.length === 0 ? undefined : `it has no connection to ${missed.join(", ")}`;
 }
+
+/**
+ * Whether the voter could be elected despite an objection. That is enough where the present leader cannot go on.
+ * @param electors the voters that can vote for it, including itself
+ */
+export function isElectable(report: Report, electors: readonly MemberId[], quorum: number): boolean {
+  if (typeof report !== "object" || report.isDiskHung) return false;
+  return electors.filter((id) => !report.disconnectedFrom?.includes(hexId(id))).length >= quorum;
+}

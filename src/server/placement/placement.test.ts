@@ -27,6 +27,7 @@ function firstMove(disks: Disk[], priorities = [0, 0, 0], isBacklogFull = false,
       nowMs: 100 * tick,
       isDiskStalled: isBacklogFull,
       followers: followers.slice(1),
+      quorum: (disks.length >> 1) + 1,
     });
     if (move !== undefined && move.delay === undefined)
       return { to: move.candidates[0], reason: move.reason, tick };
@@ -52,6 +53,13 @@ test.each([
 
 test("a leader whose WAL is healthy, but whose database has filled the backlog, hands over", () => {
   expect(firstMove([healthy, stalling(0), healthy], [0, 0, 0], true)).toMatchObject({ to: 3n });
+});
+
+test("a leader with a full backlog stays if too few disks work to elect a successor", () => {
+  expect(firstMove([hung, hung, healthy], [0, 0, 0], true)).toBeUndefined();
+  expect(firstMove([hung, hung, hung, healthy, healthy], [0, 0, 0], true)).toBeUndefined();
+  expect(firstMove([hung, hung, healthy, healthy, healthy], [0, 0, 0], true)).toMatchObject({ to: 3n });
+  expect(firstMove([healthy, hung, hung, hung, healthy], [0, 0, 0, 0, 9])).toBeUndefined();
 });
 
 test("a single stall of a second does not move leadership", () => {

@@ -14,6 +14,9 @@
 // Every transfer restarts the TTLs of all leases. So a move waits for a candidate's backoff (backoff.ts), and
 // for the expiry of a lease that earlier changes of leader have already kept alive beyond its TTL. It waits
 // for neither if the leader's disk blocks all writes, because then no lease can expire anyway.
+//
+// A transfer is an election, and a vote must be durable. So nothing moves unless the WALs of a quorum keep
+// up. The cluster would lose its leader, and with it the reads and renewals that need no disk.
 
 import type { MemberId } from "#proto";
 import { Backoff } from "./backoff.js";
@@ -44,6 +47,8 @@ export interface Sample {
   readonly isDiskStalled: boolean;
   /** The other voters that are connected. */
   readonly followers: readonly Follower[];
+  /** How many votes elect a leader. */
+  readonly quorum: number;
 }
 
 export interface Follower {
@@ -59,6 +64,8 @@ export interface Move {
   readonly candidates: readonly MemberId[];
   /** Why the move has to wait; undefined if it is due now. */
   readonly delay: string | undefined;
+  /** The leader's disk blocks all writes until leadership has moved. */
+  readonly isUrgent: boolean;
 }
 
 export interface Leases {
@@ -111,7 +118,7 @@ export class Placement {
         record(this.histories.get(id) ?? [], match < previous.lastIndex),
       ]),
     );
-    if (sample.nowMs < this.reconsiderAtMs) return undefined;
+    if (sample.nowMs < this.reconsiderAtMs || !canElect(sample, previous.lastIndex)) return undefined;
     const move = this.decide(sample);
     if (move?.delay !== undefined) this.reconsiderAtMs = sample.nowMs + RECONSIDER_MS;
     return move;
@@ -138,13 +145,16 @@ export class Placement {
     const better = this.rank(followers.filter(isBetter), nowMs);
     if (better.length === 0) return undefined;
     const reason = isSlow ? "slow disk" : "leader priority";
-    if (isSlow && isBacklogFull && isDiskStalled) return { reason, candidates: better, delay: undefined };
+    const isUrgent = isSlow && isBacklogFull && isDiskStalled;
+    if (isUrgent) return { reason, candidates: better, delay: undefined, isUrgent };
     const candidates = better.filter((id) => this.backoff.remainingMs(id, nowMs) === 0);
-    if (candidates.length === 0)
-      return { reason, candidates: better, delay: "the candidates have recently failed to keep leadership" };
+    if (candidates.length === 0) {
+      const delay = "the candidates have recently failed to keep leadership";
+      return { reason, candidates: better, delay, isUrgent };
+    }
     const isOverdue = this.leases.hasOverdue(nowMs, OVERDUE_MS);
     const delay = isOverdue ? "a lease that has not been renewed must expire first" : undefined;
-    return { reason, candidates, delay };
+    return { reason, candidates, delay, isUrgent };
   }
 
   private keepsUp(id: MemberId, window: number): boolean {
@@ -152,6 +162,11 @@ export class Placement {
     const isBehindNow = history.at(-1) === true;
     return history.length >= window && !isBehindNow && timesBehind(history, window) <= CANDIDATE_BEHIND_MAX;
   }
+}
+
+/** Whether a quorum of the connected voters has made the entries up to `index` durable. */
+function canElect({ durableIndex, followers, quorum }: Sample, index: number): boolean {
+  return followers.filter(({ match }) => match >= index).length + Number(durableIndex >= index) >= quorum;
 }
 
 function record(history: boolean[], isBehind: boolean): boolean[] {

@@ -12,13 +12,14 @@ import { TransferLeadership } from "./transfer-leadership.js";
 type Other = Partial<PeerStatus> | "go" | "silent";
 
 /** Member 1 leads an idle cluster. The other voters have the IDs from 2 on, and never take over. */
-function leaderOf(others: Other[]) {
+function leaderOf(others: Other[], backlog = {}) {
   const clock = new ManualClock();
   const environment = environmentOf(clock, { electionTimeoutMs: 1000 });
   const ids = [1n, ...others.map((_, i) => BigInt(i + 2))];
   const offered: MemberId[] = [];
   const node = {
     last: { index: 0 },
+    durableIndex: 0,
     status: () => ({ members: ids.map((id) => ({ id, match: 0 })) }),
     confState: () => ({ voters: ids }),
     transferLeader: (to: MemberId) => offered.push(to),
@@ -28,7 +29,7 @@ function leaderOf(others: Other[]) {
     isLeader: true,
     node,
     links: { activeSince: () => 0 },
-    driver: { backlog: {}, report: (tell: (to: typeof node) => void) => tell(node) },
+    driver: { backlog, report: (tell: (to: typeof node) => void) => tell(node) },
   } as unknown as Replica;
   const ask = async (id: MemberId) => {
     const other = others[Number(id) - 2];
@@ -67,6 +68,20 @@ test.each<[string, Other[], MemberId[], MemberId[]]>([
     expect(offered).toEqual(reason === "shutdown" ? atShutdown : forFullDisk);
     expect(clock.pending).toBe(0);
   }
+});
+
+const lacking = (...disconnectedFrom: string[]): Other => ({ disconnectedFrom });
+
+test.each<[string, Other[], MemberId[]]>([
+  ["a voter without a problem", [lacking("5"), {}, lacking("5"), lacking("2", "4")], [3n]],
+  ["a voter that reaches a quorum", [lacking("5"), lacking("5"), lacking("5"), lacking("2", "3", "4")], [2n]],
+  ["a voter with a full disk", [{ isDiskFull: true }, { isDiskFull: true }], [2n]],
+  ["nobody if no voter reaches a quorum", [lacking("3"), lacking("2")], []],
+  ["nobody if all disks hang", [{ isDiskHung: true }, { isDiskHung: true }], []],
+])("a leader whose disk blocks all writes chooses %s", async (_, others, expected) => {
+  const { offered, run } = leaderOf(others, { stopsLeader: true, hasStalled: true });
+  await run(3500);
+  expect(offered).toEqual(expected);
 });
 
 test("a voter with a higher priority is offered leadership only once its database works again", async () => {

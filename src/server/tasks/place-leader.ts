@@ -4,12 +4,12 @@
 // each voter for its priority once per connection, since the flag can change only with a restart. Members of
 // the Go etcd have priority 0.
 
-import { hexId, type Membership } from "#cluster";
+import { hexId, type Membership, quorumOf } from "#cluster";
 import type { Environment } from "#config";
 import type { MemberId } from "#proto";
 import type { Replica } from "#replica";
 import type { AskPeerStatus } from "../peers.js";
-import { objectionTo, type Report } from "../placement/objection.js";
+import { isElectable, objectionTo, type Report } from "../placement/objection.js";
 import { type Follower, type Leases, type Move, Placement } from "../placement/placement.js";
 import type { BackgroundTask } from "./background-task.js";
 import type { TransferLeadership } from "./transfer-leadership.js";
@@ -62,10 +62,13 @@ export class PlaceLeader implements BackgroundTask {
       isBacklogFull: driver.backlog.stopsLeader,
       isDiskStalled: driver.backlog.hasStalled,
       followers: this.followers(nowMs),
+      quorum: this.quorum,
     });
     if (move === undefined) return;
     if (move.delay !== undefined) return this.logDelay(move.reason, move.delay);
-    this.move(move.reason, move.candidates).catch((error: unknown) => this.environment.failure.report(error));
+    this.move(move.reason, move.candidates, move.isUrgent).catch((error: unknown) =>
+      this.environment.failure.report(error),
+    );
   }
 
   /**
@@ -76,27 +79,31 @@ export class PlaceLeader implements BackgroundTask {
     while (this.moving !== undefined) await this.moving;
     if (!this.replica.isLeader) return;
     const nowMs = this.environment.clock.now();
-    await this.move(reason, this.placement.rank(this.followers(nowMs), nowMs));
+    await this.move(reason, this.placement.rank(this.followers(nowMs), nowMs), reason === "shutdown");
   }
 
   /** Returns the best of these voters for a leader that is to be removed, or undefined if none can lead. */
   successorAmong(ids: readonly MemberId[]): Promise<MemberId | undefined> {
     const nowMs = this.environment.clock.now();
     const followers = this.followers(nowMs).filter(({ id }) => ids.includes(id));
-    return this.choose("no longer listed", this.placement.rank(followers, nowMs));
+    return this.choose("no longer listed", this.placement.rank(followers, nowMs), false);
   }
 
-  private move(reason: Reason, candidates: readonly MemberId[]): Promise<void> {
-    this.moving = this.transfer(reason, candidates).finally(() => {
+  private get quorum(): number {
+    return quorumOf(this.replica.node.confState().voters.length);
+  }
+
+  private move(reason: Reason, candidates: readonly MemberId[], isUrgent: boolean): Promise<void> {
+    this.moving = this.transfer(reason, candidates, isUrgent).finally(() => {
       this.moving = undefined;
     });
     return this.moving;
   }
 
-  private async transfer(reason: Reason, candidates: readonly MemberId[]): Promise<void> {
+  private async transfer(reason: Reason, candidates: readonly MemberId[], isUrgent: boolean): Promise<void> {
     const { clock, config, logger } = this.environment;
     const { term } = this.replica;
-    const to = await this.choose(reason, candidates);
+    const to = await this.choose(reason, candidates, isUrgent);
     if (to === undefined || !this.replica.isLeader || this.replica.term !== term) return;
     const fields = { "transferee-member-id": hexId(to), reason };
     logger[reason.endsWith("disk") ? "warn" : "info"]("moving leadership to another member", fields);
@@ -106,11 +113,21 @@ export class PlaceLeader implements BackgroundTask {
     logger.warn("leadership transfer failed", { ...fields, error: error.message });
   }
 
-  /** Returns the first candidate that reports no problem. At a shutdown, any successor is better than none. */
-  private async choose(reason: Reason, candidates: readonly MemberId[]): Promise<MemberId | undefined> {
-    const { links } = this.replica;
+  /**
+   * Returns the first candidate that reports no problem.
+   * @param isUrgent this member cannot go on as the leader, so any successor is better than none
+   */
+  private async choose(
+    reason: Reason,
+    candidates: readonly MemberId[],
+    isUrgent: boolean,
+  ): Promise<MemberId | undefined> {
+    const { links, localId } = this.replica;
     const all = this.members.list().map(({ id }) => id);
     const connected = all.filter((id) => links.activeSince(id) !== undefined);
+    // A leader that shuts down still votes, unlike one whose disk hangs.
+    const electors = this.followers(this.environment.clock.now()).map(({ id }) => id);
+    if (reason === "shutdown") electors.push(localId);
     const reports = candidates.map((id) => this.reportOf(id));
     const objections: string[] = [];
     let fallback: MemberId | undefined;
@@ -118,11 +135,12 @@ export class PlaceLeader implements BackgroundTask {
       const report = await reports[i];
       const objection = objectionTo(report, connected);
       if (objection === undefined) return id;
-      if (typeof report === "object" && !report.isDiskHung) fallback ??= id;
+      if (isUrgent && isElectable(report, electors, this.quorum)) fallback ??= id;
       objections.push(`${hexId(id)} cannot lead, because ${objection}`);
       this.placement.onUnfit(id);
     }
-    if (reason === "shutdown") return fallback ?? candidates.at(0);
+    if (fallback !== undefined) return fallback;
+    if (reason === "shutdown") return candidates.at(0);
     this.logDelay(reason, objections.join("; ") || "no voter is connected");
     return undefined;
   }
