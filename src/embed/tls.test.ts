@@ -2,6 +2,7 @@
 // renewals.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { TLSSocket } from "node:tls";
@@ -29,6 +30,7 @@ afterEach(async () => {
 async function start(
   clientTls: Partial<TransportSecurity>,
   listenClientUrls = ["https://127.0.0.1:0"],
+  clientLimits: string[] = [],
 ): Promise<Etcd> {
   const logger = new ZapShapedLogger("error", "json", { write: () => {} });
   const etcd = await Etcd.start(
@@ -36,6 +38,7 @@ async function start(
       dataDir: join(root, "data"),
       listenPeerUrls: [],
       listenClientUrls,
+      clientLimits,
       clientTls: { ...defaultConfig().clientTls, ...clientTls },
     },
     { memory: true, logger },
@@ -173,4 +176,26 @@ test("a member requires client certificates from its CA, and reloads a renewed c
       { interval: 500 },
     )
     .toBe(1);
+});
+
+test("a limit for the name in a client certificate also applies to its JSON requests", async () => {
+  const authority = await Authority.create();
+  const served = await authority.issue({ ips: ["127.0.0.1"] });
+  const [trustedCaFile, certFile, keyFile] = ["ca", "cert", "key"].map((name) => join(root, name));
+  writeFileSync(trustedCaFile, authority.cert);
+  writeFileSync(certFile, served.cert);
+  writeFileSync(keyFile, served.key);
+  const files = { trustedCaFile, certFile, keyFile, clientCertAuth: true };
+  const etcd = await start(files, undefined, ["user=batch;requests=0.001"]);
+  const tls = { ca: authority.cert, ...(await authority.issue({ commonName: "batch" })) };
+  const url = `https://127.0.0.1:${etcd.clientPort()}/v3/kv/range`;
+  const statusOfGet = (timeout: string): Promise<number | undefined> =>
+    new Promise((resolve, reject) => {
+      const options = { ...tls, method: "POST", agent: false, headers: { "grpc-timeout": timeout } };
+      request(url, options, (response) => resolve(response.resume().statusCode))
+        .on("error", reject)
+        .end('{"key":"YQ=="}');
+    });
+  expect(await statusOfGet("60S")).toBe(200);
+  expect(await statusOfGet("200m")).toBe(504);
 });

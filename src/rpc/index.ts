@@ -5,7 +5,14 @@ export { BUDGETS, HTTP_LIMITS } from "./budgets.js";
 export { ADDRESSES } from "./dns/addresses.js";
 export { canonicalAddress } from "./dns/hosts-file.js";
 export { resolverConfig, searchedNames } from "./dns/search-list.js";
-export type { Attachment, CallAudit, CallMeter, CallOrigin, ConnectionSlot } from "./grpc/call-meter.js";
+export type {
+  Attachment,
+  CallAudit,
+  CallMeter,
+  CallOrigin,
+  ConnectionSlot,
+  Relay,
+} from "./grpc/call-meter.js";
 export { CallStatus, RpcStatusError } from "./grpc/call-status.js";
 export type { ClientCall, ClientObserver } from "./grpc/client-call.js";
 export { type CallMetadata, type CallOptions, ClientConnection } from "./grpc/client-connection.js";

@@ -2,7 +2,7 @@
 // of the local RPC server, and each HTTP connection gets its own in-process connection to that server.
 // Authentication, limits, fairness between clients and call metrics therefore work as they do for gRPC, and
 // closing an HTTP connection cancels its calls. The only identity that is forwarded is the token in the
-// request's headers.
+// request's headers. The name in a client certificate counts for fair shares and throttles, but grants nothing.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -17,6 +17,7 @@ import {
   connectInProcess,
   dial,
   parseTimeout,
+  type Relay,
   type RpcServer,
   remoteName,
   type ServerConnection,
@@ -52,10 +53,25 @@ const IGNORED_NAME =
 /** These headers stop a browser from interpreting the response. */
 const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 
-/** The two ends of an in-process connection. */
-interface Link {
-  readonly connection: ClientConnection;
-  readonly served: ServerConnection;
+/** The two ends of an in-process connection, and the HTTP connection that it serves. */
+class Link implements Relay {
+  /** The size of the unary responses that are being sent. */
+  replyBytes = 0;
+
+  constructor(
+    readonly connection: ClientConnection,
+    readonly served: ServerConnection,
+    private readonly socket: Socket,
+  ) {}
+
+  get outputBytes(): number {
+    return this.replyBytes + this.socket.writableLength;
+  }
+
+  /** A response that has not begun can still become an error status. */
+  onCut(): void {
+    if (this.outputBytes > 0) this.socket.destroy();
+  }
 }
 
 export class JsonGateway {
@@ -97,12 +113,18 @@ export class JsonGateway {
 
   private async unary(method: DescMethod, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const options = callOptionsOf(request);
-    const { connection, served } = await this.linkOf(request.socket);
+    const link = await this.linkOf(request.socket);
+    const { connection, served } = link;
     const message = await this.oneMessage(method.input, request, served);
     const reply = await connection.unary(pathOf(method), message, options);
     response.setHeader("Content-Type", "application/json");
     response.setHeader("Grpc-Metadata-Content-Type", "application/grpc");
-    await send(response, new JsonPrinter(method.output, new WireReader(reply), reply.length), served);
+    link.replyBytes += reply.length;
+    try {
+      await send(response, new JsonPrinter(method.output, new WireReader(reply), reply.length), served);
+    } finally {
+      link.replyBytes -= reply.length;
+    }
   }
 
   private async stream(method: DescMethod, request: IncomingMessage, response: ServerResponse) {
@@ -151,15 +173,15 @@ export class JsonGateway {
     const known = this.links.get(socket);
     if (known?.connection.usable === true) return known;
     const { remoteAddress, remotePort } = socket;
-    // Parsing the certificate is only worth its cost for the audit log.
-    const origin = { via: "gateway", commonName: this.onDenied === undefined ? "" : commonNameOf(socket) };
+    const origin = { via: "gateway", commonName: commonNameOf(socket) };
     const near = connectInProcess(this.rpc, { remoteAddress, remotePort, origin });
     const connection = await dial({
       address: { path: "gateway" },
       openSocket: () => near,
       maxReceiveBytes: RESPONSE_BYTES_MAX,
     });
-    const link = { connection, served: near.served };
+    const link = new Link(connection, near.served, socket);
+    near.served.relay = link;
     this.links.set(socket, link);
     if (socket.destroyed) connection.close();
     else socket.once("close", () => connection.close());

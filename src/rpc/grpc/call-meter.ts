@@ -27,6 +27,14 @@ export interface CallOrigin {
   readonly commonName?: string | undefined;
 }
 
+/** Passes the responses of an in-process connection on to a remote client, which may read them slowly. */
+export interface Relay {
+  /** What it holds for that client. It counts as the connection's output. */
+  readonly outputBytes: number;
+  /** The connection was closed to free its memory, so the relay must free its own too. */
+  onCut(): void;
+}
+
 /** State that the handlers attach to a connection for as long as it is open. */
 export interface Attachment {
   onClosed(): void;

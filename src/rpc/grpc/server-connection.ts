@@ -7,6 +7,7 @@ import type { Socket } from "node:net";
 import type { Panic } from "#base";
 import { type Account, addressOf, Holding, targetOf } from "#fairness";
 import { BUDGETS, DEFAULTS } from "../budgets.js";
+import type { CutReason } from "../http2/abuse.js";
 import { CLOSED_BY_US } from "../http2/closed-streams.js";
 import { Http2Connection } from "../http2/connection.js";
 import { type ConnectionGroup, sweeps } from "../http2/connection-group.js";
@@ -21,7 +22,7 @@ import { ErrorCode, Setting, STREAM_ID_MAX } from "../http2/protocol.js";
 import { QueueWatch, StallWatch } from "../http2/stall-watch.js";
 import type { Http2Stream } from "../http2/stream.js";
 import { commonNameOf } from "../x509/certificate-names.js";
-import type { Attachment, CallOrigin } from "./call-meter.js";
+import type { Attachment, CallOrigin, Relay } from "./call-meter.js";
 import { CallQueue } from "./call-queue.js";
 import { HttpBridgeStream, isBridgeable } from "./http-bridge.js";
 import { RequestHead } from "./request-head.js";
@@ -91,6 +92,7 @@ export class ServerConnection extends Http2Connection {
   provedName: string | undefined = undefined;
   /** Set for an in-process connection. */
   origin: CallOrigin | undefined = undefined;
+  relay: Relay | undefined = undefined;
   attachment: Attachment | undefined = undefined;
   private charged: Account | undefined = undefined;
   private readonly partial: Holding;
@@ -244,7 +246,7 @@ export class ServerConnection extends Http2Connection {
   get account(): Account {
     this.charged ??= {
       client: targetOf({
-        user: this.commonName ?? "",
+        user: this.commonName ?? this.origin?.commonName ?? "",
         address: addressOf(this.origin?.remote ?? this.remote),
       }),
     };
@@ -345,7 +347,13 @@ export class ServerConnection extends Http2Connection {
     const backlogOf = (stream: unknown): number =>
       stream instanceof ServerCall ? (stream.observer?.backlogBytes ?? 0) : 0;
     const streams = this.streams.all((stream) => backlogOf(stream) > 0);
-    return streams.reduce((sum, stream) => sum + backlogOf(stream), super.outputBytes);
+    const bytes = super.outputBytes + (this.relay?.outputBytes ?? 0);
+    return streams.reduce((sum, stream) => sum + backlogOf(stream), bytes);
+  }
+
+  override cut(reason: CutReason, detail: string): void {
+    this.relay?.onCut();
+    super.cut(reason, detail);
   }
 
   private get hasMuchUnread(): boolean {

@@ -57,7 +57,7 @@ export class Clients {
     const { token } = metadataOf(call);
     if (sessions.last !== undefined && sessions.lastToken === token && sessions.lastEpoch === epoch)
       return sessions.last;
-    const user = this.authorizer.identify(call)?.user || (call.commonName ?? "");
+    const user = this.authorizer.identify(call)?.user || (call.commonName ?? call.origin?.commonName ?? "");
     const session =
       sessions.byUser.get(user) ?? this.open(user, addressOf(call.origin?.remote ?? call.remote));
     sessions.byUser.set(user, session);
