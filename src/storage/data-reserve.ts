@@ -19,10 +19,8 @@ export interface ReserveOptions {
 }
 
 export class DataReserve {
-  /** Whether `path` shares a file system with the data, once it is known not to be a directory. */
-  private isSharedFile: boolean | undefined;
-  /** The data directory on the file system of that file. */
-  private sharedDirectory: string | undefined;
+  /** The device of the last open file, and the data directory on it. A hung data disk must not stall the file. */
+  private last: { readonly device: number; readonly directory: string | undefined } | undefined;
 
   /** @param path the directory or the file that is written */
   constructor(
@@ -30,16 +28,15 @@ export class DataReserve {
     private readonly options: ReserveOptions,
   ) {}
 
-  /** @throws Error if writing `bytes` would use the reserve */
-  async check(bytes: number): Promise<void> {
+  /**
+   * @param device that of the open file, if `path` is a file
+   * @throws Error if writing `bytes` would use the reserve
+   */
+  async check(bytes: number, device?: number): Promise<void> {
     const { remedy, bytesMin = 0, spaceOf = statfs } = this.options;
-    if (!(this.isSharedFile ?? (await this.isShared()))) return;
-    // The directory of a file that is a symlink or is mounted by itself may be on another file system.
-    const { bavail, blocks, bsize } = await spaceOf(this.path).catch((error: unknown) => {
-      // A file that was renamed still receives lines.
-      if (errorCode(error) !== "ENOENT") throw error;
-      return spaceOf(this.sharedDirectory ?? this.path);
-    });
+    const shared = await (device === undefined ? this.sharedDirectory() : this.sharedFile(device));
+    if (shared === undefined) return;
+    const { bavail, blocks, bsize } = await spaceOf(shared);
     const reserve = Math.min(RESERVE_BYTES_MAX, Math.max(bytesMin, (blocks * bsize) / 10));
     // Some FUSE file systems report no size at all.
     if (blocks === 0 || bavail * bsize - bytes >= reserve) return;
@@ -50,15 +47,24 @@ export class DataReserve {
   }
 
   /** A directory is examined every time, because a volume may be mounted on it at any time. */
-  private async isShared(): Promise<boolean> {
-    const [own, ...devices] = await Promise.all([
-      stat(this.path),
-      ...this.options.dataDirectories.map(deviceOf),
-    ]);
-    if (own.isDirectory()) return devices.includes(own.dev);
-    this.isSharedFile = own.isFile() && devices.includes(own.dev);
-    this.sharedDirectory = this.options.dataDirectories[devices.indexOf(own.dev)];
-    return this.isSharedFile;
+  private async sharedDirectory(): Promise<string | undefined> {
+    const { dev } = await stat(this.path);
+    return (await this.dataDirectoryOn(dev)) === undefined ? undefined : this.path;
+  }
+
+  /** Returns the path at which to measure the space, or undefined if the file is not beside the data. */
+  private async sharedFile(device: number): Promise<string | undefined> {
+    if (this.last?.device !== device) this.last = { device, directory: await this.dataDirectoryOn(device) };
+    const { directory } = this.last;
+    if (directory === undefined) return undefined;
+    // The file may have a quota of its own. But it also receives lines once it is renamed or hidden by a mount.
+    return (await deviceOf(this.path)) === device ? this.path : directory;
+  }
+
+  private async dataDirectoryOn(device: number): Promise<string | undefined> {
+    const { dataDirectories } = this.options;
+    const devices = await Promise.all(dataDirectories.map(deviceOf));
+    return dataDirectories.find((_, i) => devices[i] === device);
   }
 }
 

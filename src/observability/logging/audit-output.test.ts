@@ -12,7 +12,7 @@ import fs, {
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { SILENT, utf8 } from "#base";
 import { DataReserve } from "#storage";
 import { ManualClock } from "#testing";
@@ -107,6 +107,44 @@ test("measures the file system of the file itself, and that of the data once the
   await output.close();
   expect(measured).toEqual([file, directory]);
   expect(readFileSync(join(directory, "old/audit.log"), "utf8")).toBe("a\nb\n");
+});
+
+/** Linux has a file system of its own at /dev/shm. */
+function otherVolume(): string {
+  const volume = mkdtempSync("/dev/shm/audit-output-");
+  onTestFinished(() => rmSync(volume, { recursive: true }));
+  return volume;
+}
+const hasOtherVolume = existsSync("/dev/shm") && statSync("/dev/shm").dev !== statSync(tmpdir()).dev;
+
+/** The file system of the data is full, and the other one is empty. */
+function fullReserve(): DataReserve {
+  const spaceOf = async (where: string) => {
+    const isFull = statSync(where).dev === statSync(directory).dev;
+    return { blocks: 1000, bavail: isFull ? 0 : 1000, bsize: 1 };
+  };
+  return new DataReserve(path, { dataDirectories: [directory], remedy: "", spaceOf });
+}
+
+test.runIf(hasOtherVolume)("the reserve applies once rotation moves the log beside the data", async () => {
+  symlinkSync(join(otherVolume(), "audit.log"), path);
+  const rotation = { ...parseRotation("{}"), maxBytes: 3 };
+  const output = await openAuditOutput(path, SILENT, { rotation, reserve: fullReserve() });
+  expect(await output.write(utf8("a\n"))).toEqual({ bytes: 2 });
+  expect(String((await output.write(utf8("b\n"))).error)).toContain("same file system");
+  await output.close();
+});
+
+test.runIf(hasOtherVolume)("the reserve applies to the open file, wherever its path leads", async () => {
+  const output = await openAuditOutput(path, SILENT, { reserve: fullReserve() });
+  const elsewhere = join(otherVolume(), "audit.log");
+  writeFileSync(elsewhere, "");
+  renameSync(path, `${path}.1`);
+  symlinkSync(elsewhere, path);
+  expect(String((await output.write(utf8("a\n"))).error)).toContain("same file system");
+  output.reopen();
+  expect(await output.write(utf8("a\n"))).toEqual({ bytes: 2 });
+  await output.close();
 });
 
 test.runIf(existsSync("/dev/full"))("reports a full disk", async () => {

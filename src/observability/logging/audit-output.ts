@@ -118,7 +118,8 @@ class AuditFile implements ReopenableOutput {
     return this.calls.run(async () => {
       try {
         await runAsync(this.file.prepare(lines.length));
-        await this.reserve?.check(lines.length);
+        const { device } = this.file;
+        if (device !== undefined) await this.reserve?.check(lines.length, device);
       } catch (error) {
         return { bytes: 0, error };
       }

@@ -54,6 +54,11 @@ export class FileWriter {
     this.rotated = options.rotation && new RotatedFiles(path, options.rotation, options.warn);
   }
 
+  /** The device of the open file, or undefined if it is not a regular file. */
+  get device(): number | undefined {
+    return this.status?.isFile() === true ? this.status.dev : undefined;
+  }
+
   /** A new file gets the permissions of the one that was open so far. */
   *open(): Steps {
     const like = this.status?.isFile() === true ? this.status : undefined;
