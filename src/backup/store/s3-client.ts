@@ -20,6 +20,12 @@ const REJECTIONS = [400, 401, 403];
 
 const FORBIDDEN = 403;
 
+/** The error with which servers reject a signature for another region than theirs. */
+const WRONG_REGION = "AuthorizationHeaderMalformed";
+
+/** The UTF-8 byte order mark, read as Latin-1. It would hide the first certificate of a bundle. */
+const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
+
 /** Amazon's status for a request to another region than the bucket's. */
 const MOVED = 301;
 
@@ -76,6 +82,11 @@ export class ReloadingClient implements S3Client {
   private bundleError: unknown;
   /** The number of clients in a row that were replaced because a request never ended. */
   private hangs = 0;
+  /**
+   * How often the server has rejected the region. While that is odd, the profile's region is ignored: it may be
+   * meant for Amazon, and 0.5.0 used us-east-1 for other servers.
+   */
+  private wrongRegions = 0;
 
   constructor(
     private readonly library: S3Library,
@@ -125,6 +136,11 @@ export class ReloadingClient implements S3Client {
         const status = statusOf(error);
         const isRejected = status !== undefined && REJECTIONS.includes(status);
         const isDue = this.current === used && this.clock.now() - used.sinceMs >= RELOAD_MS;
+        const mayChangeRegion = isDue || (this.current === used && this.wrongRegions === 0);
+        if (mayChangeRegion && isRejected && (error as Error).name === WRONG_REGION) {
+          this.wrongRegions++;
+          this.current = undefined;
+        }
         if (isDue && (isRejected || status === undefined)) this.current = undefined;
         const hasNewKey = isRejected && this.current !== used;
         const hasNewRoute = status === undefined && this.connections.deadTunnels > deadTunnels;
@@ -151,10 +167,12 @@ export class ReloadingClient implements S3Client {
   private async load(): Promise<S3Client> {
     const profiles = await this.library.parseKnownFiles?.({ ignoreCache: true });
     const profile = profiles?.[process.env.AWS_PROFILE || "default"] ?? {};
-    const { caBundle, ...settings } = s3Settings(process.env, profile);
+    const region = this.wrongRegions % 2 === 0 ? profile.region : undefined;
+    const { caBundle, ...settings } = s3Settings(process.env, { ...profile, region });
     this.bundleError = undefined;
     try {
-      this.connections.trust(caBundle && (await this.library.readFile?.(caBundle, "latin1")));
+      const bundle = caBundle && (await this.library.readFile?.(caBundle, "latin1"));
+      this.connections.trust(bundle?.replace(BYTE_ORDER_MARK, ""));
     } catch (error) {
       this.bundleError = error;
     }
@@ -176,7 +194,11 @@ export class ReloadingClient implements S3Client {
   }
 
   private explained(error: unknown): unknown {
-    if (errorCode(error) === "ERR_INVALID_URL")
+    if (errorCode(error) === "EPROTO" && errorText(error).includes("wrong version number"))
+      return new Error(
+        "the S3 server does not respond with TLS: check the scheme and port in AWS_ENDPOINT_URL",
+      );
+    if (errorCode(error) === "ERR_INVALID_URL" || errorText(error).endsWith("was not a valid URI"))
       return new Error("the S3 endpoint is not a URL: AWS_ENDPOINT_URL must have the form https://HOST:PORT");
     if (!UNKNOWN_CA.test(errorCode(error) ?? "")) return withResponse(error);
     const remedy =

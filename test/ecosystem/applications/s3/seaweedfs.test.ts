@@ -4,7 +4,7 @@
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -274,9 +274,39 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     );
   });
 
-  test("an endpoint without a scheme is reported with the variable", async () => {
-    vi.stubEnv("AWS_ENDPOINT_URL", `127.0.0.1:${port}`);
+  test.each(["127.0.0.1", "localhost"])("the endpoint %s without a scheme is reported", async (host) => {
+    vi.stubEnv("AWS_ENDPOINT_URL", `${host}:${port}`);
     await expect(open().list("")).rejects.toThrow("AWS_ENDPOINT_URL must have the form");
+  });
+
+  test("a CA bundle may begin with a byte order mark", async () => {
+    writeFileSync(path("bom.pem"), `\ufeff${readFileSync(path("s3.pem"), "utf8")}`);
+    vi.stubEnv("AWS_CA_BUNDLE", path("bom.pem"));
+    expect(await open().list("", "first")).toHaveLength(1);
+  });
+
+  test("a server that rejects the profile's region gets us-east-1, as it did from 0.5.0", async () => {
+    let wanted = "us-east-1";
+    const regions: string[] = [];
+    const strict = createServer(({ headers }, response) => {
+      regions.push(String(headers.authorization).split("/")[2]);
+      if (regions.at(-1) === wanted) response.end(EMPTY_LISTING);
+      else response.writeHead(400).end("<Error><Code>AuthorizationHeaderMalformed</Code></Error>");
+    });
+    await once(strict.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void strict.close());
+    const address = `127.0.0.1:${(strict.address() as AddressInfo).port}`;
+    vi.stubEnv("AWS_ENDPOINT_URL", `http://${address}`);
+    writeFileSync(path("config"), "[default]\nregion = eu-west-1\n");
+    const store = open();
+    await store.list("");
+    await store.list("");
+    wanted = "eu-west-1";
+    clock.advance(RELOAD_MS);
+    await store.list("");
+    expect(regions).toEqual(["eu-west-1", "us-east-1", "us-east-1", "us-east-1", "eu-west-1"]);
+    vi.stubEnv("AWS_ENDPOINT_URL", `https://${address}`);
+    await expect(open().list("")).rejects.toThrow("does not respond with TLS");
   });
 
   test("a credential_process that hangs is started again", async () => {
