@@ -260,6 +260,23 @@ test.each(["a later backup", "the archive"])(
   },
 );
 
+test.each([
+  ["deletes all but the two newest backups", 2, ""],
+  ["moves every backup away", 0, ""],
+  ["converts every backup, and deletes all but the two newest", 2, ".zst"],
+])("the archive and the labels expire if another program %s", async (_, left, suffix) => {
+  const { world, member } = alone(5);
+  const { files } = world;
+  for (let i = 0; i < 20; i++) {
+    await member.run(1);
+    for (const name of world.backups) if (files.delete(name)) files.set(name + suffix, CONTENT);
+    const present = [...files.keys()].filter((name) => name.startsWith("etcd-")).sort();
+    for (const name of present.slice(0, present.length - left)) files.delete(name);
+  }
+  const count = (part: string): number => [...files.keys()].filter((name) => name.includes(part)).length;
+  expect([count(".seg"), count(".ref"), count("/backup-")]).toEqual([5, 5, 5]);
+});
+
 test("of two clusters that want the same name at once, at most one gets it", async () => {
   const { world, member } = alone();
   const other = new Member(world, world.origin("bootstrap"), member.policy);

@@ -6,7 +6,9 @@
 // age the backups, and additional backups in quick succession age them only by the time that really passed.
 //
 // Only files that are provably this cluster's are deleted (ownership.ts), and only for their age. That a file
-// is missing proves nothing, because another program may have moved it for a while.
+// is missing proves nothing, because another program may have moved it for a while. So a missing backup does
+// not age the other backups. It does age the archive and the labels, which would otherwise never expire where
+// another program keeps fewer backups than --backup-keep.
 //
 // This runs on the member's event loop, and a location can hold many thousands of backups, above all if the
 // members may not delete. So nothing here may search one list for each item of another.
@@ -44,10 +46,15 @@ export interface Cut {
 export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, nowMs: number): Plan {
   const ownership = new Ownership(holdings, owner);
   const managed = holdings.backups.filter(({ name }) => ownership.manages(ownership.ofBackup(name)));
-  const ages = new Ages(managed, policy, nowMs, ownership.inherited);
+  const ages = new Ages(timesOf(managed), policy, nowMs, ownership.inherited);
   const directories = holdings.directories.filter(({ name }) =>
     ownership.manages(ownership.ofDirectory(name)),
   );
+  const recorded = [
+    ...holdings.labels.backups.flatMap(({ backup, id }) => (ownership.manages(id) ? backup : [])),
+    ...directories.flatMap(({ bases }) => bases.map(({ name }) => name)),
+  ].map(madeAtOf);
+  const archiveAges = new Ages([...timesOf(managed), ...recorded], policy, nowMs, ownership.inherited);
   const present = stemsOf(holdings.backups);
   const needed = new Set(
     directories.flatMap((one) => neededBases(one, present, ages, ownership.ofDirectory(one.name))),
@@ -66,13 +73,13 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
     ...copies,
   ]);
   const isGone = (name: string, id: string | undefined): boolean =>
-    !remaining.has(stemOf(name)) && ages.isExpired(madeAtOf(name), id);
+    !remaining.has(stemOf(name)) && archiveAges.isExpired(madeAtOf(name), id);
 
   // A member that does not archive cannot tell whether the others are still writing the newest directory.
   const newest = directories.findLast(({ name }) => ownership.ofDirectory(name) === ownership.ownId);
   const cuts = directories.map((directory) => {
     const id = ownership.ofDirectory(directory.name);
-    const isBeforeSpan = (timeMs: number): boolean => ages.isBeforeSpan(timeMs, id);
+    const isBeforeSpan = (timeMs: number): boolean => archiveAges.isBeforeSpan(timeMs, id);
     // A base that is dated in the future is older than any with a higher index.
     const goneIndex = directory.bases.reduce(
       (most, { name, index }) => (isGone(name, id) ? Math.max(most, index) : most),
@@ -100,7 +107,7 @@ export function planRetention(holdings: Holdings, owner: Owner, policy: Policy, 
       ...oldLabels.filter(({ backup }) => !present.has(stemOf(backup))).map(({ path }) => path),
       ...unusedLabels(holdings, ownership),
     ],
-    unmanaged: unmanagedOf(holdings, copies, owner, ownership, policy, nowMs),
+    unmanaged: unmanagedOf(holdings, recorded, owner, ownership, policy, nowMs),
   };
 }
 
@@ -138,16 +145,15 @@ class Ages {
   /** Newest first. */
   private readonly series: { readonly madeAt: number; readonly ageMs: number }[] = [];
 
-  /** @param backups newest first */
+  /** @param times those of the backups, in any order */
   constructor(
-    backups: readonly Backup[],
+    times: readonly number[],
     private readonly policy: Policy,
     nowMs: number,
     private readonly inherited: Ownership["inherited"] = new Map(),
   ) {
-    for (const backup of backups)
-      if (backup.bytes > 0 && !isInFuture(backup, policy, nowMs))
-        this.series.push({ madeAt: backup.madeAt, ageMs: this.ageOf(backup.madeAt) });
+    for (const madeAt of times.toSorted((a, b) => b - a))
+      if (!isInFuture({ madeAt }, policy, nowMs)) this.series.push({ madeAt, ageMs: this.ageOf(madeAt) });
   }
 
   /** Whether a backup of this time and history has expired. */
@@ -237,18 +243,20 @@ function unusedLabels({ labels, directories }: Holdings, ownership: Ownership): 
 /**
  * Files of another history are reported at once, because they may mean that this cluster has lost its data.
  * Files that may well be this cluster's are reported when they would have expired.
+ * @param recorded the times of the backups that labels and bases show to have been saved
  */
 function unmanagedOf(
   holdings: Holdings,
-  copies: readonly Backup[],
+  recorded: readonly number[],
   { history }: Owner,
   ownership: Ownership,
   policy: Policy,
   nowMs: number,
 ): Plan["unmanaged"] {
   const { backups, directories } = holdings;
+  const copies = copiesOf(holdings);
   const all = [...backups, ...copies].sort((a, b) => b.madeAt - a.madeAt);
-  const ages = new Ages(all, policy, nowMs);
+  const ages = new Ages([...timesOf(all), ...recorded], policy, nowMs);
   const spared = new Set([...copies, furthestOf(holdings, ownership)]);
   const isOther = (id: string | undefined): boolean =>
     history !== null && id !== undefined && !ownership.manages(id);
@@ -265,6 +273,11 @@ function unmanagedOf(
     backups: all.filter(isReported).map(({ name }) => name),
     directories: directories.filter(isLeft).map(({ name }) => name),
   };
+}
+
+/** An empty file is no backup. */
+function timesOf(backups: readonly Backup[]): number[] {
+  return backups.flatMap(({ bytes, madeAt }) => (bytes > 0 ? madeAt : []));
 }
 
 function stemsOf(backups: readonly Backup[]): Set<string> {
