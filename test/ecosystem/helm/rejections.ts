@@ -56,6 +56,14 @@ async function changedNames(cluster: Cluster): Promise<void> {
   const start = "kubectl get statefulset etcd -o jsonpath={.spec.ordinals.start}";
   assert.equal(await release.run(start), "2");
   assert.equal(await release.run(`${clientSide} --set survivor= >/dev/null; ${start}`), "0");
+
+  // --reuse-values takes the values from before an upgrade that has timed out, although its change is in effect.
+  await release.run(`${UPGRADE} --set survivor=etcd-2`);
+  const endRecovery = release.steps("Lost quorum", 4)[3].replace("--wait", "--wait --timeout 1s");
+  await release.rejects(endRecovery, /UPGRADE FAILED/);
+  assert.equal(await release.run(`${UPGRADE} >/dev/null; ${start}`), "0", "the survivor is forced again");
+  await release.rejects(`${UPGRADE} --set replicas=6 --wait --timeout 1s`, /UPGRADE FAILED/);
+  await release.rejects(release.steps("Growing the volumes", 1)[0], /would lose quorum/, { SIZE: "2Gi" });
   await release.uninstall();
 }
 

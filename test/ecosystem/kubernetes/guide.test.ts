@@ -13,7 +13,7 @@ const DOCS = resolve(import.meta.dirname, "../../../docs");
 const PROGRAMS = "kubectl kubeadm helm etcdctl etcdutl flock ls mkdir mv rmdir xargs".split(" ");
 const VARIABLES: Variables = {
   ...Object.fromEntries(
-    "ADDRESS BACKUP CHANGE HEALTHY NAMESPACE NODE PASSWORD REPOSITORY TAG"
+    "ADDRESS BACKUP CHANGE HEALTHY NAMESPACE NODE PASSWORD REPOSITORY SIZE TAG"
       .split(" ")
       .map((name) => [name, "x"]),
   ),
@@ -43,6 +43,7 @@ test.each([
   ["kubernetes.md", "Restore", "etcdutl snapshot restore", 1, 3],
   ["kubernetes.md", "Restore", "ls /var/lib/etcd/member", 2, 3],
   ["helm.md", "A lost volume", "kubectl wait --timeout=0 --for=condition=Ready pod/etcd-0 pod/etcd-2", 0, 1],
+  ["helm.md", "Growing the volumes", "helm upgrade etcd contrib/helm/etcd --reuse-values --dry-run", 0, 1],
   ["helm.md", "Restore", "xargs -r kubectl patch pv", 0, 2],
   ["helm.md", "Restore", "helm upgrade", 1, 2],
 ])("in %s, a step of %s stops and fails when `%s` fails", (file, heading, failing, index, count) => {
@@ -62,6 +63,7 @@ test.each([
   ["helm.md", "Lost quorum", "SURVIVOR=", 1, 4],
   ["helm.md", "Lost quorum", "SURVIVOR= LOST= LOST=data-etcd-1", 2, 4],
   ["helm.md", "The CORRUPT alarm", "POD= HEALTHY=", 1, 2],
+  ["helm.md", "Growing the volumes", "SIZE=", 0, 1],
   ["helm.md", "Restore", "BACKUP=", 1, 2],
 ])("in %s, a step of %s runs nothing with any of %s", (file, heading, mistakes, index, count) => {
   const script = scriptsOf(join(DOCS, file), heading, count)[index];
