@@ -176,6 +176,24 @@ export async function password(cluster: Cluster): Promise<void> {
   await release.rejects(get, /user name is empty/);
   await release.run(`${get} --user root:sesame; helm uninstall etcd`);
   console.log("ok        the password is set before a member stops requiring certificates");
+  await rollbackToPassword(cluster, values);
+}
+
+/** The same upgrade fails before it has set the password, and a rollback applies its revision. */
+async function rollbackToPassword(cluster: Cluster, values: string): Promise<void> {
+  const release = new Release(cluster, "password-rollback", "etcd");
+  await release.createNamespace();
+  await release.run(`helm install etcd contrib/helm/etcd --set image=${IMAGE},replicas=1 --wait`);
+  await release.run("kubectl create secret generic etcd-password --from-literal=misspelt=sesame");
+  await release.rejects(`${UPGRADE} --set ${values} --timeout 1s`, /etcd-auth-first/);
+  await release.run("kubectl delete job etcd-auth-first");
+  await release.run(`kubectl patch secret etcd-password -p '{"stringData": {"password": "sesame"}}'`);
+  // At the second rollback, the member has no TLS any more.
+  await release.run("helm rollback etcd 2 --wait; helm rollback etcd 2 --wait");
+  const get = `etcdctl --endpoints ${release.hostOf("etcd-0")}:2379 --command-timeout 30s get k`;
+  await release.rejects(get, /user name is empty/);
+  await release.uninstall();
+  console.log("ok        a rollback to that upgrade sets the password too");
 }
 
 /** A release that is laid out like one of Bitnami's chart, and runs the Go etcd, is upgraded to our chart. */

@@ -3,6 +3,7 @@
 {{- define "etcd-ts.authJob" -}}
 {{- $timeout := last . }}
 {{- with first . }}
+{{- $address := printf "%s:%s" (include "etcd-ts.serviceHost" .) (include "etcd-ts.servicePort" .) }}
 {{- $hasTls := ne .Values.tls.client.source "none" -}}
 template:
   metadata:
@@ -21,7 +22,7 @@ template:
           - --command-timeout={{ $timeout }}
         env:
           - name: ETCDCTL_ENDPOINTS
-            value: {{ include "etcd-ts.scheme" .Values.tls.client }}://{{ include "etcd-ts.serviceHost" . }}:{{ include "etcd-ts.servicePort" . }}
+            value: {{ include "etcd-ts.scheme" .Values.tls.client }}://{{ $address }}{{ if .mayLackTls }},http://{{ $address }}{{ end }}
           {{- include "etcd-ts.etcdctlTls" . | nindent 10 }}
         volumeMounts:
           - {name: password, mountPath: /etc/etcd/password, readOnly: true}

@@ -30,7 +30,8 @@ spec: {{- $spec | nindent 2 }}
 
 {{- /*
 If an upgrade stops requiring certificates, the first restarted member would serve the data to anyone. So the password
-is set before that, with the certificate that the running members have.
+is set before that, with the certificate that the running members have. Helm also rolls back to a revision whose
+upgrade failed in this Job, so the Job runs then too. If that upgrade succeeded, the members may have no TLS any more.
 */}}
 {{- $pod := dig "spec" "template" "spec" dict $running }}
 {{- range $pod.volumes }}
@@ -44,9 +45,11 @@ metadata:
   name: {{ $name }}-auth-first
   labels: {{- include "etcd-ts.labels" $ | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-upgrade
+    helm.sh/hook: pre-upgrade,pre-rollback
+    # It runs after the Job that may reject the change.
+    helm.sh/hook-weight: "1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec: {{- include "etcd-ts.authJob" (list (dict "Values" $values "Release" $.Release) "2m") | nindent 2 }}
+spec: {{- include "etcd-ts.authJob" (list (dict "Values" $values "Release" $.Release "mayLackTls" (eq $.Values.tls.client.source "none")) "2m") | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- end }}
