@@ -106,6 +106,7 @@ async function customizedAdoption(cluster: Cluster): Promise<void> {
     '"ETCD_MAX_TXN_OPS","value":"500"',
     '"ETCD_ELECTION_TIMEOUT","value":"5000"',
     '"ETCD_MAX_REQUEST_BYTES","value":"10485760"',
+    '"ETCD_CLIENT_CRL_FILE","value":"/crl.pem"',
     '"key":"pool"',
     '"runAsUser":2000',
     '"team":"storage"',

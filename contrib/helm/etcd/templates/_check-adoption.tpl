@@ -43,7 +43,7 @@ values must repeat what the release has. These templates take the same dict as t
 {{- include "etcd-ts.checkMonitoring" . }}
 
 {{- $kept := include "etcd-ts.valuesOfPods" . | fromJson }}
-{{- $_ := set $kept "env" (pick $settings "ETCD_AUTO_COMPACTION_MODE" "ETCD_AUTO_COMPACTION_RETENTION" "ETCD_QUOTA_BACKEND_BYTES" "ETCD_MAX_REQUEST_BYTES" "ETCD_MAX_TXN_OPS" "ETCD_HEARTBEAT_INTERVAL" "ETCD_ELECTION_TIMEOUT" "ETCD_CIPHER_SUITES" "ETCD_TLS_MIN_VERSION") }}
+{{- $_ := set $kept "env" (pick $settings "ETCD_AUTO_COMPACTION_MODE" "ETCD_AUTO_COMPACTION_RETENTION" "ETCD_QUOTA_BACKEND_BYTES" "ETCD_MAX_REQUEST_BYTES" "ETCD_MAX_TXN_OPS" "ETCD_HEARTBEAT_INTERVAL" "ETCD_ELECTION_TIMEOUT" "ETCD_CIPHER_SUITES" "ETCD_TLS_MIN_VERSION" "ETCD_CLIENT_CRL_FILE" "ETCD_PEER_CRL_FILE" "ETCD_CLIENT_CERT_ALLOWED_HOSTNAME" "ETCD_PEER_CERT_ALLOWED_HOSTNAME" "ETCD_PEER_CERT_ALLOWED_CN") }}
 {{- $_ := set $kept "service" (include "etcd-ts.valuesOfService" . | fromJson) }}
 {{- $_ := set $kept "networkPolicy" (include "etcd-ts.valuesOfPolicy" . | fromJson) }}
 {{- $missing := dict }}

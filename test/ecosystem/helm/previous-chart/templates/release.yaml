@@ -25,6 +25,7 @@ kind: ConfigMap
 metadata: {name: {{ $name }}-settings}
 data:
   ETCD_QUOTA_BACKEND_BYTES: "8589934592"
+  ETCD_CLIENT_CRL_FILE: /crl.pem
   timeout: "5000"
 ---
 apiVersion: v1
