@@ -35,7 +35,8 @@ export class AutoJoinChecks {
     if (server === undefined || life.isOver) return;
     const { replica, booted, state } = server;
     this.highestApplied = Math.max(this.highestApplied, replica.appliedIndex);
-    if (life.services !== undefined && !replica.isLearner) this.served.add(memberId);
+    // A learner does not know that it is one until it has the log or a snapshot.
+    if (life.services !== undefined && replica.confState.voters.includes(memberId)) this.served.add(memberId);
     if (!replica.isLeader) return;
     const { recorder } = this;
     this.clusterId ??= booted.clusterId;
