@@ -34,15 +34,14 @@ const RESPONSE_TIMEOUT_MS = 3000;
  * @throws ConfigError
  */
 async function rejectBesideOthers(
-  { ask, backend, onForcing }: BootContext,
+  { ask, onForcing }: BootContext,
   { clusterId, localId }: MemberLog,
+  members: readonly Member[],
   mark: ForceMark,
 ): Promise<void> {
-  const membership = new Membership(backend);
-  membership.restore();
-  const others = membership.list().filter(({ id }) => id !== localId);
+  const others = members.filter(({ id }) => id !== localId);
   // Each member responds before it asks. Of two that start with the flag, at least one therefore finds the other.
-  onForcing?.({ clusterId, json: membersJson(membership.list()) });
+  onForcing?.({ clusterId, json: membersJson(members) });
   const responses = await Promise.all(
     others.map(({ peerUrls }) => ask.members(peerUrls, RESPONSE_TIMEOUT_MS)),
   );
@@ -73,15 +72,17 @@ export async function forceNewCluster(
   const { backend, config, dataDir, disk, logger } = parts;
   const { wal, contents, localId } = log;
   const mark = new ForceMark(disk, dataDir.memberDirectory);
-  if (!config.forceNewClusterBesideOthers) await rejectBesideOthers(parts, log, mark);
   const applied = readApplied(backend);
   const { term, vote, commit } = contents.hardState;
   const committed = Math.max(commit, applied.index);
   const change = contents.entries.find(({ index, type }) => index > committed && type !== EntryType.Normal);
   const kept = contents.entries.filter(({ index }) => change === undefined || index < change.index);
   const last = Math.max(committed, kept.at(-1)?.index ?? 0);
-  const membership = new Membership(backend);
-  membership.restore();
+  const membership = membershipAfter(parts, kept);
+  // A change that is discarded here may have been committed by the others.
+  const latest = membershipAfter(parts, contents.entries).list();
+  const members = [...membership.list(), ...latest.filter(({ id }) => membership.member(id) === undefined)];
+  if (!config.forceNewClusterBesideOthers) await rejectBesideOthers(parts, log, members, mark);
   const ids = idsAfter(backend, kept, applied.index);
   if (!ids.has(localId))
     throw new ConfigError(
@@ -101,6 +102,22 @@ export async function forceNewCluster(
     removed: changes.filter(({ nodeId }) => nodeId !== localId).map(({ nodeId }) => nodeId.toString(16)),
   });
   return { ...log, contents: { ...contents, hardState, entries: [...kept, ...added] } };
+}
+
+/** Returns the membership after these entries, without changing the database, which may lag or be empty. */
+function membershipAfter({ backend, config }: BootContext, entries: readonly Entry[]): Membership {
+  const readOnly = {
+    get: backend.get.bind(backend),
+    scan: backend.scan.bind(backend),
+    put() {},
+    delete() {},
+  };
+  const membership = new Membership(readOnly, config.maxLearners);
+  membership.restore();
+  const applied = readApplied(backend);
+  for (const { index, type, data } of entries)
+    if (index > applied.index && type === EntryType.ConfChange) membership.apply(decodeConfChange(data));
+  return membership;
 }
 
 /** Returns the members that exist after the last entry is applied. */
