@@ -9,7 +9,9 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { restoreSnapshot } from "#backup";
 import { SILENT } from "#base";
 import { ZapShapedLogger } from "#observability";
+import { messageBytes, rpcpb } from "#proto";
 import { OtherHistoryError, RemovedError } from "#server";
+import { BboltBackend, NodeDisk } from "#storage";
 import { freePort, until } from "#testing";
 import { Etcd } from "./etcd.js";
 
@@ -150,6 +152,25 @@ test("backups of one revision with other leases or roles begin different logs", 
   expect(bases.map((base) => bases.indexOf(base))).toEqual([0, 1, 2, 2]);
 });
 
+test("a member whose restore has kept an alarm stays out of a cluster whose restore has cleared it", async () => {
+  const first = await startAll("old");
+  const backup = await save(first[0], "backup.db");
+  await stop(first);
+  for (const i of ALL) await restore(backup, "restored", i);
+  const backend = await BboltBackend.open({
+    disk: new NodeDisk(),
+    path: join(root, "restored2/member/snap/db"),
+    inProcess: true,
+  });
+  const alarm = messageBytes(rpcpb.AlarmMemberSchema, { memberID: 7n, alarm: rpcpb.AlarmType.NOSPACE });
+  backend.put("alarm", alarm, new Uint8Array());
+  await backend.commit();
+  await backend.close();
+  const kept = expect(start("restored", 2)).rejects.toThrow("NOSPACE alarm");
+  await startAll("restored", [0, 1]);
+  await kept;
+});
+
 test("the volume of a forced member does not stop a restored quorum that has no ID yet", async () => {
   const first = await startAll("old");
   await historyOf(first);
@@ -273,6 +294,25 @@ test("of the members that start with --force-new-cluster together, at most one s
   const errors = starts.flatMap((one) => (one.status === "rejected" ? [String(one.reason)] : []));
   expect(errors.length).toBeGreaterThanOrEqual(2);
   for (const error of errors) expect(error).toContain("these still answer");
+});
+
+test("--force-new-cluster also asks the members that only the WAL names", async () => {
+  const members = await startAll("d");
+  await stop([members[0]]);
+  rmSync(join(root, "d0/member/snap/db"));
+  await expect(start("d", 0, { forceNewCluster: true })).rejects.toThrow("these still answer");
+});
+
+test("a learner without its database can be forced", async () => {
+  initialCluster = `m0=${urls[0]}`;
+  const first = await start("d", 0);
+  await first.client().kv.put("k", "v");
+  await first.client().cluster.add([urls[1]], { learner: true });
+  initialCluster += `,m1=${urls[1]}`;
+  await stop([await start("d", 1, { initialClusterState: "existing" })]);
+  await stop([first]);
+  rmSync(join(root, "d1/member/snap/db"));
+  expect(await keysOf(await start("d", 1, { forceNewCluster: true }))).toEqual(["k"]);
 });
 
 test("a leftover --force-new-cluster that was rejected does not remove the others when they are down", async () => {

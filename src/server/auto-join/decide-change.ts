@@ -96,18 +96,21 @@ function surveyOf(facts: ChangeFacts): Survey {
   };
 }
 
-/** Returns the new URLs of a member that responds at a listed address, and no longer at its former one. */
+/** Returns the new URLs of a member that responds at a listed address, unless a copy runs at its former one. */
 function update({ own, reports, voters, running }: Survey): Change | undefined {
   for (const report of running) {
     const entry = entryOf(report);
     if (!report.hasMoved || entry === undefined || !isListedByQuorum(entry, voters, running)) continue;
     if (own.members.some((member) => sharesUrl(member, entry))) continue;
     const member = own.members.find(({ id }) => id === report.id)!;
-    const respondsAt = ({ peerUrls }: Listed): boolean => {
+    const responseAt = ({ peerUrls }: Listed): RunningReport | undefined => {
       const there = reports.get(peerUrls.join());
-      return there?.state === "running" && isKin(own, there) && there.id === member.id;
+      return there?.state === "running" && isKin(own, there) && there.id === member.id ? there : undefined;
     };
-    if (respondsAt(entry) && !respondsAt(member))
+    // A former address such as localhost may still lead to the member itself, which then reports its new one.
+    const former = responseAt(member);
+    const hasOriginal = former !== undefined && !sharesUrl(entryOf(former) ?? member, entry);
+    if (responseAt(entry) !== undefined && !hasOriginal)
       return { do: "update", member: { ...member, peerUrls: entry.peerUrls } };
   }
   return undefined;
@@ -147,6 +150,12 @@ function add(survey: Survey): Change | undefined {
     if (own.members.some((member) => member.id === report.reservedId || sharesUrl(member, entry))) continue;
     // The newcomer's own list gives it no right to join. Only the lists of the voters do.
     if (!isListedByQuorum(entry, voters, running)) continue;
+    const rival = voters.length === 1 ? formerMemberWithLeader(survey) : undefined;
+    if (rival !== undefined)
+      return {
+        do: "wait",
+        reason: `${entry.name} cannot be added while the removed ${rival.name} has a leader`,
+      };
     if (learners.length >= maxLearners)
       return { do: "wait", reason: `${entry.name} cannot be added, because --max-learners is reached` };
     if (voters.length > 1 && healthy.length < quorumOf(voters.length + 1))
@@ -154,6 +163,13 @@ function add(survey: Survey): Change | undefined {
     return { do: "add", id: report.reservedId, entry };
   }
   return undefined;
+}
+
+/** After --force-new-cluster, the former cluster may still be running, and may add the same empty member. */
+function formerMemberWithLeader({ own, reports }: Survey): Report | undefined {
+  return own.list
+    .flatMap(({ peerUrls }) => reports.get(peerUrls.join()) ?? [])
+    .find((report) => report.state === "running" && report.hasLeader && own.removed.includes(report.id));
 }
 
 function removeLostVoter(survey: Survey): Change | undefined {

@@ -4,7 +4,7 @@
 
 import { type Member, quorumOf } from "#cluster";
 import type { MemberId } from "#proto";
-import { descendsFrom, isKin } from "./lineage.js";
+import { descendsFrom, isKin, type Lineage } from "./lineage.js";
 import type { Owner } from "./owner.js";
 import { isReport, type Response } from "./poll.js";
 import {
@@ -64,7 +64,8 @@ export type StartDecision =
   | { readonly do: "bootstrap"; readonly reservedIds: ReadonlyMap<string, MemberId> }
   /** Start as one of the founders of a cluster that has been bootstrapped. */
   | { readonly do: "start as founder"; readonly founders: readonly Founder[] }
-  | { readonly do: "join"; readonly clusterId: bigint; readonly members: readonly Member[] }
+  /** `claim` has the cluster's history ID, or is null if no member has reported one. */
+  | ({ readonly do: "join"; readonly members: readonly Member[] } & Lineage)
   /** Move the data aside and reserve another ID. */
   | { readonly do: "start over" }
   /** Continue with the data of this directory, although it was written for another name or address. */
@@ -134,11 +135,15 @@ function entranceOf(
     (report.founders.length > 0 || fellows.some((fellow) => !isKin(fellow, report)));
   if (running.some((report) => isSpent(report) && !isOfOtherBootstrap(report))) return { do: "start over" };
   if (founders !== undefined) return { do: "start as founder", founders };
-  for (const { clusterId, members } of running) {
+  for (const report of running) {
+    const { clusterId, members } = report;
     const added = members.find((member) => member.id === id);
     if (added === undefined) continue;
     // With other URLs the ID belongs to the machine from which this directory was cloned.
-    return isAt(own, added) ? { do: "join", clusterId, members } : { do: "start over" };
+    if (!isAt(own, added)) return { do: "start over" };
+    const adders = running.filter((one) => isKin(report, one) && one.members.some((each) => each.id === id));
+    const holder = adders.find(({ claim }) => claim?.history);
+    return { do: "join", clusterId, members, claim: holder?.claim ?? null };
   }
   return undefined;
 }

@@ -12,6 +12,7 @@ import type { OutdatedReport, Report, RunningReport } from "./report.js";
 import {
   added,
   empty,
+  FIRST,
   FIVE,
   FORCED,
   FOUNDERS,
@@ -117,6 +118,7 @@ const ids = (...members: number[]): Set<bigint> => new Set(members.map(BigInt));
 const SWAPPED = [1, 2, 4];
 /** m3 at the address of m4. */
 const moved = running(4, { id: 3n, hasMoved: true }, SWAPPED);
+const forcedBeside = running(1, { members: [member(1)], claim: FORCED, removed: [2n, 3n] });
 
 // biome-ignore format: a table, one case a line
 const CHANGE_CASES: readonly ChangeCase[] = [
@@ -134,10 +136,13 @@ const CHANGE_CASES: readonly ChangeCase[] = [
   ["m3 has outdated data from before the bootstrap, without a history ID", three, THREE, [running(2), { ...outdated(3), claim: OLDER }], "wait"],
   ["m3 is outdated, and runs an older release", three, THREE, [running(2), { ...outdated(3), claim: null }], "remove m3: lost its data"],
   ["It is the only voter, m2 has another history, and m3 is empty", [member(1)], THREE, [running(2, { claim: OTHER }), empty(3)], "wait"],
+  ["It is the only voter, the removed m2 has a leader, and m3 is empty", [member(1)], THREE, [running(2), empty(3)], "wait", { own: forcedBeside }],
+  ["The same, but m2 has no leader", [member(1)], THREE, [running(2, { hasLeader: false }), empty(3)], "add m3", { own: forcedBeside }],
   ["m3 has moved to m4's address with its data", three, SWAPPED, [...lists(SWAPPED, 2), moved], "update m4"],
   ["The same, but a quorum does not list that address yet", three, THREE, [running(2), moved], "nothing"],
   ["The same, but m3 also responds at its former address", three, SWAPPED, [...lists(SWAPPED, 2), moved, running(3)], "wait"],
   ["The same, but what responds there has another history", three, SWAPPED, [...lists(SWAPPED, 2), moved, running(3, { claim: OTHER })], "update m4"],
+  ["The same, but its former address leads to the same process", three, SWAPPED, [...lists(SWAPPED, 2), moved], "update m4", { reports: new Map([running(2, {}, SWAPPED), moved, moved].map((one, i) => [`http://m${i + 2}:2380`, one])) }],
   ["An operator has updated m3's URL, and has not restarted it yet", [...without(3), member(3, listed(4))], THREE, lists(THREE, 2, 3), "wait"],
   ["m3's former identity has been removed", without(3), THREE, [running(2), empty(3)], "add m3"],
   ["m3 has been added, and has not started", [...without(3), added(3)], THREE, [running(2), empty(3)], "wait"],
@@ -241,6 +246,21 @@ describe("a member with data", () => {
 describe("a member without usable data", () => {
   test.each(START_CASES.map((row) => [row[0], row] as const))("%s", (_, row) => {
     expect(startDecision(row)).toBe(row[3]);
+  });
+
+  test("it joins with the history ID of the cluster that has added it", () => {
+    const members = [...without(3), added(3)];
+    const decide = (...reports: RunningReport[]) => {
+      const responses = new Map(reports.map((report) => [report.name, report]));
+      return decideStart({ own: empty(3), responses, wasAdded: false, peerTraffic: "none" });
+    };
+    expect(decide(running(1, { claim: FORCED }), running(2, { members }))).toMatchObject({ claim: FIRST });
+    expect(decide(running(1, { members, claim: null }), running(2, { members }))).toMatchObject({
+      claim: FIRST,
+    });
+    expect(decide(running(1, { members, claim: null }), running(2, { claim: FORCED }))).toMatchObject({
+      claim: null,
+    });
   });
 
   test("a bootstrap records the data directory of every member", () => {

@@ -1,5 +1,6 @@
 // What the start of a member with --auto-join (joiner.ts) passes on to the running member.
 
+import type { HistoryRecord } from "../history/record.js";
 import type { Address, Founder } from "./report.js";
 
 export interface Joined {
@@ -7,6 +8,8 @@ export interface Joined {
   readonly founders: readonly Founder[];
   /** True if this start has bootstrapped the cluster. */
   readonly isNew: boolean;
+  /** If this start has joined a cluster that has a history ID, the record of one of its members. */
+  readonly clusterRecord: HistoryRecord | null;
   /** True if the data has another address for this member. */
   readonly hasMoved: boolean;
   /** `JoinRecord.rivals` at the start. */

@@ -74,6 +74,7 @@ export class Joiner {
   private isRestored = false;
   /** The history of the outdated data. */
   private claim: OutdatedReport["claim"] = null;
+  private clusterRecord: Joined["clusterRecord"] = null;
   /** Set if the data was written for another member. */
   private owner: Owner | undefined;
   /** The member still reports "outdated" while it opens that data again, so that no one takes it for empty. */
@@ -176,6 +177,7 @@ export class Joiner {
     return {
       founders: this.record.founders,
       isNew: booted.origin.peers.length > 0,
+      clusterRecord: this.clusterRecord,
       hasMoved: ownership !== "own",
       rivals: this.record.rivals,
       recordRivals: (rivals) => this.tryUpdate({ rivals: rivals.map(({ peerUrls }) => ({ peerUrls })) }),
@@ -280,6 +282,7 @@ export class Joiner {
       case "join": {
         await this.update({ wasAdded: true, hasSeenCluster: true, owner: this.self });
         this.hasJoined = true;
+        this.clusterRecord = decision.claim;
         const { clusterId, members } = decision;
         logger.info("auto-join: joining the cluster as a learner", { "cluster-id": hexId(clusterId) });
         return { clusterId, localId: this.record.reservedId, members, isNew: false };

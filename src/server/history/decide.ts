@@ -22,6 +22,8 @@ export interface StartFacts {
   /** The `base` of a log that has not seen an election yet. Null for every other log. */
   readonly blankBase: string | null;
   readonly isForced: boolean;
+  /** The record of a member of the cluster that this start has joined with --auto-join. */
+  readonly joined?: HistoryRecord | null | undefined;
 }
 
 /** Returns the record with which a member starts, and whether it must be written first. */
@@ -38,7 +40,9 @@ export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: Histor
   if (blankBase !== null) {
     // A history is dropped here, because the file may be left over from data that was replaced around it.
     const directory = own?.base === blankBase ? own.directory : fresh.randomId();
-    return { record: { ...none, directory, base: blankBase }, isNew: true };
+    // Without the ID of its cluster, a member that joins would accept the snapshot of any history.
+    const { history, directories } = facts.joined ?? none;
+    return { record: { ...none, directory, base: blankBase, history, directories }, isNew: true };
   }
   if (own !== undefined) return { record: own, isNew: false };
   // A directory that may have lost its file proves nothing about itself.

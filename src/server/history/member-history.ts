@@ -48,8 +48,8 @@ export class MemberHistory implements BackgroundTask {
   private readonly members: Membership;
 
   constructor(
-    private readonly booted: Pick<Booted, "clusterId" | "localId" | "historyFile" | "origin">,
-    private readonly state: Pick<State, "auth" | "leases" | "members" | "store">,
+    private readonly booted: Pick<Booted, "clusterId" | "localId" | "historyFile" | "joined" | "origin">,
+    private readonly state: Pick<State, "alarms" | "auth" | "leases" | "members" | "store">,
     private readonly replica: Replica,
     private readonly ask: Pick<Questions, "peerStatus">,
     private readonly environment: Environment,
@@ -77,6 +77,7 @@ export class MemberHistory implements BackgroundTask {
       inDatabase: historyOfDatabase(origin.backend),
       blankBase: this.blankBase(),
       isForced: this.environment.config.forceNewCluster && origin.contents !== undefined,
+      joined: this.booted.joined?.clusterRecord,
     };
     const { record, isNew } = decideAtStart(facts, this.fresh());
     await (isNew || facts.stored !== stored ? historyFile.write(record) : historyFile.refreshCopy(record));
@@ -240,9 +241,11 @@ export class MemberHistory implements BackgroundTask {
     if (contents.hardState.term > BOOTSTRAP_TERM) return null;
     if (snapshot === undefined) return EMPTY_BASE;
     // Users, roles and leases change without a new revision.
-    const { auth, leases, store } = this.state;
+    const { alarms, auth, leases, store } = this.state;
     const leaseSum = crc32c(0, utf8(leases.list().sort().join())).toString(16);
-    return `a backup of revision ${store.currentRevision} (auth ${auth.enabled ? "on" : "off"} at revision ${auth.revision}, lease checksum ${leaseSum})`;
+    // Other restore tools keep alarms that ours clears, and a member with an alarm skips the writes of the others.
+    const alarmText = `${alarms.noSpace ? ", NOSPACE alarm" : ""}${alarms.corrupt ? ", CORRUPT alarm" : ""}`;
+    return `a backup of revision ${store.currentRevision} (auth ${auth.enabled ? "on" : "off"} at revision ${auth.revision}, lease checksum ${leaseSum}${alarmText})`;
   }
 
   private fresh(): Fresh {

@@ -249,6 +249,20 @@ test("former members join the cluster that was forced while they were down", asy
   expect(THREE.map((n) => machines.hasMovedAside(n))).toEqual([false, true, true]);
 });
 
+test("a member that joins has the history ID of its cluster before its first message", async ({
+  machines,
+  expect,
+}) => {
+  await machines.serve([0]);
+  await machines.identified(expect, 0);
+  await machines.stop(0);
+  await machines.serve([0, 1]);
+  const log = machines.runs[1].log();
+  const beforeRaftMessages = log.slice(0, log.indexOf("elected leader"));
+  expect(log).toContain("elected leader");
+  expect(beforeRaftMessages).toContain("the data has a history ID");
+});
+
 test("requests for another host name delay a bootstrap only while they last", async ({
   machines,
   expect,
