@@ -8,6 +8,8 @@ const MIB = 1024 ** 2;
 /** The reserve is a tenth of the file system, but no more than this. */
 const RESERVE_BYTES_MAX = 1024 * MIB;
 
+type Space = Record<"bavail" | "blocks" | "bsize", number>;
+
 export interface ReserveOptions {
   /** The data and WAL directories. Those that do not exist are ignored. */
   readonly dataDirectories: readonly string[];
@@ -15,7 +17,7 @@ export interface ReserveOptions {
   readonly remedy: string;
   /** The least reserve on a small file system. */
   readonly bytesMin?: number;
-  readonly spaceOf?: (path: string) => Promise<Record<"bavail" | "blocks" | "bsize", number>>;
+  readonly spaceOf?: (path: string) => Promise<Space>;
 }
 
 export class DataReserve {
@@ -33,10 +35,10 @@ export class DataReserve {
    * @throws Error if writing `bytes` would use the reserve
    */
   async check(bytes: number, device?: number): Promise<void> {
-    const { remedy, bytesMin = 0, spaceOf = statfs } = this.options;
-    const shared = await (device === undefined ? this.sharedDirectory() : this.sharedFile(device));
-    if (shared === undefined) return;
-    const { bavail, blocks, bsize } = await spaceOf(shared);
+    const { remedy, bytesMin = 0 } = this.options;
+    const space = await (device === undefined ? this.spaceOfDirectory() : this.spaceOfFile(device));
+    if (space === undefined) return;
+    const { bavail, blocks, bsize } = space;
     const reserve = Math.min(RESERVE_BYTES_MAX, Math.max(bytesMin, (blocks * bsize) / 10));
     // Some FUSE file systems report no size at all.
     if (blocks === 0 || bavail * bsize - bytes >= reserve) return;
@@ -47,18 +49,27 @@ export class DataReserve {
   }
 
   /** A directory is examined every time, because a volume may be mounted on it at any time. */
-  private async sharedDirectory(): Promise<string | undefined> {
+  private async spaceOfDirectory(): Promise<Space | undefined> {
     const { dev } = await stat(this.path);
-    return (await this.dataDirectoryOn(dev)) === undefined ? undefined : this.path;
+    return (await this.dataDirectoryOn(dev)) === undefined ? undefined : this.spaceOf(this.path);
   }
 
-  /** Returns the path at which to measure the space, or undefined if the file is not beside the data. */
-  private async sharedFile(device: number): Promise<string | undefined> {
+  /** Returns undefined if the file is not beside the data. */
+  private async spaceOfFile(device: number): Promise<Space | undefined> {
     if (this.last?.device !== device) this.last = { device, directory: await this.dataDirectoryOn(device) };
     const { directory } = this.last;
     if (directory === undefined) return undefined;
-    // The file may have a quota of its own. But it also receives lines once it is renamed or hidden by a mount.
-    return (await deviceOf(this.path)) === device ? this.path : directory;
+    try {
+      // The file may have a quota of its own.
+      if ((await stat(this.path)).dev === device) return await this.spaceOf(this.path);
+    } catch {
+      // An open file still accepts lines after it was renamed, or after its directory became inaccessible.
+    }
+    return this.spaceOf(directory);
+  }
+
+  private spaceOf(path: string): Promise<Space> {
+    return (this.options.spaceOf ?? statfs)(path);
   }
 
   private async dataDirectoryOn(device: number): Promise<string | undefined> {

@@ -109,6 +109,26 @@ test("measures the file system of the file itself, and that of the data once the
   expect(readFileSync(join(directory, "old/audit.log"), "utf8")).toBe("a\nb\n");
 });
 
+test("keeps writing to the open file while its path cannot be examined", async () => {
+  const logs = join(directory, "logs");
+  const file = join(logs, "audit.log");
+  const spaceOf = async (where: string) => {
+    // The directory is renamed between the check of the file's device and the measurement.
+    if (where === file) renameSync(logs, join(directory, "old"));
+    statSync(where);
+    return { blocks: 1000, bavail: 1000, bsize: 1 };
+  };
+  const output = await openAuditOutput(file, SILENT, {
+    reserve: new DataReserve(file, { dataDirectories: [directory], remedy: "", spaceOf }),
+  });
+  expect(await output.write(utf8("a\n"))).toEqual({ bytes: 2 });
+  // Unlike a directory without permissions, this fails for root too.
+  writeFileSync(logs, "");
+  expect(await output.write(utf8("b\n"))).toEqual({ bytes: 2 });
+  await output.close();
+  expect(readFileSync(join(directory, "old/audit.log"), "utf8")).toBe("a\nb\n");
+});
+
 /** Linux has a file system of its own at /dev/shm. */
 function otherVolume(): string {
   const volume = mkdtempSync("/dev/shm/audit-output-");
