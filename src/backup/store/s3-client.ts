@@ -46,7 +46,7 @@ export type S3Fields = Readonly<Record<string, unknown>>;
 type Command = new (input: S3Fields) => object;
 
 export interface S3Client {
-  send(command: object, options: { abortSignal: AbortSignal }): Promise<S3Fields>;
+  send(command: object, options: { abortSignal: AbortSignal; requestTimeout?: number }): Promise<S3Fields>;
   destroy(): void;
 }
 
@@ -123,8 +123,8 @@ export class ReloadingClient implements S3Client {
       const used = this.current;
       const { deadTunnels } = this.connections;
       try {
+        const sent = used.client.then((client) => client.send(command, { abortSignal, requestTimeout: 0 }));
         // While the SDK waits for credentials, it ignores the signal.
-        const sent = used.client.then((client) => client.send(command, options));
         const response = await unlessAborted(sent, abortSignal);
         this.hangs = 0;
         return response;
@@ -187,7 +187,11 @@ export class ReloadingClient implements S3Client {
       expectContinueHeader: false,
       requestHandler: {
         connectionTimeout: SILENCE_MS,
-        socketTimeout: SILENCE_MS,
+        // Node sees no progress within a TLS write, so a socket timeout would abort a slow but steady upload.
+        socketTimeout: 0,
+        // This is for the SDK's own requests to STS. Ours turn it off, because they have the store's deadlines.
+        requestTimeout: SILENCE_MS,
+        throwOnRequestTimeout: true,
         ...this.connections.agents,
       },
     });
@@ -200,6 +204,10 @@ export class ReloadingClient implements S3Client {
       );
     if (errorCode(error) === "ERR_INVALID_URL" || errorText(error).endsWith("was not a valid URI"))
       return new Error("the S3 endpoint is not a URL: AWS_ENDPOINT_URL must have the form https://HOST:PORT");
+    if (errorCode(error) === "ERR_INVALID_CHAR")
+      return new Error(
+        "the S3 access key ID or session token contains an invalid character, such as a final newline",
+      );
     if (!UNKNOWN_CA.test(errorCode(error) ?? "")) return withResponse(error);
     const remedy =
       this.bundleError === undefined

@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, type RequestListener } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -30,6 +30,7 @@ import { eventually, freePort, have, S3_MODULES, SEAWEEDFS } from "../../../supp
 import { Program } from "../support.js";
 
 const MIB = 1024 * 1024;
+const SHORT_MS = 50;
 const EMPTY_LISTING = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
 const SMALL = [Buffer.from("content")];
 
@@ -193,6 +194,51 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     onTestFinished(() => void gateway.close());
     vi.stubEnv("AWS_ENDPOINT_URL", `http://127.0.0.1:${(gateway.address() as AddressInfo).port}`);
     await expect(open().write("a/lost", [Buffer.alloc(bytes)])).rejects.toThrow(message);
+  });
+
+  /** Opens a store on this server, with an SDK whose own timeouts for a response last only `SHORT_MS`. */
+  async function openImpatient(listener: RequestListener): Promise<BucketStore> {
+    const other = createServer(listener);
+    await once(other.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => other.close().closeAllConnections());
+    vi.stubEnv("AWS_ENDPOINT_URL", `http://127.0.0.1:${(other.address() as AddressInfo).port}`);
+    const library = loadLibrary(S3_MODULES);
+    class S3Client extends library.S3Client {
+      constructor(config: object) {
+        const { requestHandler } = config as { requestHandler: Record<string, unknown> };
+        for (const name of ["socketTimeout", "requestTimeout"]) requestHandler[name] &&= SHORT_MS;
+        super(config);
+      }
+    }
+    const store = new BucketStore("s3://backups/etcd", clock, { ...library, S3Client });
+    onTestFinished(() => store.close());
+    return store;
+  }
+
+  test("a slow part and a slow assembly are limited only by the store's deadlines", async () => {
+    const methods: unknown[] = [];
+    const store = await openImpatient((request, response) => {
+      methods.push(request.method);
+      request.resume();
+      setTimeout(() => response.end("<Result><UploadId>1</UploadId></Result>"), 3 * SHORT_MS);
+    });
+    expect(await store.uploadInParts("slow", SMALL, async () => true)).toBe(true);
+    expect(methods).toEqual(["POST", "PUT", "POST"]);
+  });
+
+  test("a request for a role's credentials times out, although the store cannot abort it", async () => {
+    writeFileSync(path("credentials"), "");
+    writeFileSync(path("token"), "dummy");
+    vi.stubEnv("AWS_ROLE_ARN", "arn:aws:iam::1:role/backups");
+    vi.stubEnv("AWS_WEB_IDENTITY_TOKEN_FILE", path("token"));
+    const store = await openImpatient(() => {});
+    await expect(store.list("")).rejects.toMatchObject({ name: "TimeoutError" });
+  });
+
+  test("a key that ends with a newline is reported", async () => {
+    vi.stubEnv("AWS_ACCESS_KEY_ID", "writer\n");
+    vi.stubEnv("AWS_SECRET_ACCESS_KEY", "dummy");
+    await expect(open().list("")).rejects.toThrow("such as a final newline");
   });
 
   test.each([0, 7])("an upload of %d bytes is confirmed without a listing", async (bytes) => {
