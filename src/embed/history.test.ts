@@ -257,6 +257,15 @@ test("a former member still learns that --force-new-cluster has removed it", asy
   await expect(start("d", 1)).rejects.toThrow(RemovedError);
 });
 
+test("restored members learn that the first of them has removed them with --force-new-cluster", async () => {
+  const members = await startAll("d");
+  const backup = await save(members[0], "backup.db");
+  await stop(members);
+  for (const i of ALL) await restore(backup, "restored", i);
+  await start("restored", 0, { forceNewCluster: true });
+  await Promise.all([1, 2].map((i) => expect(start("restored", i)).rejects.toThrow(RemovedError)));
+});
+
 test("an abandoned forced volume does not stop the cluster that has replaced its member", async () => {
   const members = await startAll("d");
   await historyOf(members);
@@ -331,6 +340,40 @@ test("a leftover --force-new-cluster that was rejected does not remove the other
   await stop([await start("d", 0)]);
   expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
 });
+
+test("a --force-new-cluster that a running quorum has rejected twice does not wait for its outage", async () => {
+  const force = () => start("d", 0, { forceNewCluster: true });
+  const [first, ...others] = await startAll("d");
+  await stop([first]);
+  for (let starts = 0; starts < 2; starts++) await expect(force()).rejects.toThrow("these still answer");
+  await stop(others);
+  await expect(force()).rejects.toThrow("is left over");
+});
+
+test("a --force-new-cluster that another forced member has rejected twice does not wait for its restart", async () => {
+  const force = (i: number) => start("d", i, { forceNewCluster: true });
+  await stop(await startAll("d"));
+  const chosen = await force(0);
+  for (let starts = 0; starts < 2; starts++) await expect(force(1)).rejects.toThrow("these still answer");
+  await stop([chosen]);
+  await expect(force(1)).rejects.toThrow("is left over");
+});
+
+test.each([
+  { by: "a quorum, once", down: [0], rejections: 1 },
+  { by: "a minority", down: [0, 1], rejections: 3 },
+])(
+  "--force-new-cluster that was rejected by $by works once those have stopped",
+  async ({ down, rejections }) => {
+    const force = () => start("d", 0, { forceNewCluster: true });
+    const members = await startAll("d");
+    await stop(down.map((i) => members[i]));
+    for (let starts = 0; starts < rejections; starts++)
+      await expect(force()).rejects.toThrow("these still answer");
+    await stop([...running]);
+    expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
+  },
+);
 
 test("--force-new-cluster is also left over on a member that has joined with it", async () => {
   initialCluster = `m0=${urls[0]}`;

@@ -7,7 +7,7 @@
 // commits with a delay, so these entries may have been acknowledged to clients by a quorum that included it.
 
 import { WireWriter } from "#base";
-import { changeContext, hexId, type Member, Membership, membersJson } from "#cluster";
+import { changeContext, hexId, type Member, Membership, membersJson, parseMembers, quorumOf } from "#cluster";
 import { ConfigError } from "#config";
 import {
   ConfChange,
@@ -56,13 +56,23 @@ async function rejectBesideOthers(
         "their writes. Remedy: start without the flag. If they are permanently lost, do that once, and then use the flag again",
     );
   }
-  await mark.onRejected();
+  const absent = new Set(members.filter((member) => !alive.includes(member)).map(({ id }) => id));
+  const lists = responses.flatMap((one) =>
+    one.ok && one.value.clusterId === clusterId ? [one.value.json] : [],
+  );
+  await mark.onRejected(lists.some((json) => hasQuorumWithout(absent, parseMembers(json) ?? [])));
   const names = alive
     .map(({ id, name, peerUrls }) => `${name} (${hexId(id)}, ${peerUrls.join(",")})`)
     .join(", ");
   throw new ConfigError(
     `--force-new-cluster is only for a cluster whose other members are permanently lost, but these still answer: ${names}. Remedy: start without the flag; or stop them permanently first; or, if two clusters are meant to continue with the same data, add --force-new-cluster-beside-others`,
   );
+}
+
+/** @param members a peer's membership, which may be newer than ours */
+function hasQuorumWithout(absent: ReadonlySet<MemberId>, members: readonly Member[]): boolean {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  return voters.filter(({ id }) => !absent.has(id)).length >= quorumOf(voters.length);
 }
 
 export async function forceNewCluster(

@@ -35,7 +35,10 @@ export function decideAtStart(facts: StartFacts, fresh: Fresh): { record: Histor
   if (facts.isForced) {
     const history = newHistory("force-new-cluster", own?.history ?? inDatabase, fresh);
     // The log continues, so what told its members from those of other logs still does.
-    return { record: { ...(own ?? none), directory: fresh.randomId(), history }, isNew: true };
+    // Members that were restored with this one must not look like another log, or they would never
+    // learn of their removal.
+    const log = blankBase === null ? (own ?? none) : { ...none, base: blankBase };
+    return { record: { ...log, directory: fresh.randomId(), history }, isNew: true };
   }
   if (blankBase !== null) {
     // A history is dropped here, because the file may be left over from data that was replaced around it.
