@@ -16,6 +16,9 @@ import {
   type SegmentFile,
 } from "./names.js";
 
+/** A full backup can be ahead of the segments for a few seconds. After this long, files are missing. */
+const AHEAD_MS_MAX = 60_000;
+
 export interface Point {
   readonly index: number;
   readonly revision: number;
@@ -111,12 +114,25 @@ function coverageOf(history: Pick<History, "bases" | "segments">): Pick<History,
       spans.push({ from: later(base, base), to: reachOf(history, base) });
     else spans[spans.length - 1] = { from: last.from, to: later(last.to, base) };
   }
-  const gaps = spans.slice(1).map(({ from }, i) => ({ from: spans[i].to, to: from }));
+  const gaps = between(spans);
   const [end, newest] = [spans.at(-1)?.to, history.segments.at(-1)];
   if (end !== undefined && newest !== undefined && newest.last > end.index)
     gaps.push({ from: end, to: endOf(newest) });
-  // A full backup can be ahead of the segments for a few seconds. No file is missing then.
-  return { spans, gaps: gaps.filter(({ from }) => newest !== undefined && newest.last > from.index) };
+  const hasStopped = newest === undefined || isOverdue(history.bases, newest);
+  const lacksFiles = ({ from, to }: Interval): boolean =>
+    (newest?.last ?? 0) > from.index || (hasStopped && from.revision < to.revision);
+  return { spans, gaps: gaps.filter(lacksFiles) };
+}
+
+/** Returns the intervals between consecutive spans. */
+export function between(spans: readonly Interval[]): Interval[] {
+  return spans.slice(1).map(({ from }, i) => ({ from: spans[i].to, to: from }));
+}
+
+/** Whether the segments still lacked the writes of one full backup when a much later one was saved. */
+function isOverdue(bases: readonly Base[], newest: SegmentFile): boolean {
+  const ahead = bases.filter(({ index, revision }) => index > newest.last && revision > newest.revision);
+  return ahead.some(({ timeMs }) => timeMs - ahead[0].timeMs > AHEAD_MS_MAX);
 }
 
 function reachOf(history: Pick<History, "segments">, base: Base): Point {

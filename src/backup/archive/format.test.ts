@@ -104,6 +104,9 @@ test.each<[string, number[], [number, number][], string, string]>([
   ["a missing last segment", [5], [[4, 9], [21, 20]], "5-9", "9-20"],
   ["a deleted backup", [-5, 12], [[4, 20]], "12-20", ""],
   ["a backup that is ahead of the segments", [5, 12], [[4, 9]], "5-9 12-12", ""],
+  ["two such backups in quick succession", [5, 12, 20], [[4, 9]], "5-9 12-12 20-20", ""],
+  ["a backup that the segments have not reached a minute later", [5, 12, 80], [[4, 9]], "5-9 12-12 80-80", "9-12 12-80"],
+  ["no segments at all", [5, 12], [], "5-5 12-12", "5-12"],
   ["no backup yet", [], [[4, 9]], "", ""],
 ])("the catalog lists the right spans and gaps for %s", (_, bases, segments, spans, gaps) => {
   const history = historyOf(bases, segments);

@@ -2,7 +2,16 @@
 // the names of files are read, so no private key is needed.
 
 import { errorCode, errorText, formatTime } from "#base";
-import { type Base, catalogOf, type History, loadCatalog, type Point, parseBase } from "../archive/index.js";
+import {
+  type Base,
+  between,
+  catalogOf,
+  type History,
+  type Interval,
+  loadCatalog,
+  type Point,
+  parseBase,
+} from "../archive/index.js";
 import { type Backup, backupOf, isCopy, lookalikeOf, stemOf } from "../backup-files.js";
 import { type Labels, lineageOfArchive, loadLabels, NO_LABELS } from "../labels.js";
 import { type BackupStore, isDenied, openStore, type StoreEntry, splitEncoding } from "../store/index.js";
@@ -110,8 +119,14 @@ export function periodsOf({ histories, labels }: Pick<Inventory, "histories" | "
       ...spans.map(({ from, to }) => ({ kind: "span" as const, ...of, from, to })),
       ...gaps.map(({ from, to }) => ({ kind: "gap" as const, ...of, from, to })),
     ].sort((a, b) => a.from.index - b.from.index);
-    if (cause === "gap" && previous !== undefined && spans.length > 0)
-      periods.push({ kind: "gap", ...of, from: previous.to, to: spans[0].from });
+    if (previous !== undefined && spans.length > 0) {
+      const isSameLog = of.historyId !== undefined && of.historyId === previous.historyId;
+      if (cause === "gap" || (isSameLog && previous.to.revision < spans[0].from.revision)) {
+        const ended = histories.find((one) => one.clusterId === clusterId && one.id === previous.history)!;
+        for (const interval of unreached(ended)) periods.push({ ...previous, kind: "gap", ...interval });
+        periods.push({ kind: "gap", ...of, from: previous.to, to: spans[0].from });
+      }
+    }
     if (spans.length === 0 && segments.length > 0) {
       const [from, to] = [segments[0], segments[segments.length - 1]].map(({ last, revision, timeMs }) => ({
         index: last,
@@ -125,10 +140,20 @@ export function periodsOf({ histories, labels }: Pick<Inventory, "histories" | "
   return periods.reverse().sort((a, b) => b.to.timeMs - a.to.timeMs);
 }
 
+/** Returns the writes before the full backups that are ahead of the segments, unless they are known gaps. */
+function unreached({ spans, gaps }: History): Interval[] {
+  const known = new Set(gaps.map(({ from }) => from.index));
+  return between(spans).filter(({ from, to }) => from.revision < to.revision && !known.has(from.index));
+}
+
 /** Says which files a gap of a history lacks. @param index the last entry before the gap */
-export function missingAfter({ segments }: History, index: number): string {
-  const next = segments.find(({ last }) => last > index)!;
-  return `the segments with the entries ${index + 1} to ${next.first - 1} are missing before ${next.path}`;
+export function missingAfter({ bases, segments }: History, index: number): string {
+  const text = (last: number, next: string): string =>
+    `the segments with the entries ${index + 1} to ${last} are missing before ${next}`;
+  const segment = segments.find(({ last }) => last > index);
+  if (segment !== undefined) return text(segment.first - 1, segment.path);
+  const base = bases.find((one) => one.index > index)!;
+  return text(base.index, base.name);
 }
 
 /** Says why a history has no span. */
