@@ -3,6 +3,7 @@
 
 import { open, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
+import { errorCode, systemReason } from "#base";
 import { checkSnapshotHash, OfflineError } from "#offline";
 import { allOrNothing, CorruptImageError } from "#storage";
 import { AGE_MAGIC } from "./store/decoding.js";
@@ -77,6 +78,9 @@ async function headOf(path: string): Promise<string | undefined> {
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(AGE_MAGIC.length), 0, AGE_MAGIC.length, 0);
     return buffer.toString("latin1", 0, bytesRead);
+  } catch (error) {
+    const code = errorCode(error);
+    throw code === undefined ? error : new BackupFileError(path, systemReason(code), error, code);
   } finally {
     await file.close();
   }

@@ -98,10 +98,13 @@ export class SegmentReader {
 /** A full backup has been read, and cannot be used. */
 export class BadBackupError extends OfflineError {}
 
-/** Whether one file is corrupt, foreign or missing. If the location has failed instead, no other file helps. */
+/**
+ * Whether one file is corrupt, foreign or missing. If the location has failed instead, no other file helps. EIO
+ * is how a disk or a file system with checksums reports a corrupt file.
+ */
 export function isFileFault(error: unknown): error is Error {
   if (error instanceof BackupFileError)
-    return error.code === "ENOENT" || /\bis corrupt\b/.test(error.message);
+    return error.code === "ENOENT" || error.code === "EIO" || /\bis corrupt\b/.test(error.message);
   return error instanceof ArchiveError || error instanceof BadBackupError;
 }
 

@@ -451,6 +451,22 @@ test("a compressed file is restored without writing beside an existing data dire
   expect([code, readdirSync(dataDir)]).toEqual([0, ["member"]]);
 });
 
+test("a full backup that the disk cannot read is named, and an older one is used", async () => {
+  const { location, backups } = await (await Recording.open(newPath(), 1)).record(2);
+  const unreadable = join(location, backups.at(-1)!);
+  const { open } = fs.promises;
+  vi.spyOn(fs.promises, "open").mockImplementation(async (path, ...rest) => {
+    const file = await open(path, ...rest);
+    const error = Object.assign(new Error("EIO: i/o error, read"), { code: "EIO" });
+    if (path === unreadable) vi.spyOn(file, "read").mockRejectedValue(error);
+    return file;
+  });
+  syncBuiltinESMExports();
+  const { code, stdout, stderr } = await restore(location);
+  expect([code, stdout]).toEqual([0, expect.stringContaining(backups.at(-2)!)]);
+  expect(stderr).toContain(`cannot read ${unreadable}`);
+});
+
 test("a backup in an unknown format is neither passed over nor taken as verified", async () => {
   const recording = await Recording.open(newPath(), 1);
   for (let i = 0; i < 2; i++) {
