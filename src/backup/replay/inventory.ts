@@ -137,7 +137,7 @@ export function periodsOf({ histories, labels }: Pick<Inventory, "histories" | "
     }
     periods.push(...own);
   }
-  return periods.reverse().sort((a, b) => b.to.timeMs - a.to.timeMs);
+  return periods.reverse().sort((a, b) => b.to.timeMs - a.to.timeMs || b.from.timeMs - a.from.timeMs);
 }
 
 /** Returns the writes before the full backups that are ahead of the segments, unless they are known gaps. */
