@@ -1,7 +1,15 @@
 // Tests the history ID with members in one process, on real disks and sockets: how a cluster gets one, and
 // that the data of two histories never mixes.
 
-import { createWriteStream, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  createWriteStream,
+  existsSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -341,35 +349,44 @@ test("a leftover --force-new-cluster that was rejected does not remove the other
   expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
 });
 
-test("a --force-new-cluster that a running quorum has rejected twice does not wait for its outage", async () => {
+/** Has the flag of this member rejected twice, with five minutes in between. */
+async function rejectForMinutes(i: number) {
+  const force = () => start("d", i, { forceNewCluster: true });
+  await expect(force()).rejects.toThrow("these still answer");
+  const earlier = new Date(Date.now() - 5 * 60_000);
+  utimesSync(join(root, `d${i}/member/forced-waiting`), earlier, earlier);
+  await expect(force()).rejects.toThrow("these still answer");
+}
+
+test("a --force-new-cluster that a running quorum keeps rejecting does not wait for its outage", async () => {
   const force = () => start("d", 0, { forceNewCluster: true });
   const [first, ...others] = await startAll("d");
   await stop([first]);
-  for (let starts = 0; starts < 2; starts++) await expect(force()).rejects.toThrow("these still answer");
+  await rejectForMinutes(0);
   await stop(others);
   await expect(force()).rejects.toThrow("is left over");
 });
 
-test("a --force-new-cluster that another forced member has rejected twice does not wait for its restart", async () => {
+test("a --force-new-cluster that another forced member keeps rejecting does not wait for its restart", async () => {
   const force = (i: number) => start("d", i, { forceNewCluster: true });
   await stop(await startAll("d"));
   const chosen = await force(0);
-  for (let starts = 0; starts < 2; starts++) await expect(force(1)).rejects.toThrow("these still answer");
+  await rejectForMinutes(1);
   await stop([chosen]);
   await expect(force(1)).rejects.toThrow("is left over");
 });
 
 test.each([
-  { by: "a quorum, once", down: [0], rejections: 1 },
-  { by: "a minority", down: [0, 1], rejections: 3 },
+  { by: "a quorum, briefly", down: [0], isWaiting: true },
+  { by: "a minority", down: [0, 1], isWaiting: false },
 ])(
   "--force-new-cluster that was rejected by $by works once those have stopped",
-  async ({ down, rejections }) => {
+  async ({ down, isWaiting }) => {
     const force = () => start("d", 0, { forceNewCluster: true });
     const members = await startAll("d");
     await stop(down.map((i) => members[i]));
-    for (let starts = 0; starts < rejections; starts++)
-      await expect(force()).rejects.toThrow("these still answer");
+    for (let starts = 0; starts < 3; starts++) await expect(force()).rejects.toThrow("these still answer");
+    expect(existsSync(join(root, "d0/member/forced-waiting"))).toBe(isWaiting);
     await stop([...running]);
     expect((await (await force()).client().cluster.list()).members).toHaveLength(1);
   },

@@ -34,7 +34,7 @@ const RESPONSE_TIMEOUT_MS = 3000;
  * @throws ConfigError
  */
 async function rejectBesideOthers(
-  { ask, onForcing }: BootContext,
+  { ask, clock, onForcing }: BootContext,
   { clusterId, localId }: MemberLog,
   members: readonly Member[],
   mark: ForceMark,
@@ -60,7 +60,8 @@ async function rejectBesideOthers(
   const lists = responses.flatMap((one) =>
     one.ok && one.value.clusterId === clusterId ? [one.value.json] : [],
   );
-  await mark.onRejected(lists.some((json) => hasQuorumWithout(absent, parseMembers(json) ?? [])));
+  const isByQuorum = lists.some((json) => hasQuorumWithout(absent, parseMembers(json) ?? []));
+  await mark.onRejected(isByQuorum, clock.wallTime());
   const names = alive
     .map(({ id, name, peerUrls }) => `${name} (${hexId(id)}, ${peerUrls.join(",")})`)
     .join(", ");
