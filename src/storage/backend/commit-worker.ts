@@ -17,6 +17,15 @@ let committer: TreeCommitter;
 
 assert(parentPort !== null, "commits run in a worker thread");
 serveRequests(parentPort, async (kind, body) => {
-  if (kind === "commit") return committer.commit(body as CommitRequest);
+  if (kind === "commit")
+    return committer.commit(body as CommitRequest).finally(() => setImmediate(freeBuffers));
   committer = await openCommitter(new NodeFile(path, descriptor), unsafeNoFsync, true);
 });
+
+/**
+ * V8 does not count shared memory, and a commit of large values leaves little other garbage, so this thread
+ * would hold the buffers of many commits. A minor collection frees them. `gc` exists in the `etcd` process.
+ */
+function freeBuffers(): void {
+  globalThis.gc?.({ type: "minor" });
+}

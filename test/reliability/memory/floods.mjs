@@ -7,6 +7,7 @@ import { rpcConnector } from "../../../dist/client/rpc-transport.js";
 
 const KIB = 1024;
 const LARGE = Buffer.alloc(1000 * KIB, "v");
+const LARGEST = Buffer.alloc(1400 * KIB, "v");
 const POD = Buffer.alloc(15 * KIB, "p");
 const PODS = 500;
 const CALL_MS = 20_000;
@@ -35,6 +36,27 @@ export class Floods {
       const client = this.client();
       return times(8, () => this.repeat(() => client.kv.put(`large/${i}`, LARGE)));
     });
+  }
+
+  /** 10 connections with one put each, of nearly the largest size. Few are rejected, so many are committed. */
+  largestPuts() {
+    return times(10, (i) => {
+      const client = this.client();
+      return this.repeat(() => client.kv.put(`large/${i % 2}`, LARGEST));
+    });
+  }
+
+  /** Bursts of 150 such puts through the JSON gateway, each on a connection of its own. */
+  async jsonPuts() {
+    const body = Buffer.from(JSON.stringify({ key: "anNvbg==", value: LARGEST.toString("base64") }));
+    const put = async () => {
+      const response = await fetch(`http://127.0.0.1:${this.port}/v3/kv/put`, { method: "POST", body });
+      const text = await response.text();
+      if (response.ok) this.served++;
+      else if ([429, 503].includes(response.status)) this.failedAttempts++;
+      else this.unexpected.add(text);
+    };
+    while (!this.isOver()) await times(150, put);
   }
 
   /** 60 connections with 4 lists of 7.5 MB in flight each. Nine in ten of them read slowly. */
