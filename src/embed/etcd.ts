@@ -220,7 +220,8 @@ export class Etcd {
     connections.requests.limit = plan.requestBytes;
     const member = { store: this.server.state.store, connections };
     this.memoryGuard = new MemoryGuard(limit, plan, member, BACKGROUND_CLOCK, this.logger);
-    this.server.services.scheduler.afterResponse = this.memoryGuard.afterResponse;
+    this.server.services.scheduler.afterResponse = this.memoryGuard.afterTraffic;
+    connections.afterRead = this.memoryGuard.afterTraffic;
     this.memoryGuard.start();
     return this.memoryGuard;
   }

@@ -34,7 +34,7 @@ function guarded(limitMib = 256) {
   const warn = (message: string, fields?: Readonly<Record<string, unknown>>): void =>
     void warnings.push(`${message}: ${fields?.["remedy"]}`);
   const logger = Object.assign(Object.create(SILENT), { warn });
-  const counters = { messageBytesSent: 0 };
+  const counters = { bytesRead: 0, messageBytesSent: 0 };
   const member = { store, connections: { members: { size: 0 }, counters, shed } };
   const guard = new MemoryGuard(limit, plan, member, clock, logger);
   guard.start();
@@ -109,8 +109,18 @@ test("sheds output that is built faster than its timer fires", () => {
   for (let i = 0; i < 1000; i++) {
     heap.output += MIB;
     counters.messageBytesSent += MIB;
-    guard.afterResponse();
+    guard.afterTraffic();
     expect(heap.fixed + heap.output).toBeLessThan(1.2 * plan.collectAtBytes);
+  }
+});
+
+test("collects the garbage of input that is read faster than its timer fires", () => {
+  const { heap, counters, guard, plan } = guarded();
+  for (let i = 0; i < 1000; i++) {
+    heap.garbage += MIB;
+    counters.bytesRead += MIB;
+    guard.afterTraffic();
+    expect(heap.fixed + heap.garbage).toBeLessThan(1.2 * plan.collectAtBytes);
   }
 });
 

@@ -34,7 +34,7 @@ export interface GuardedMember {
   readonly store: { readonly keyCount: number; readonly indexBytes: number };
   readonly connections: {
     readonly members: { readonly size: number };
-    readonly counters: { readonly messageBytesSent: number };
+    readonly counters: { readonly bytesRead: number; readonly messageBytesSent: number };
     /**
      * Closes connections that together hold about this many bytes, and returns their number. Idle streams
      * count only if they take `streamBytesMin` in total.
@@ -46,8 +46,8 @@ export interface GuardedMember {
 export class MemoryGuard {
   private timer: Timer | undefined;
   private collectAtBytes: number;
-  /** The size of all responses up to the last sample. */
-  private sampledSentBytes = 0;
+  /** The value of `trafficBytes` at the last sample. */
+  private sampledTrafficBytes = 0;
   /** The need that the last warning named. The next warning comes when the need has grown by a quarter. */
   private warnedBytes = 0;
   /** The memory in use when connections were closed, until the effect has been checked. */
@@ -81,13 +81,18 @@ export class MemoryGuard {
     this.timer = undefined;
   }
 
-  /** Samples ahead of the timer if responses have taken as much memory as is expected between two samples. */
-  readonly afterResponse = (): void => {
-    const sentBytes = this.member.connections.counters.messageBytesSent - this.sampledSentBytes;
-    if (sentBytes < this.plan.collectAtBytes / 10 || this.timer === undefined) return;
+  /** Samples ahead of the timer if traffic has taken as much memory as is expected between two samples. */
+  readonly afterTraffic = (): void => {
+    const bytes = this.trafficBytes - this.sampledTrafficBytes;
+    if (bytes < this.plan.collectAtBytes / 10 || this.timer === undefined) return;
     this.clock.clearTimer(this.timer);
     this.sample();
   };
+
+  private get trafficBytes(): number {
+    const { bytesRead, messageBytesSent } = this.member.connections.counters;
+    return bytesRead + messageBytesSent;
+  }
 
   private get usedBytes(): number {
     return this.limit.used() + this.member.connections.members.size * CONNECTION_BYTES;
@@ -96,7 +101,7 @@ export class MemoryGuard {
   private sample(): void {
     const intervalMs = Math.min(this.plan.collectAtBytes / 10 / ALLOCATED_BYTES_PER_MS, SAMPLE_MS_MAX);
     this.timer = this.clock.setTimer(intervalMs, () => this.sample());
-    this.sampledSentBytes = this.member.connections.counters.messageBytesSent;
+    this.sampledTrafficBytes = this.trafficBytes;
     this.checkDatabase();
     if (this.usedBytes > this.collectAtBytes || this.shedFromBytes !== undefined) this.relieve();
   }

@@ -18,7 +18,7 @@ export type { ClientCall, ClientObserver } from "./grpc/client-call.js";
 export { type CallMetadata, type CallOptions, ClientConnection } from "./grpc/client-connection.js";
 export { parseTimeout } from "./grpc/grpc-timeout.js";
 export { tiedPair } from "./grpc/http-bridge.js";
-export { type Caller, connectInProcess } from "./grpc/in-process.js";
+export { type Caller, callerAccount, connectInProcess, holdRequestMemory } from "./grpc/in-process.js";
 export { Metadata } from "./grpc/metadata.js";
 export { RpcServer, type RpcServerOptions } from "./grpc/server.js";
 export type { CallObserver, CallTimer, Handler, Method, ServerCall } from "./grpc/server-call.js";

@@ -4,6 +4,7 @@
 // of them may then let an unverified certificate through.
 
 import type { Server as HttpServer } from "node:http";
+import type { Socket } from "node:net";
 import type { SecureContext, TLSSocket } from "node:tls";
 import { types } from "node:util";
 
@@ -67,4 +68,15 @@ export function reviewServerVerification(
  *  Without this event's effect, a slow client can keep such a connection open. */
 export function startHttpTimeouts(server: HttpServer): void {
   if (!server.listening) server.emit("listening");
+}
+
+/**
+ * Keeps an HTTP server from reading a paused socket. It starts reading at every event "resume", which comes
+ * late, so the socket may have been paused again. Further pauses then emit nothing, and a whole request body
+ * piles up in memory. Call this after the server has got the socket. Without its effect, that still happens.
+ */
+export function keepHttpPaused(socket: Socket): void {
+  socket.on("resume", () => {
+    if (socket.readableFlowing === false) socket.emit("pause");
+  });
 }

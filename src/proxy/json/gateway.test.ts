@@ -1,5 +1,7 @@
-// Tests that the server sees, and can free, what the gateway holds for a client that does not read.
+// Tests that the server sees, and can free, what the gateway holds for a client that does not read, and that
+// request bodies count as request memory.
 
+import { once } from "node:events";
 import { createServer } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
@@ -43,4 +45,33 @@ test.each([
   expect(served.outputBytes).toBeGreaterThan(bytes);
   expect(rpc.group.shed(1)).toBe(1);
   expect(socket.destroyed).toBe(true);
+});
+
+test("a body takes all its request memory at once, and one that does not fit gets no connection", async () => {
+  const rpc = new RpcServer();
+  rpc.group.requests.limit = 100_000;
+  const gateway = new JsonGateway(rpc, () => false);
+  const http = createServer((request, response) => {
+    // The first body is still incomplete when the test ends.
+    gateway.serve(request, response, "kv/put").catch((error: Error) => expect(error.message).toBe("aborted"));
+  });
+  onTestFinished(() => {
+    http.close();
+    rpc.close();
+  });
+  const begin = (): Duplex => {
+    const [client, socket] = duplexPair();
+    onTestFinished(() => void socket.destroy());
+    http.emit("connection", socket);
+    client.write(`POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 200000\r\n\r\n{${" ".repeat(2000)}`);
+    return client;
+  };
+  begin();
+  await until(() => rpc.group.requests.bytes === 200_000, "the memory of the first body");
+  const second = begin();
+  expect(String(await once(second, "data"))).toMatch(/^HTTP.1.1 429 /);
+  expect([rpc.group.members.size, rpc.group.requests.bytes]).toEqual([1, 200_000]);
+  const readBytes = rpc.group.counters.bytesRead;
+  second.write("a".repeat(100_000));
+  await until(() => rpc.group.counters.bytesRead >= readBytes + 100_000, "the rejected body");
 });

@@ -10,12 +10,14 @@ import type { TLSSocket } from "node:tls";
 import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
 import { EMPTY_BYTES, WireReader } from "#base";
 import { pathOf } from "#client";
-import { StatusCode } from "#proto";
+import { ErrRequestTooManyRequests, StatusCode } from "#proto";
 import {
   type CallMetadata,
   type ClientConnection,
+  callerAccount,
   connectInProcess,
   dial,
+  holdRequestMemory,
   parseTimeout,
   type Relay,
   type RpcServer,
@@ -47,6 +49,8 @@ const CHUNK_CHARS = 256 * 1024;
  * disconnected.
  */
 const DROPPED_BYTES_MAX = 64 * 1024 * 1024;
+/** How much of a body Node reads from a socket before anything consumes it. */
+const READ_AHEAD_BYTES = 64 * 1024;
 const IGNORED_NAME =
   "CommonName of client sending a request against gateway will be ignored and not used as expected";
 
@@ -107,13 +111,13 @@ export class JsonGateway {
       const headers = { "Content-Type": "application/json", "Content-Length": Buffer.byteLength(text) };
       response.writeHead(httpStatusOf(status), headers).end(text);
     } finally {
-      dropRest(request);
+      this.dropRest(request);
     }
   }
 
   private async unary(method: DescMethod, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const options = callOptionsOf(request);
-    const link = await this.linkOf(request.socket);
+    const link = await this.linkOf(request);
     const { connection, served } = link;
     const message = await this.oneMessage(method.input, request, served);
     const reply = await connection.unary(pathOf(method), message, options);
@@ -129,7 +133,7 @@ export class JsonGateway {
 
   private async stream(method: DescMethod, request: IncomingMessage, response: ServerResponse) {
     const options = callOptionsOf(request);
-    const { connection, served } = await this.linkOf(request.socket);
+    const { connection, served } = await this.linkOf(request);
     const messages =
       method.methodKind === "server_streaming"
         ? [await this.oneMessage(method.input, request, served)]
@@ -164,14 +168,48 @@ export class JsonGateway {
     }
   }
 
+  /**
+   * Drains the rest of a request body after an early response, so that the next request on the connection can
+   * be read. That takes time too, so each chunk waits for its client's turn.
+   */
+  private dropRest(request: IncomingMessage): void {
+    if (request.complete || request.destroyed) return;
+    const { group } = this.rpc;
+    const account = this.accountOf(request.socket);
+    let bytes = 0;
+    request.on("data", (chunk: Buffer) => {
+      bytes += chunk.length;
+      if (bytes > DROPPED_BYTES_MAX) request.socket.destroy();
+      group.onRead(chunk.length);
+      request.pause();
+      void group.dispatcher.turnFor(account, chunk.length / JSON_BYTES_PER_MS).then(() => request.resume());
+    });
+    // Node drains a body by itself, at full speed, unless reading has begun when the response ends.
+    request.resume().read();
+  }
+
+  private accountOf(socket: Socket): ServerConnection["account"] {
+    return this.links.get(socket)?.served.account ?? callerAccount(commonNameOf(socket), remoteName(socket));
+  }
+
   private get jsonBytesMax(): number {
     return this.rpc.options.maxReceiveBytes * JSON_BYTES_PER_BYTE;
   }
 
-  /** Returns the in-process RPC connection for an HTTP connection, creating it if necessary. */
-  private async linkOf(socket: Socket): Promise<Link> {
+  /**
+   * Returns the in-process RPC connection for an HTTP connection, creating it if necessary. The start of the
+   * body waits meanwhile, so it counts as request memory.
+   */
+  private async linkOf({ socket, headers }: IncomingMessage): Promise<Link> {
     const known = this.links.get(socket);
     if (known?.connection.usable === true) return known;
+    const bytes = Math.min(Number(headers["content-length"] ?? 0), READ_AHEAD_BYTES);
+    const holding = holdRequestMemory(this.rpc, this.accountOf(socket), bytes);
+    if (holding === undefined) throw failure(StatusCode.ResourceExhausted, ErrRequestTooManyRequests.message);
+    return this.connect(socket).finally(() => holding.add(-bytes));
+  }
+
+  private async connect(socket: Socket): Promise<Link> {
     const { remoteAddress, remotePort } = socket;
     const origin = { via: "gateway", commonName: commonNameOf(socket) };
     const near = connectInProcess(this.rpc, { remoteAddress, remotePort, origin });
@@ -214,20 +252,6 @@ function drained(response: ServerResponse): Promise<void> {
     };
     response.on("drain", settle).on("close", settle);
   });
-}
-
-/**
- * Drains the rest of a request body after an early response, so that the next request on the connection can
- * be read.
- */
-function dropRest(request: IncomingMessage): void {
-  if (request.complete || request.destroyed) return;
-  let bytes = 0;
-  request.on("data", (chunk: Buffer) => {
-    bytes += chunk.length;
-    if (bytes > DROPPED_BYTES_MAX) request.socket.destroy();
-  });
-  request.resume();
 }
 
 function commonNameOf(socket: Socket): string {

@@ -22,6 +22,8 @@ const SPACE: ReadonlySet<number> = new Set(Buffer.from(" \t\r\n"));
 export const JSON_BYTES_PER_MS = 128 * 1024;
 /** About how long it takes to translate a request and its response, apart from their bytes. */
 const REQUEST_MS = 0.1;
+/** A body takes memory for at most this multiple of what has arrived, so a false length alone takes none. */
+const AHEAD_FACTOR = 128;
 
 /**
  * Yields the JSON objects in a body, in order.
@@ -36,27 +38,38 @@ export async function* jsonObjects(
 ): AsyncGenerator<Uint8Array> {
   let held: Buffer[] = [];
   let length = 0;
+  let counted = 0;
+  const bodyBytes = Math.min(Number(body.headers["content-length"] ?? 0), bytesMax);
   const end = new ObjectEnd();
   try {
     for await (const chunk of body.iterator({ destroyOnReturn: false })) {
+      served.group.onRead((chunk as Buffer).length);
       for (let rest = chunk as Buffer; rest.length > 0; ) {
         const at = end.find(rest);
         const part = rest.subarray(0, at);
         rest = rest.subarray(part.length);
         held.push(part);
         length += part.length;
-        hold(served, part.length, length, bytesMax);
+        if (length > bytesMax) throw tooLong(length, bytesMax);
+        if (length > counted) {
+          // If many large bodies took their memory chunk by chunk, none might get all that it needs.
+          const expected = at === undefined ? Math.min(bodyBytes, length * AHEAD_FACTOR) : 0;
+          const more = Math.max(length, expected) - counted;
+          hold(served, more);
+          counted += more;
+        }
         await served.group.dispatcher.turnFor(served.account, REQUEST_MS + part.length / JSON_BYTES_PER_MS);
         if (at === undefined) continue;
         yield Buffer.concat(held);
         held = [];
-        served.holdPartial(-length);
+        served.holdPartial(-counted);
         length = 0;
+        counted = 0;
       }
     }
     if (end.isInside) throw failure(StatusCode.InvalidArgument, "unexpected EOF");
   } finally {
-    served.holdPartial(-length);
+    served.holdPartial(-counted);
   }
 }
 
@@ -100,13 +113,17 @@ class ObjectEnd {
   }
 }
 
-/** Counts `more` bytes of an object of which `bytes` have now arrived, and throws if it may not be kept. */
-function hold(served: ServerConnection, more: number, bytes: number, bytesMax: number): void {
-  const hasMemory = served.queue.memory.admits(more);
-  const isWithinShare = served.holdPartial(more);
-  const tooLong = `grpc: received message larger than max (${bytes} vs. ${bytesMax})`;
-  if (bytes > bytesMax) throw failure(StatusCode.ResourceExhausted, tooLong);
-  if (hasMemory && isWithinShare) return;
+function tooLong(bytes: number, bytesMax: number): Error {
+  const text = `grpc: received message larger than max (${bytes} vs. ${bytesMax})`;
+  return failure(StatusCode.ResourceExhausted, text);
+}
+
+/** Counts more bytes as request memory, or throws if the client may not have them. */
+function hold(served: ServerConnection, bytes: number): void {
+  if (served.queue.memory.admits(bytes)) {
+    if (served.holdPartial(bytes)) return;
+    served.holdPartial(-bytes);
+  }
   served.group.overloadLog.rejected(served.account, "request memory");
   throw failure(StatusCode.ResourceExhausted, "etcdserver: too many requests");
 }

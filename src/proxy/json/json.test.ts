@@ -24,7 +24,11 @@ async function read<D extends DescMessage>(schema: D, text: string | Buffer, siz
   );
   const messages: unknown[] = [];
   try {
-    for await (const json of jsonObjects(Readable.from(pieces) as IncomingMessage, served, 10_000_000))
+    for await (const json of jsonObjects(
+      Object.assign(Readable.from(pieces), { headers: {} }) as IncomingMessage,
+      served,
+      10_000_000,
+    ))
       messages.push(fromBinary(schema, readJsonMessage(schema, json)));
   } catch (error) {
     return errorText(error);

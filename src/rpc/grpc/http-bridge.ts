@@ -3,7 +3,8 @@
 // HTTP server, over an in-memory connection, so those endpoints only need to be implemented for HTTP/1.1.
 //
 // Backpressure works end to end: the client's window is replenished only when the HTTP server has read the
-// body, and a response is paused while the client does not read it.
+// body, and a response is paused while the client does not read it. A window is large, and is not counted as
+// request memory, so the connection is not read either while a body waits.
 
 import { type ClientRequest, type Server as HttpServer, type IncomingMessage, request } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
@@ -29,13 +30,19 @@ export function isBridgeable(head: RequestHead): boolean {
 const METHOD = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 const PATH = /^\/[\x21-\xff]*$/;
 
+/** The part of `ServerConnection` that a bridged stream uses. */
+interface BridgeOwner extends Http2Connection {
+  waitingBodies: number;
+  countHead(head: RequestHead, by: 1 | -1): number;
+}
+
 export class HttpBridgeStream extends Http2Stream {
   private readonly outgoing: ClientRequest;
   private incoming: IncomingMessage | undefined = undefined;
   private inputPaused = false;
 
   constructor(
-    private readonly connection: Http2Connection & { countHead(head: RequestHead, by: 1 | -1): number },
+    private readonly connection: BridgeOwner,
     id: number,
     private readonly head: RequestHead,
     hasBody: boolean,
@@ -54,7 +61,7 @@ export class HttpBridgeStream extends Http2Stream {
     });
     this.outgoing.on("response", (response) => this.onResponse(response));
     this.outgoing.on("drain", () => {
-      this.inputPaused = false;
+      this.pauseInput(false);
       connection.replenishStreamWindow(this);
     });
     this.outgoing.on("error", () => this.onFailure());
@@ -62,14 +69,16 @@ export class HttpBridgeStream extends Http2Stream {
 
   override receiveData(buf: Buffer, start: number, end: number, last: boolean): void {
     // Request data that arrives after the response has ended is dropped.
-    if (this.localClosed) this.inputPaused = false;
+    if (this.localClosed) this.pauseInput(false);
     else if (end > start && !this.outgoing.write(Buffer.from(buf.subarray(start, end))))
-      this.inputPaused = true;
+      this.pauseInput(true);
     if (last) this.receiveEnd();
     else if (!this.inputPaused) this.connection.replenishStreamWindow(this);
   }
 
   override receiveEnd(): void {
+    // A request that has ended emits no "drain".
+    this.pauseInput(false);
     if (!this.localClosed) this.outgoing.end();
     else if (!this.hasQueued) this.connection.forget(this);
   }
@@ -80,6 +89,7 @@ export class HttpBridgeStream extends Http2Stream {
   }
 
   override onForgotten(): void {
+    this.pauseInput(false);
     this.connection.countHead(this.head, -1);
   }
 
@@ -90,6 +100,7 @@ export class HttpBridgeStream extends Http2Stream {
   override onSent(): void {
     if (this.closed || !this.localClosed) return;
     this.outgoing.destroy();
+    this.pauseInput(false);
     if (this.remoteClosed) return this.connection.forget(this);
     // The response ended before the request. Common versions of curl discard a response that comes with a
     // reset, so the rest of the request body gets some time to arrive first.
@@ -100,6 +111,13 @@ export class HttpBridgeStream extends Http2Stream {
 
   override onDeadline(): void {
     this.connection.resetStream(this, ErrorCode.NoError);
+  }
+
+  private pauseInput(isPaused: boolean): void {
+    if (isPaused === this.inputPaused) return;
+    this.inputPaused = isPaused;
+    this.connection.waitingBodies += isPaused ? 1 : -1;
+    this.connection.touch();
   }
 
   private onResponse(response: IncomingMessage): void {

@@ -83,6 +83,8 @@ export class ServerConnection extends Http2Connection {
   private restsAfterRejection = false;
   /** The last second in which the queue was full, so that the client could not send its messages. */
   private fullAt = 0;
+  /** The number of bridged requests whose body arrives faster than the HTTP server reads it. */
+  waitingBodies = 0;
   /** The memory used by the headers of open streams. */
   private headBytes = 0;
   /**
@@ -366,11 +368,12 @@ export class ServerConnection extends Http2Connection {
   }
 
   /**
-   * False while the client does not read its responses, or while the call queue is full. However, if output
-   * is blocked by flow control, the client's WINDOW_UPDATE must still be read.
+   * False while the client does not read its responses, or while the call queue is full or a body waits.
+   * However, if output is blocked by flow control, the client's WINDOW_UPDATE must still be read.
    */
   protected override get wantsInput(): boolean {
     if (this.out.blocked || this.inbox.length > 0 || this.restsAfterRejection) return false;
+    if (this.waitingBodies > 0 && this.sender.queuedBytes === 0) return false;
     return !this.queue.isFull || this.sender.queuedBytes > BUDGETS.parkCallsBytes;
   }
 

@@ -20,6 +20,8 @@ export class TransportCounters {
   /** The size of gRPC messages, without their five-byte prefix. */
   messageBytesReceived = 0;
   messageBytesSent = 0;
+  /** All input, including the requests that are rejected and the bodies of the JSON gateway. */
+  bytesRead = 0;
   streamsOpened = 0;
   /** The connections that were closed for misbehavior, by reason. */
   readonly cuts = new Map<CutReason, number>();
@@ -57,6 +59,8 @@ export class ConnectionGroup {
    * The connections with output to flush, at the end of this event-loop iteration or at an earlier `flush`.
    */
   dirty: GroupedConnection[] = [];
+  /** Lets the server's owner check its memory. No timer fires while the event loop reads all sockets. */
+  afterRead = (): void => {};
   private flushing: GroupedConnection[] = [];
   private timer: Timer | undefined = undefined;
   private readonly cutLog: LimitedLog;
@@ -89,6 +93,12 @@ export class ConnectionGroup {
     this.clock.clearTimer(this.timer);
     this.timer = undefined;
     this.deadlines.stop();
+  }
+
+  /** To be called for every chunk of input. It may close connections. */
+  onRead(bytes: number): void {
+    this.counters.bytesRead += bytes;
+    this.afterRead();
   }
 
   /** Writes the buffered output of all connections. Call it after responding to many calls at once. */

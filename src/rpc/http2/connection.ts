@@ -185,6 +185,7 @@ export abstract class Http2Connection {
     if (!this.stopped) this.onChunkEnd();
     this.processing = false;
     this.flush();
+    this.group.onRead(chunk.length);
   };
 
   // -- closing streams ----------------------------------------------------------------------------------

@@ -1,8 +1,10 @@
 // Tests that one port serves gRPC, HTTP/1.1 and TLS, depending on a connection's first bytes.
 
+import { once } from "node:events";
 import * as http from "node:http";
 import * as http2 from "node:http2";
 import { connect } from "node:net";
+import { buffer } from "node:stream/consumers";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { afterEach, expect, test } from "vitest";
 import { ManualClock, turns } from "#testing";
@@ -197,6 +199,33 @@ test("with TLS, HTTP/2 requests other than gRPC reach the HTTP server", async ()
   expect(many).toEqual(Array.from({ length: 50 }, (_, i) => `200 GET /${i} `));
   session.close();
 });
+
+test.each(["HTTP/1.1", "HTTP/2"])(
+  "a body that nobody reads yet stays with its %s client",
+  async (protocol) => {
+    const rpc = rpcServer();
+    const web = http.createServer();
+    closers.push(() => web.closeAllConnections());
+    const { port } = await listen({ rpc, http: web, tls: tlsServer, alsoPlain: true });
+    const body = Buffer.alloc(900_000, "b");
+    const session = http2.connect(`https://127.0.0.1:${port}`, tlsClient);
+    closers.push(() => session.destroy());
+    const responded =
+      protocol === "HTTP/2"
+        ? get2(session, "/", body)
+        : fetch(`http://127.0.0.1:${port}`, { method: "POST", body }).then(
+            async (r) => `200 ${await r.text()}`,
+          );
+    const [request, response] = (await once(web, "request")) as [http.IncomingMessage, http.ServerResponse];
+    await turns();
+    // The event "resume" is emitted after the second pause.
+    request.socket.pause().resume().pause();
+    await turns(1000);
+    expect(request.readableLength + rpc.group.counters.bytesRead).toBeLessThan(500_000);
+    response.end(String((await buffer(request)).length));
+    expect(await responded).toBe("200 900000");
+  },
+);
 
 test("what only HTTP/2 can express does not reach the HTTP server, and no body is taken for a request", async () => {
   const web = httpServer();

@@ -14,7 +14,7 @@ import { type Clock, errorText, LimitedLog, type Logger, NODE_CLOCK, SILENT } fr
 import type { RpcServer } from "../grpc/server.js";
 import { remoteName } from "../http2/connection.js";
 import { PREFACE } from "../http2/protocol.js";
-import { startHttpTimeouts } from "../node-internals.js";
+import { keepHttpPaused, startHttpTimeouts } from "../node-internals.js";
 import { beginHandshake } from "../tls/handshake.js";
 import type { ServerTls } from "../tls/tls.js";
 import { readableRequest } from "./bare-line-feeds.js";
@@ -168,6 +168,7 @@ export class RpcListener {
       return;
     }
     this.options.http.emit("connection", socket);
+    keepHttpPaused(socket);
     socket.resume();
   }
 
