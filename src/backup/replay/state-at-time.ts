@@ -81,9 +81,11 @@ export async function findStateAtTime(
   }
   const read = Math.max(chain[count - 1]?.last ?? 0, base.index);
   const ceilingMs = ceilingFrom(history, rest.next?.mark.index ?? read + 1, nowMs);
-  const completeMs = history.segments
+  // A full backup shows, like a segment, that the log had no further entry at its time.
+  const ends = [...history.segments, ...history.bases.map(({ index, timeMs }) => ({ last: index, timeMs }))];
+  const completeMs = ends
     .filter(({ last, timeMs }) => last < (rest.firstWrite ?? read + 1) && timeMs <= ceilingMs)
-    .reduce((most, segment) => Math.max(most, Math.min(segment.timeMs, timeMs)), reached.timeMs);
+    .reduce((most, end) => Math.max(most, Math.min(end.timeMs, timeMs)), reached.timeMs);
   const { index, revision } = reached;
   const isShort = timeMs - completeMs > RESOLUTION_MS;
   if (isShort && rest.next !== undefined)

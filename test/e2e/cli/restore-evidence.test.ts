@@ -85,6 +85,16 @@ describe("a restore to a time", () => {
     expect(stdout).not.toContain(asked);
   });
 
+  test("accepts the time in the name of an idle cluster's newest backup, which no segment has reached", async () => {
+    const recording = await begin(newPath());
+    recording.timeMs += HOUR_MS + 500;
+    recording.mark();
+    await recording.backUp();
+    const named = formatTime(recording.timeMs - 500);
+    const { stdout } = await restore(recording.location, "--at", named);
+    expect(stdout).toContain(`Restored revision 3, the state at ${named}, from`);
+  });
+
   const LATE_MARKS: Record<string, (recording: Recording) => Promise<unknown>> = {
     "only after a restart": async (recording) => {
       restart(recording);
