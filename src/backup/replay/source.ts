@@ -7,7 +7,7 @@ import { errorText } from "#base";
 import { OfflineError } from "#offline";
 import { clusterOfArchive, type SegmentFile } from "../archive/index.js";
 import { backupOf } from "../backup-files.js";
-import { type BackupStore, fileIn, type Identities, openStore } from "../store/index.js";
+import { type BackupStore, fileIn, type Identities, isTransient, openStore } from "../store/index.js";
 import {
   assertOneLine,
   baseFor,
@@ -69,8 +69,12 @@ export async function isLocation(source: string): Promise<boolean> {
   if (!source.startsWith("s3://")) return statSync(source, { throwIfNoEntry: false })?.isDirectory() === true;
   if (/^s3:\/\/[^/]*$|\/$/.test(source)) return true;
   if (/\.(?:db|gz|age)$/.test(source)) return false;
-  // Credentials that can read one object may be unable to list. Reading it then reports any real problem.
-  return hasBackups(source).catch(() => false);
+  return hasBackups(source).catch((error: unknown) => {
+    // Read as a file, the prefix would be reported as missing.
+    if (isTransient(error)) throw new OfflineError(`cannot list ${source}: ${errorText(error)}`);
+    // Credentials that can read one object may be unable to list. Reading it then reports any real problem.
+    return false;
+  });
 }
 
 async function hasBackups(location: string): Promise<boolean> {

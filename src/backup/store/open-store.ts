@@ -17,6 +17,11 @@ export function openStore(location: string, clock?: Clock): BackupStore {
     : new DirectoryStore(location, clock);
 }
 
+/** Whether an S3 server has responded that it is overloaded or has failed, so that a retry may succeed. */
+export function isTransient(error: unknown): boolean {
+  return [429, 500, 502, 503, 504].includes(statusOf(error) ?? 0);
+}
+
 /** Whether a call to a store failed for lack of permission, so that a retry will fail too. */
 export function isDenied(error: unknown): boolean {
   return statusOf(error) === 403 || ["EACCES", "EPERM"].includes(errorCode(error) ?? "");
