@@ -15,6 +15,8 @@ export async function rollouts(cluster: Cluster): Promise<void> {
   await release.stage("install one member, and grow to three", 3, async () => {
     await release.install("replicas=1");
     await release.run(release.steps("Resize", 3)[0], { REPLICAS: "3" });
+    const voters = (await release.members()).filter(({ isLearner }) => !isLearner);
+    assert.equal(voters.length, 3, "the commands have returned before the members joined");
   });
 
   const [rollback] = release.steps("Rollback, Argo CD and Flux", 2);

@@ -29,6 +29,7 @@ export async function lifecycle(cluster: Cluster): Promise<void> {
   });
   for (const pod of PODS)
     await release.stage(`the volume of ${pod} is deleted`, 3, () => loseVolume(release, pod));
+  assert.equal(await release.retainedMembers(), PODS.length);
 
   await release.stage("a node is drained", 3, async () => {
     const [{ spec }] = await release.pods();
@@ -49,6 +50,7 @@ export async function lifecycle(cluster: Cluster): Promise<void> {
     await release.run(`${UPGRADE} --set replicas=3`);
     await release.rejects(resize, /stopping 3 of 5 members/, { REPLICAS: "2" });
     await release.run(resize, { REPLICAS: "3" });
+    assert.equal((await release.members()).length, 3, "the commands have returned before the members left");
   });
   await release.uninstall();
 }
