@@ -10,7 +10,7 @@ import { createRequire } from "node:module";
 import { backoffMs, type Clock, errorCode, errorText, unlessAborted } from "#base";
 import { SILENCE_MS } from "./deadlines.js";
 import { S3Connections } from "./s3-connections.js";
-import { type Settings, s3Settings } from "./s3-settings.js";
+import { type S3Settings, type Settings, s3Settings } from "./s3-settings.js";
 
 /** The configuration is read again at most this often, because that may run a program or call STS. */
 export const RELOAD_MS = 5000;
@@ -20,8 +20,14 @@ const REJECTIONS = [400, 401, 403];
 
 const FORBIDDEN = 403;
 
-/** The error with which servers reject a signature for another region than theirs. */
-const WRONG_REGION = "AuthorizationHeaderMalformed";
+/** The errors of a request for another region than the server's, or for a host name that it does not have. */
+const MISADDRESSED = [
+  "AuthorizationHeaderMalformed",
+  "NoSuchBucket",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "ERR_TLS_CERT_ALTNAME_INVALID",
+];
 
 /** The UTF-8 byte order mark, read as Latin-1. It would hide the first certificate of a bundle. */
 const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
@@ -77,16 +83,13 @@ export function parseBucketUrl(url: string): { Bucket: string; prefix: string } 
 
 export class ReloadingClient implements S3Client {
   private readonly connections = new S3Connections(process.env);
-  private current: { readonly client: Promise<S3Client>; readonly sinceMs: number } | undefined;
+  private current: { readonly clients: Promise<S3Client[]>; readonly sinceMs: number } | undefined;
   /** Why the CA bundle cannot be read. That matters only if the system's CAs do not suffice. */
   private bundleError: unknown;
   /** The number of clients in a row that were replaced because a request never ended. */
   private hangs = 0;
-  /**
-   * How often the server has rejected the region. While that is odd, the profile's region is ignored: it may be
-   * meant for Amazon, and 0.5.0 used us-east-1 for other servers.
-   */
-  private wrongRegions = 0;
+  /** The index of the client that has last succeeded where the other one failed. */
+  private preferred = 0;
 
   constructor(
     private readonly library: S3Library,
@@ -119,11 +122,11 @@ export class ReloadingClient implements S3Client {
   ): Promise<S3Fields> {
     const { abortSignal } = options;
     for (let isRetry = false; ; isRetry = true) {
-      this.current ??= { client: this.load(), sinceMs: this.clock.now() };
+      this.current ??= { clients: this.load(), sinceMs: this.clock.now() };
       const used = this.current;
       const { deadTunnels } = this.connections;
       try {
-        const sent = used.client.then((client) => client.send(command, { abortSignal, requestTimeout: 0 }));
+        const sent = used.clients.then((clients) => this.sendByEither(clients, command, abortSignal));
         // While the SDK waits for credentials, it ignores the signal.
         const response = await unlessAborted(sent, abortSignal);
         this.hangs = 0;
@@ -136,16 +139,30 @@ export class ReloadingClient implements S3Client {
         const status = statusOf(error);
         const isRejected = status !== undefined && REJECTIONS.includes(status);
         const isDue = this.current === used && this.clock.now() - used.sinceMs >= RELOAD_MS;
-        const mayChangeRegion = isDue || (this.current === used && this.wrongRegions === 0);
-        if (mayChangeRegion && isRejected && (error as Error).name === WRONG_REGION) {
-          this.wrongRegions++;
-          this.current = undefined;
-        }
         if (isDue && (isRejected || status === undefined)) this.current = undefined;
         const hasNewKey = isRejected && this.current !== used;
         const hasNewRoute = status === undefined && this.connections.deadTunnels > deadTunnels;
         if (isRetry || !(hasNewKey || hasNewRoute)) throw error;
       }
+    }
+  }
+
+  private async sendByEither(
+    clients: S3Client[],
+    command: object,
+    abortSignal: AbortSignal,
+  ): Promise<S3Fields> {
+    const options = { abortSignal, requestTimeout: 0 };
+    const first = this.preferred % clients.length;
+    try {
+      return await clients[first].send(command, options);
+    } catch (error) {
+      if (clients.length === 1 || !isMisaddressed(error)) throw error;
+      const response = await clients[1 - first].send(command, options).catch((other: unknown) => {
+        throw isMisaddressed(other) ? error : other;
+      });
+      this.preferred = 1 - first;
+      return response;
     }
   }
 
@@ -164,11 +181,20 @@ export class ReloadingClient implements S3Client {
     this.current = undefined;
   }
 
-  private async load(): Promise<S3Client> {
+  /**
+   * Returns a client with the profile's region and addressing style, and one without them if that differs.
+   * They may be meant for another provider, and 0.5.0 ignored them for a server that a variable names.
+   */
+  private async load(): Promise<S3Client[]> {
     const profiles = await this.library.parseKnownFiles?.({ ignoreCache: true });
     const profile = profiles?.[process.env.AWS_PROFILE || "default"] ?? {};
-    const region = this.wrongRegions % 2 === 0 ? profile.region : undefined;
-    const { caBundle, ...settings } = s3Settings(process.env, { ...profile, region });
+    const settings = s3Settings(process.env, profile);
+    const plain = s3Settings(process.env, {
+      ...profile,
+      region: undefined,
+      "s3.addressing_style": undefined,
+    });
+    const { caBundle } = settings;
     this.bundleError = undefined;
     try {
       const bundle = caBundle && (await this.library.readFile?.(caBundle, "latin1"));
@@ -176,8 +202,14 @@ export class ReloadingClient implements S3Client {
     } catch (error) {
       this.bundleError = error;
     }
+    const differs = plain.region !== settings.region || plain.forcePathStyle !== settings.forcePathStyle;
+    return (differs ? [settings, plain] : [settings]).map((one) => this.create(one, profile));
+  }
+
+  private create({ region, forcePathStyle }: S3Settings, profile: Settings): S3Client {
     return new this.library.S3Client({
-      ...settings,
+      region,
+      forcePathStyle,
       ignoreCache: true,
       // The SDK rejects this variable if it is empty.
       ...(process.env.AWS_DEFAULTS_MODE === "" && { defaultsMode: profile.defaults_mode ?? "legacy" }),
@@ -217,6 +249,12 @@ export class ReloadingClient implements S3Client {
       cause: error,
     });
   }
+}
+
+function isMisaddressed(error: unknown): boolean {
+  return (
+    error instanceof Error && MISADDRESSED.some((kind) => kind === error.name || kind === errorCode(error))
+  );
 }
 
 /** Replaces the SDK's message where it omits what the response says. The error keeps its name and status. */

@@ -348,7 +348,6 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     await store.list("");
     await store.list("");
     wanted = "eu-west-1";
-    clock.advance(RELOAD_MS);
     await store.list("");
     expect(regions).toEqual(["eu-west-1", "us-east-1", "us-east-1", "us-east-1", "eu-west-1"]);
     vi.stubEnv("AWS_ENDPOINT_URL", `https://${address}`);
