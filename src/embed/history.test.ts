@@ -13,9 +13,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { restoreSnapshot } from "#backup";
-import { SILENT } from "#base";
+import { DiskError, SILENT } from "#base";
 import { ZapShapedLogger } from "#observability";
 import { messageBytes, rpcpb } from "#proto";
 import { OtherHistoryError, RemovedError } from "#server";
@@ -262,6 +262,44 @@ test("a former member still learns that --force-new-cluster has removed it", asy
   await stop(members);
   const alone = await start("d", 0, { forceNewCluster: true });
   expect(await historyOf([alone])).toMatchObject({ cause: "force-new-cluster", ancestors: [old.id] });
+  await expect(start("d", 1)).rejects.toThrow(RemovedError);
+});
+
+/** Makes every write of a history file fail with `error`, until the returned function is called. */
+function failHistoryWrites(error: Error) {
+  const { open } = NodeDisk.prototype;
+  const spy = vi.spyOn(NodeDisk.prototype, "open").mockImplementation(function (
+    this: NodeDisk,
+    path,
+    ...rest
+  ) {
+    return path.endsWith("history.json.tmp") ? Promise.reject(error) : open.call(this, path, ...rest);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return () => spy.mockRestore();
+}
+
+test("--force-new-cluster serves on a full disk, and begins its history once there is space", async () => {
+  const members = await startAll("d");
+  const old = await historyOf(members);
+  await members[0].client().kv.put("kept", "v");
+  await stop(members);
+  const freeSpace = failHistoryWrites(new DiskError("ENOSPC", "write", "history.json.tmp"));
+  const alone = await start("d", 0, { forceNewCluster: true });
+  expect([await keysOf(alone), alone["server"].history.current]).toEqual([["kept"], null]);
+  freeSpace();
+  expect(await historyOf([alone])).toMatchObject({ cause: "force-new-cluster", ancestors: [old.id] });
+});
+
+test("a --force-new-cluster that ends after its removals does not continue the former history", async () => {
+  const more = { walDir: join(root, "wal") };
+  const members = await Promise.all(ALL.map((i) => start("d", i, i === 0 ? more : {})));
+  const old = await historyOf(members);
+  await stop(members);
+  const recover = failHistoryWrites(new Error("interrupted"));
+  await expect(start("d", 0, { ...more, forceNewCluster: true })).rejects.toThrow("interrupted");
+  recover();
+  expect(await historyOf([await start("d", 0, more)])).toMatchObject({ ancestors: [old.id] });
   await expect(start("d", 1)).rejects.toThrow(RemovedError);
 });
 

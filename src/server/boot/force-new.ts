@@ -106,6 +106,7 @@ export async function forceNewCluster(
   });
   const hardState = new HardState(term, vote, last + added.length);
   await mark.onForced();
+  await parts.historyFile.withdraw();
   await wal.save(hardState, added);
   logger.warn("forcing a new cluster of one member", {
     "local-member-id": localId.toString(16),

@@ -3,13 +3,17 @@
 // a copy, which shows whether the WAL belongs to the database.
 
 import { type Disk, DiskError, type Logger, utf8 } from "#base";
-import { type DataDirPaths, HISTORY_FILE, readText, replaceFile } from "#storage";
+import { type DataDirPaths, HISTORY_FILE, parentOf, readText, replaceFile } from "#storage";
 import { type HistoryRecord, parseRecord, recordJson } from "./record.js";
+
+type Stored = HistoryRecord | "missing" | "unreadable";
 
 export class HistoryFile {
   private readonly path: string;
   private readonly copyPath: string;
   private readonly hasCopy: boolean;
+  /** What the files contained before `withdraw` removed them. */
+  private withdrawn: { readonly stored: Stored; readonly copy: HistoryRecord | undefined } | undefined;
 
   constructor(
     private readonly disk: Disk,
@@ -22,7 +26,8 @@ export class HistoryFile {
   }
 
   /** A member can run without the file, so one that cannot be read is only logged. */
-  async read(): Promise<HistoryRecord | "missing" | "unreadable"> {
+  async read(): Promise<Stored> {
+    if (this.withdrawn !== undefined) return this.withdrawn.stored;
     let error: unknown = "it is corrupt";
     try {
       const json = await readText(this.disk, this.path);
@@ -39,7 +44,24 @@ export class HistoryFile {
     return "unreadable";
   }
 
+  /**
+   * Removes the ID from the disk before the log leaves its history, which needs no space. If the start ends
+   * before the new ID is durable, the next one therefore cannot continue under the former ID. This object
+   * still returns the former record until `write` is called.
+   */
+  async withdraw(): Promise<void> {
+    const [stored, copy] = [await this.read(), await this.readCopy()];
+    if (!(typeof stored === "object" ? stored : copy)?.history) return;
+    // A copy without the file would look like the WAL of another database.
+    for (const path of [this.copyPath, this.path]) {
+      await this.disk.remove(path);
+      await this.disk.syncDirectory(parentOf(path));
+    }
+    this.withdrawn = { stored, copy };
+  }
+
   async write(record: HistoryRecord): Promise<void> {
+    this.withdrawn = undefined;
     await replaceFile(this.disk, this.path, bytesOf(record));
     // A WAL that was moved back from a --wal-dir has brought a copy, which is outdated now.
     await (this.hasCopy
@@ -50,6 +72,7 @@ export class HistoryFile {
   /** Returns the copy in a --wal-dir, or undefined if there is none that can be read. */
   async readCopy(): Promise<HistoryRecord | undefined> {
     if (!this.hasCopy) return undefined;
+    if (this.withdrawn !== undefined) return this.withdrawn.copy;
     try {
       return parseRecord((await readText(this.disk, this.copyPath)) ?? "");
     } catch (error) {

@@ -80,7 +80,15 @@ export class MemberHistory implements BackgroundTask {
       joined: this.booted.joined?.clusterRecord,
     };
     const { record, isNew } = decideAtStart(facts, this.fresh());
-    await (isNew || facts.stored !== stored ? historyFile.write(record) : historyFile.refreshCopy(record));
+    try {
+      await (isNew || facts.stored !== stored ? historyFile.write(record) : historyFile.refreshCopy(record));
+    } catch (error) {
+      if (!(facts.isForced && error instanceof DiskError && error.isFull)) throw error;
+      // A full disk must not prevent a recovery. The member runs without an ID until a retry succeeds.
+      this.environment.logger.warn("failed to save the history ID; retrying", { error });
+      this.unwritten = record;
+      return;
+    }
     this.take(record);
   }
 
