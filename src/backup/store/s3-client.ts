@@ -20,9 +20,15 @@ const REJECTIONS = [400, 401, 403];
 
 const FORBIDDEN = 403;
 
-/** The errors of a request for another region than the server's, or for a host name that it does not have. */
+/**
+ * The errors of a request for another region than the server's, or for a host name that it does not have. The
+ * region is part of the signature, so some servers report it like a wrong secret.
+ */
 const MISADDRESSED = [
   "AuthorizationHeaderMalformed",
+  "InvalidRegion",
+  "InvalidRegionName",
+  "SignatureDoesNotMatch",
   "NoSuchBucket",
   "ENOTFOUND",
   "EAI_AGAIN",

@@ -8,6 +8,7 @@ test.each<[Settings, Settings, Partial<S3Settings>]>([
   [{ ...OWN, AWS_ENDPOINT_URL_S3: "", AWS_REGION: "" }, {}, { region: "us-east-1", forcePathStyle: true }],
   [{ AWS_REGION: "", AWS_DEFAULT_REGION: "a" }, { region: "b" }, { region: "a" }],
   [OWN, { region: "b" }, { region: "b" }],
+  [OWN, { region: '"b"' }, { region: "us-east-1" }],
   [{ ...OWN, AWS_ACCESS_KEY_ID: "key" }, { region: "b" }, { region: "us-east-1" }],
   [OWN, { "s3.addressing_style": "virtual" }, { forcePathStyle: false }],
   [{ ...OWN, AWS_ACCESS_KEY_ID: "key" }, { "s3.addressing_style": "virtual" }, { forcePathStyle: true }],

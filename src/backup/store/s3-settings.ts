@@ -14,14 +14,18 @@ export interface S3Settings {
   readonly caBundle: string | undefined;
 }
 
+/** The SDK rejects any other region, such as one in quotes, before it sends a request. */
+const REGION = /^[a-z\d-]+$/i;
+
 export function s3Settings(env: Settings, profile: Settings): S3Settings {
   const hasOwnServer = Boolean(env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL);
   // If the variables name both the server and the key, the profile is probably for another provider.
   const provider = hasOwnServer && env.AWS_ACCESS_KEY_ID ? {} : profile;
   const defaultRegion = hasOwnServer || profile.endpoint_url ? "us-east-1" : undefined;
   const style = env.AWS_S3_ADDRESSING_STYLE || provider["s3.addressing_style"];
+  const region = REGION.test(provider.region ?? "") ? provider.region : undefined;
   return {
-    region: env.AWS_REGION || env.AWS_DEFAULT_REGION || provider.region || defaultRegion,
+    region: env.AWS_REGION || env.AWS_DEFAULT_REGION || region || defaultRegion,
     // Few self-hosted servers have a DNS name for each bucket.
     forcePathStyle: style === "path" || (style !== "virtual" && hasOwnServer),
     caBundle:

@@ -333,25 +333,54 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
 
   test("a server that rejects the profile's region gets us-east-1, as it did from 0.5.0", async () => {
     let wanted = "us-east-1";
-    const regions: string[] = [];
-    const strict = createServer(({ headers }, response) => {
-      regions.push(String(headers.authorization).split("/")[2]);
-      if (regions.at(-1) === wanted) response.end(EMPTY_LISTING);
-      else response.writeHead(400).end("<Error><Code>AuthorizationHeaderMalformed</Code></Error>");
-    });
-    await once(strict.listen(0, "127.0.0.1"), "listening");
-    onTestFinished(() => void strict.close());
-    const address = `127.0.0.1:${(strict.address() as AddressInfo).port}`;
-    vi.stubEnv("AWS_ENDPOINT_URL", `http://${address}`);
-    writeFileSync(path("config"), "[default]\nregion = eu-west-1\n");
+    const regions = await useStrictServer((region) =>
+      region === wanted ? undefined : "AuthorizationHeaderMalformed",
+    );
     const store = open();
     await store.list("");
     await store.list("");
     wanted = "eu-west-1";
     await store.list("");
     expect(regions).toEqual(["eu-west-1", "us-east-1", "us-east-1", "us-east-1", "eu-west-1"]);
-    vi.stubEnv("AWS_ENDPOINT_URL", `https://${address}`);
+    vi.stubEnv("AWS_ENDPOINT_URL", process.env.AWS_ENDPOINT_URL?.replace("http:", "https:"));
     await expect(open().list("")).rejects.toThrow("does not respond with TLS");
+  });
+
+  /** Starts a server that responds with the error that `errorFor` returns. Returns the regions of its requests. */
+  async function useStrictServer(errorFor: (region: string) => string | undefined): Promise<string[]> {
+    const regions: string[] = [];
+    const strict = createServer(({ headers }, response) => {
+      const region = String(headers.authorization).split("/")[2];
+      regions.push(region);
+      const code = errorFor(region);
+      if (code === undefined) return void response.end(EMPTY_LISTING);
+      response.writeHead(code === "SignatureDoesNotMatch" ? 403 : 400);
+      response.end(`<Error><Code>${code}</Code><Message>${code}</Message></Error>`);
+    });
+    await once(strict.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void strict.close());
+    vi.stubEnv("AWS_ENDPOINT_URL", `http://127.0.0.1:${(strict.address() as AddressInfo).port}`);
+    writeFileSync(path("config"), "[default]\nregion = eu-west-1\n");
+    return regions;
+  }
+
+  test.each(["InvalidRegionName", "InvalidRegion", "SignatureDoesNotMatch"])(
+    "a server may reject the profile's region with %s",
+    async (code) => {
+      const regions = await useStrictServer((region) => (region === "us-east-1" ? undefined : code));
+      await open().list("");
+      expect(regions).toEqual(["eu-west-1", "us-east-1"]);
+    },
+  );
+
+  test("a wrong secret is not reported as a wrong region, and the region is kept", async () => {
+    let error: string | undefined = "SignatureDoesNotMatch";
+    const regions = await useStrictServer((region) => (region === "eu-west-1" ? error : "InvalidRegion"));
+    const store = open();
+    await expect(store.list("")).rejects.toThrow("SignatureDoesNotMatch");
+    error = undefined;
+    await store.list("");
+    expect(regions).toEqual(["eu-west-1", "us-east-1", "eu-west-1"]);
   });
 
   test("a credential_process that hangs is started again", async () => {
