@@ -19,7 +19,7 @@ import { connect, isIP, isIPv6, type Socket } from "node:net";
 import { unescape as percentDecoded } from "node:querystring";
 import type { Duplex } from "node:stream";
 import { connect as connectTls, createSecureContext, rootCertificates, type SecureContext } from "node:tls";
-import { errorText } from "#base";
+import { errorCode, errorText } from "#base";
 import { trustOptions } from "#rpc";
 import { SILENCE_MS } from "./deadlines.js";
 import { proxyFor, type Settings } from "./s3-settings.js";
@@ -126,10 +126,12 @@ export class S3Connections {
       if (this.isClosed) throw proxyError;
       const socket = await this.direct(host, port).catch((error: unknown) => {
         // The proxy's URL is left out, because it may contain a password.
-        throw new Error(
+        const failure = new Error(
           `cannot reach ${host} through the proxy of ${isTls ? "HTTPS" : "HTTP"}_PROXY ` +
             `(${errorText(proxyError)}), nor directly (${errorText(error)})`,
         );
+        // The client needs the code to recognize a bucket that has no host name.
+        throw Object.assign(failure, { code: errorCode(error) });
       });
       this.prefer(true);
       return this.watched(secured(socket), false);

@@ -401,6 +401,8 @@ describe.runIf(have("seaweedfs"))("a bucket on SeaweedFS", () => {
     await useProxy("wrong");
     expect(await open().list("", "first")).toHaveLength(1);
     vi.stubEnv("AWS_ENDPOINT_URL", `https://127.0.0.1:${await freePort()}`);
-    await expect(open().list("")).rejects.toThrow(/HTTPS_PROXY \(it responded with 407 .*nor directly/);
+    const listing = open().list("");
+    await expect(listing).rejects.toThrow(/HTTPS_PROXY \(it responded with 407 .*nor directly/);
+    await expect(listing).rejects.toMatchObject({ code: "ECONNREFUSED" });
   });
 });
