@@ -92,6 +92,8 @@ backup:
   # What a new release starts from: the name of a backup there, or HISTORY@REVISION of a continuous backup.
   # Clear it after the install.
   restore: ""
+  # What a restore adds to the backup's revision. A backup from before an earlier restore needs that restore's amount too.
+  bumpRevision: 1000000000
 
 # Writes the audit log to stdout. The other log lines go to stderr.
 auditLog: false

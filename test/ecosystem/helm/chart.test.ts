@@ -89,6 +89,15 @@ describe.skipIf(!have("helm"))("the Helm chart", () => {
     expect(volumes).toContainEqual({ name: "identity", secret: { secretName: "key" } });
   });
 
+  test.each([
+    ["backup.bumpRevision=null", "1000000000"],
+    ["backup.bumpRevision=12000000005", "12000000005"],
+  ])("with %s, a restore raises the revision by %s", async (value, amount) => {
+    const objects = await render(`backup.claimName=a,backup.restore=000001-new-1@8,${value}`);
+    const [{ args }] = objects["StatefulSet/db-etcd"].spec.template.spec.initContainers;
+    expect(args).toContain(`--bump-revision=${amount}`);
+  });
+
   test("cert-manager signs peers with a CA of their own, also if clients have another issuer", async () => {
     const objects = await render("tls.client.issuerRef.name=company");
     const { volumes } = objects["StatefulSet/db-etcd"].spec.template.spec;

@@ -50,7 +50,7 @@ spec:
         - --initial-cluster=$(ETCD_INITIAL_CLUSTER)
         - {{ print "--initial-cluster-token=" . | quote }}
         # Revisions must not go backwards for clients that have seen later ones.
-        - --bump-revision=1000000000
+        - --bump-revision={{ $.Values.backup.bumpRevision | default 1000000000 | int64 }}
         - --mark-compacted
         {{- if $.Values.backup.identitySecretName }}
         - --identity=/etc/etcd/identity/identity
